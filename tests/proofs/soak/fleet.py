@@ -80,7 +80,9 @@ class SoakFleet:
                 assert found == wanted, f"{kind}: orphaned {found - wanted}, missing {wanted - found}"
             return True
 
-        eventually(settled, 300 + len(self.wants), what="the machines follow their schedules", poll=2)
+        # Listing a large fleet often would take more CPU than running it.
+        size = len(self.wants)
+        eventually(settled, 300 + size, what="the machines follow their schedules", poll=2 + size / 100)
 
     def rotate_tokens(self) -> None:
         """Give the managers new tokens as the kubelet does, and revoke the old ones."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 import time
 from collections import Counter
 from collections.abc import Mapping
@@ -22,6 +23,8 @@ from .fleet import SCHEDULES, SoakFleet
 __all__ = ["soak"]
 
 _LOGS = REPOSITORY / ".cache" / "soak"
+_ROUNDS = 2 * len(FAULTS)
+"""Rounds are spread over the run, so that the curves also show the managers at rest."""
 
 
 @dataclass
@@ -97,6 +100,8 @@ def _run(fleet: SoakFleet, budget: Budget) -> _Rounds:
             FAULTS[name](fleet, flipped)
             fleet.settle()
             assert all(manager.running for manager in fleet.managers.values()), "a manager has ended"
+            sys.stderr.write(f"soak: {name}: settled after {time.monotonic() - rounds.faults[-1][0]:.0f} s\n")
+            time.sleep(max(0.0, rounds.began + len(rounds.faults) * budget.seconds / _ROUNDS - time.monotonic()))
             rounds.at_rest += filter(None, [measure(fleet.leader())])
         except Exception as error:
             rounds.failures.append(f"{name} after {elapsed:.0f} s: {type(error).__name__}: {error}")
