@@ -36,7 +36,7 @@ spec:
           matchLabels: {app.kubernetes.io/component: controller, app.kubernetes.io/name: fivespot}
       containers:
       - name: manager
-        image: fivespot:0.1.0
+        image: fivespot:0.2.0
         imagePullPolicy: IfNotPresent
         command: [fivespot]
         args: [manager, --enable-leader-election, --namespaces=team-a, --require-admission-policy]
