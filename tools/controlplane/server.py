@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import http.client
+import os
 import shutil
 import ssl
 import subprocess
@@ -168,8 +169,9 @@ class ControlPlane:
             audit_policy=POLICY if self._with_audit else None,
         )
         command += self._apiserver_arguments
-        # Trade memory for CPU: collect garbage rarely, up to a gigabyte.
-        self._apiserver = self._child("kube-apiserver", command, {"GOGC": "800", "GOMEMLIMIT": "1GiB"})
+        # Trade memory for CPU: collect garbage rarely, up to a gigabyte unless more is allowed.
+        limit = os.environ.get("GOMEMLIMIT", "1GiB")
+        self._apiserver = self._child("kube-apiserver", command, {"GOGC": "800", "GOMEMLIMIT": limit})
         command = manager_command(
             self.binaries,
             self.credentials,

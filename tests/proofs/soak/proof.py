@@ -43,6 +43,8 @@ class _Rounds:
 def soak(budget: Budget) -> Result:
     """Run with ``FIVESPOT_SOAK_MACHINES`` machines (1,000); the logs are kept in ``.cache/soak``."""
     size = int(os.environ.get("FIVESPOT_SOAK_MACHINES", "1000"))
+    # At the tests' limit, kube-apiserver would spend its time collecting garbage.
+    os.environ.setdefault("GOMEMLIMIT", "4GiB")
     with Environment() as environment, ExitStack() as stack:
         fleet = SoakFleet(environment, size, stack)
         curves = {name: stack.enter_context(sampled(manager)) for name, manager in fleet.managers.items()}
