@@ -1,88 +1,82 @@
-"""Exposition of metric families with prometheus_client; the only module that imports it."""
+"""Metric families in Prometheus' text format, version 0.0.4.
+
+prometheus_client cannot be imported without its HTTP servers and clients, which take 2 MiB. It renders the metrics of
+programs that have collectors of their own (:mod:`.collectors`), and tests compare this module's output with it.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import re
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate
-from typing import Protocol
+from typing import Final, Literal, NamedTuple
 
-import prometheus_client
-from prometheus_client import CollectorRegistry, ProcessCollector
-from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, HistogramMetricFamily, Metric
-from prometheus_client.registry import Collector
+from .families import CounterFamily, HistogramFamily, MetricFamily, Reading, ReadingFamily
 
-from .families import CounterFamily, GaugeFamily, HistogramFamily, MetricFamily
+__all__ = ["FamilySamples", "samples_of", "text"]
 
-__all__ = ["registry_of", "text"]
+_NOT_FINITE: Final = {"inf": "+Inf", "-inf": "-Inf", "nan": "NaN"}
 
 
-class MetricSource(Protocol):
-    """The families to expose; ``Metrics`` is one."""
+class FamilySamples(NamedTuple):
+    """The values of a family at one instant, which any thread may format."""
 
-    @property
-    def leading(self) -> bool: ...
-
-    def families(self) -> Iterable[MetricFamily]: ...
-
-
-def registry_of(source: MetricSource, *, process: bool) -> CollectorRegistry:
-    """Make a registry that collects the families of ``source``.
-
-    :param process: export CPU, memory and file descriptors of the process as well.
-    """
-    # The *_created samples double the size of a scrape, and common dashboards do not use them.
-    prometheus_client.disable_created_metrics()  # type: ignore[no-untyped-call]
-    registry = CollectorRegistry()
-    registry.register(_Families(source))
-    if process:
-        ProcessCollector(registry=registry)
-    return registry
+    name: str
+    documentation: str
+    type: Literal["counter", "gauge", "histogram"]
+    samples: Sequence[tuple[str, dict[str, str], float]]
+    """The suffix of the name, the labels and the value of each."""
 
 
-def text(metrics: list[Metric]) -> bytes:
-    """Render collected metrics in the text format."""
-    return prometheus_client.generate_latest(_Frozen(metrics))
-
-
-def _metric(family: MetricFamily) -> Metric:
-    name, documentation, labels = family.name, family.documentation, family.labels
+def samples_of(family: MetricFamily) -> FamilySamples:
+    """Read a family. Must be called on the event loop."""
+    labels = [re.sub("^[0-9]|[^A-Za-z0-9_]", "_", label) for label in family.labels]
+    name = re.sub("^[0-9]|[^A-Za-z0-9_:]", "_", family.name)
     if isinstance(family, HistogramFamily):
-        histogram = HistogramMetricFamily(name, documentation, labels=labels)
-        bounds = [*(str(float(bound)) for bound in family.bounds), "+Inf"]
-        for values, child in family.children():
-            histogram.add_metric(values, list(zip(bounds, accumulate(child.counts), strict=True)), child.total)
-        return histogram
-    if isinstance(family, (CounterFamily, GaugeFamily)):
-        counts = isinstance(family, CounterFamily)
-        readings: Iterable[tuple[tuple[str, ...], float]] = ((v, cell.value) for v, cell in family.children())
+        return FamilySamples(name, family.documentation, "histogram", list(_histogram(family, labels)))
+    readings: Iterable[Reading]
+    if isinstance(family, ReadingFamily):
+        counter, readings = family.counter, family.read()
     else:
-        counts, readings = family.counter, family.read()
-    metric = (CounterMetricFamily if counts else GaugeMetricFamily)(name, documentation, labels=labels)
-    for values, value in readings:
-        metric.add_metric(values, value)
-    return metric
+        counter = isinstance(family, CounterFamily)
+        readings = ((values, cell.value) for values, cell in family.children())
+    samples = [("", dict(zip(labels, values, strict=False)), value) for values, value in readings]
+    if counter:
+        return FamilySamples(f"{name.removesuffix('_total')}_total", family.documentation, "counter", samples)
+    return FamilySamples(name, family.documentation, "gauge", samples)
 
 
-class _Families(Collector):
-    def __init__(self, source: MetricSource) -> None:
-        self._source = source
-
-    def describe(self) -> Iterable[Metric]:
-        """Return nothing, so that registering the collector does not collect all samples."""
-        return ()
-
-    def collect(self) -> Iterable[Metric]:
-        leading = self._source.leading
-        for family in self._source.families():
-            if leading or not family.leader_only:
-                metric = _metric(family)
-                if metric.samples:
-                    yield metric
+def _histogram(family: HistogramFamily, names: Sequence[str]) -> Iterator[tuple[str, dict[str, str], float]]:
+    bounds = [*map(_number, family.bounds), "+Inf"]
+    for values, child in family.children():
+        labels = dict(zip(names, values, strict=True))
+        for bound, count in zip(bounds, accumulate(child.counts), strict=True):
+            yield "_bucket", {**labels, "le": bound}, count
+        yield "_count", labels, sum(child.counts)
+        yield "_sum", labels, child.total
 
 
-class _Frozen(Collector):
-    def __init__(self, metrics: list[Metric]) -> None:
-        self._collected = metrics
+def text(families: Iterable[FamilySamples]) -> bytes:
+    """Render the families that have samples."""
+    return b"".join("".join(_lines(family)).encode(errors="replace") for family in families if family.samples)
 
-    def collect(self) -> Iterable[Metric]:
-        return self._collected
+
+def _lines(family: FamilySamples) -> Iterator[str]:
+    yield f"# HELP {family.name} {_escaped(family.documentation)}\n# TYPE {family.name} {family.type}\n"
+    for suffix, labels, value in family.samples:
+        pairs = ",".join([f"{name}={_quoted(labels[name])}" for name in sorted(labels)])
+        braces = f"{{{pairs}}}" if pairs else ""
+        yield f"{family.name}{suffix}{braces} {_number(value)}\n"
+
+
+def _escaped(value: str) -> str:
+    return value.replace("\\", r"\\").replace("\n", r"\n")
+
+
+def _quoted(value: str) -> str:
+    return '"' + _escaped(value).replace('"', r"\"") + '"'
+
+
+def _number(value: float) -> str:
+    written = repr(float(value))
+    return _NOT_FINITE.get(written, written)

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from functools import cached_property
+from functools import partial
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from fivespot.runtime.clock import Offload
 from fivespot.runtime.objects import Resource
 from fivespot.runtime.workqueue.queue import ObservableQueue
 
+from .exposition import samples_of, text
 from .families import CounterFamily, GaugeFamily, HistogramFamily, MetricFamily, Reading, ReadingFamily
+from .process_metrics import process_samples
 
 if TYPE_CHECKING:
     from prometheus_client import CollectorRegistry
@@ -143,6 +145,7 @@ class Metrics:
 
     def __init__(self, *, process: bool = True) -> None:
         self._process = process
+        self._registry: CollectorRegistry | None = None
         self.leading = True
         self._families: dict[str, MetricFamily] = {}
         self._queues: dict[str, PrometheusQueueMetrics] = {}
@@ -195,15 +198,17 @@ class Metrics:
             "rest_client_requests_total", "Requests to the API server by answer.", ("code", "method")
         )
 
-    @cached_property
+    @property
     def registry(self) -> CollectorRegistry:
         """The registry, which accepts further collectors of ``prometheus_client``.
 
-        Imports that library, 4 MB of memory that a process without scrapes does not need.
+        The first use imports that library, which renders all metrics from then on.
         """
-        from .exposition import registry_of  # noqa: PLC0415
+        if self._registry is None:
+            from .collectors import registry_of  # noqa: PLC0415 - megabytes that other programs do not need
 
-        return registry_of(self, process=self._process)
+            self._registry = registry_of(self, process=self._process)
+        return self._registry
 
     # Application metrics --------------------------------------------------------------------------------------
 
@@ -319,23 +324,30 @@ class Metrics:
         return tuple(self._families.values())
 
     def collect(self) -> list[Metric]:
-        """Collect all samples. Must be called on the event loop."""
+        """Collect all samples through :attr:`registry`. Must be called on the event loop."""
         return list(self.registry.collect())
 
     def render(self) -> bytes:
         """Render the text format synchronously."""
-        from .exposition import text  # noqa: PLC0415
-
-        return text(self.collect())
+        _, render = self._scrape()
+        return render()
 
     async def render_with(self, offload: Offload) -> bytes:
         """Render the text format: samples are collected on the loop at one instant; many are formatted off it."""
-        from .exposition import text  # noqa: PLC0415
+        samples, render = self._scrape()
+        return render() if samples <= _FEW_SAMPLES else await offload.run(render)
 
-        metrics = self.collect()
-        if sum(len(metric.samples) for metric in metrics) <= _FEW_SAMPLES:
-            return text(metrics)
-        return await offload.run(text, metrics)
+    def _scrape(self) -> tuple[int, Callable[[], bytes]]:
+        """Collect all samples; return their number and a function that formats them."""
+        if self._registry is not None:
+            from . import collectors  # noqa: PLC0415 - see `registry`
+
+            metrics = self.collect()
+            return sum(len(metric.samples) for metric in metrics), partial(collectors.text, metrics)
+        found = [samples_of(family) for family in self.families() if self.leading or not family.leader_only]
+        if self._process:
+            found += process_samples()
+        return sum(len(family.samples) for family in found), partial(text, found)
 
     def _per_queue(self, field: str) -> Iterable[Reading]:
         return [((name, name), getattr(queue, field)) for name, queue in self._queues.items()]

@@ -32,12 +32,15 @@ NEVER = {
     "aiohttp": "11 MB; only the renewal of OIDC tokens sends requests with it",
     "cel_expr_python": "for the embedded API server",
     "fivespot.ui": "only with --ui",
+    "http.server": "comes with prometheus_client",
     "kubernetes_asyncio": "34 MB of API models; the loader of kubeconfigs is imported without them",
     "matplotlib": "for the timeline",
     "multiprocessing": "nothing runs in processes",
     "opentelemetry": "only where OTEL_* variables ask for traces",
     "prometheus_async": "imports aiohttp",
+    "prometheus_client": "2 MB; for collectors that a program adds",
     "unittest": "for tests",
+    "urllib.request": "comes with prometheus_client",
     "xml": "nothing is XML",
 }
 """Modules that no manager loads, and why."""
@@ -45,13 +48,10 @@ NEVER_IN_A_LIBRARY = {
     "click": "for the command line",
     "email.message": "comes with importlib.metadata",
     "http.client": "the client has its own transport",
-    "http.server": "comes with prometheus_client",
     "importlib.metadata": "with it come zipfile and the mail parser",
-    "prometheus_client": "5 MB; the first scrape imports it",
     "pydantic": "8 MB; only programs that use models need it",
-    "urllib.request": "comes with prometheus_client",
 }
-"""Modules that a program on fivespot.runtime does not load, as long as its metrics are not scraped."""
+"""Modules that a program on fivespot.runtime does not load either."""
 
 _LISTED_AT_EXIT = """
 import atexit, sys
@@ -199,7 +199,6 @@ async def test_a_manager_that_has_done_everything_once_loads_what_it_uses(tmp_pa
                 assert b"fivespot_controller_info" in await answer.read()
             program.terminate()
             modules = await program.modules()
-    assert "prometheus_client" in modules
     assert "pydantic" in modules
     assert {kind for kind, module in SHIPPED.items() if module in modules} == set(REQUIRED), "others have no object"
     assert loaded(modules, NEVER) == {}

@@ -55,8 +55,9 @@ def test_importing_the_runtime_loads_nothing_heavy_even_when_its_names_are_used(
     assert loaded_by("from fivespot.runtime import *") == ""
 
 
-def test_rendering_metrics_loads_their_library_alone() -> None:
-    assert loaded_by("from fivespot.runtime import Metrics; Metrics().render()") == "prometheus_client"
+def test_only_the_registry_of_metrics_loads_their_library() -> None:
+    assert loaded_by("from fivespot.runtime import Metrics; Metrics().render()") == ""
+    assert loaded_by("from fivespot.runtime import Metrics; Metrics().registry") == "prometheus_client"
 
 
 def test_the_names_are_those_that_a_controller_needs() -> None:
