@@ -14,9 +14,10 @@ from fivespot.runtime import Clock, Offload
 from fivespot.runtime.client import Limits, Request
 from fivespot.runtime.client.auth import Credentials
 from fivespot.runtime.client.http import HttpTransport
+from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.errors import ConnectError, DeadlineError, ProtocolError, TransportError
 
-from .credentials import load_access
+from .credentials import load_access, trusts_system
 from .query import LARGEST_RESPONSE, QUERY_FAILED, QUERY_SECONDS, Failure, Query, Reading, parameters, read_response
 
 __all__ = ["PrometheusClient", "QueryClient"]
@@ -42,6 +43,9 @@ class PrometheusClient:
 
     def __init__(self, endpoint: PrometheusEndpoint, clock: Clock, offload: Offload) -> None:
         self._clock = clock
+        if not trusts_system(endpoint):
+            # The few files of a Secret are in memory (tmpfs), so reading them needs no thread.
+            offload = InlineOffload()
         credentials = Credentials(lambda *_: load_access(endpoint), clock=clock, offload=offload)
         self._transport = HttpTransport(credentials, user_agent=f"fivespot/{__version__}")
         self._logged = ""

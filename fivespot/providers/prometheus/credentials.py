@@ -13,7 +13,7 @@ from fivespot.runtime.client.auth import Access, digest_files
 from fivespot.runtime.client.proxy import proxy_from_environment
 from fivespot.runtime.client.tls import client_context
 
-__all__ = ["load_access"]
+__all__ = ["load_access", "trusts_system"]
 
 _TLS_FILES: Final = ("ca.crt", "tls.crt", "tls.key")
 _FILES: Final = (*_TLS_FILES, "token", "username", "password")
@@ -53,6 +53,12 @@ def load_access(endpoint: PrometheusEndpoint) -> Access:
         tls_identity=tls_identity,
         source=f"Prometheus endpoint {endpoint.name}",
     )
+
+
+def trusts_system(endpoint: PrometheusEndpoint) -> bool:
+    """Whether :func:`load_access` has to parse the system's CA certificates."""
+    folder = endpoint.credentials
+    return endpoint.url.startswith("https:") and (folder is None or not os.access(folder / "ca.crt", os.F_OK))
 
 
 def _authorization(files: dict[str, Path]) -> str:

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import json
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -15,7 +16,7 @@ from fivespot.providers.prometheus.credentials import load_access
 from fivespot.providers.prometheus.query import Failure, Query, Reading, Sample, parameters
 from fivespot.providers.settings import PrometheusEndpoint
 from fivespot.runtime import ConfigError, SystemClock
-from fivespot.runtime.clock import ThreadOffload
+from fivespot.runtime.clock import InlineOffload, ThreadOffload
 
 SECRET = "s3cr3t"
 
@@ -82,6 +83,27 @@ async def test_a_bad_response_is_a_short_failure_that_reveals_nothing(response: 
 async def test_a_query_is_repeated_once_when_its_connection_is_closed() -> None:
     assert isinstance(await ask(b"", vector(FRESH)), Sample)
     assert isinstance(await ask(b"", b"", vector(FRESH)), Failure)
+
+
+@pytest.mark.parametrize(
+    ("scheme", "file", "threads"), [("http", "", 0), ("https", "ca.crt", 0), ("https", "token", 1)]
+)
+async def test_only_the_systems_certificates_are_loaded_in_a_thread(
+    scheme: str, file: str, threads: int, tmp_path: Path
+) -> None:
+    offloaded = []
+
+    class Counted(InlineOffload):
+        async def run(self, fn: Any, /, *args: Any, **kwargs: Any) -> Any:
+            offloaded.append(fn)
+            return fn(*args, **kwargs)
+
+    (tmp_path / file).touch()
+    endpoint = PrometheusEndpoint("default", f"{scheme}://127.0.0.1:1", tmp_path if file else None)
+    asking = client.PrometheusClient(endpoint, SystemClock(), Counted())
+    await asking.query(Query("default", "jobs"))
+    await asking.close()
+    assert len(offloaded) == threads
 
 
 async def test_a_response_without_end_is_cut_off_by_size_or_time(monkeypatch: pytest.MonkeyPatch) -> None:
