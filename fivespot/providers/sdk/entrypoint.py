@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-import platform
+import socket
 import sys
 from collections.abc import Sequence
 from functools import partial
@@ -59,7 +59,7 @@ def run(
         event_loop = EVENT_LOOP.read(os.environ)
         if settings is None:
             # Outside a pod nothing promises that the host's name is ours alone.
-            identity = f"{platform.node()}_{int(system_random().random() * 2**48):012x}"
+            identity = f"{socket.gethostname()}_{int(system_random().random() * 2**48):012x}"
             pod = in_pod(os.environ, kubeconfig)
             names = [provider.name for provider in providers]
             settings = program_settings(os.environ, names, in_cluster=pod, identity=identity)

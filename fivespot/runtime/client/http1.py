@@ -23,7 +23,7 @@ from .transport import Limits
 
 __all__ = ["Http1Connection", "ReceiveBuffer"]
 
-_RECEIVE_BYTES: Final = 256 * 1024
+_RECEIVE_BYTES: Final = 64 * 1024
 _PAUSE_BYTES: Final = 512 * 1024
 """Undelivered bytes of a streamed response at which the connection stops reading."""
 _SLICE: Final = 32 * 1024

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
-import platform
 import signal
+import socket
 import sys
 from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -169,7 +169,7 @@ async def open_manager(
             clock=clock,
             rng=rng,
             offload=offload,
-            controllers=ControllerSettings(namespaces=chosen, instance=platform.node()),
+            controllers=ControllerSettings(namespaces=chosen, instance=socket.gethostname()),
             settings=settings,
             tracer=tracer if tracer is not None else tracer_from(os.environ),
         )
