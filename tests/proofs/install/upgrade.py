@@ -19,7 +19,13 @@ from .pod import Unpacked
 
 _RELEASE = "e6f5733"
 """The commit of release 0.1.0."""
-_RECIPE = ("Containerfile", "hatch_build.py", "requirements/build.txt", "tools/release/rootfs.sh")
+_RECIPE = (
+    "Containerfile",
+    "hatch_build.py",
+    "requirements/build.txt",
+    "tools/release/bytecode.py",
+    "tools/release/rootfs.sh",
+)
 _NEW = {"image": {"tag": "new"}}
 _OLD = {"image": {"tag": "0.1.0"}, "metrics": {"secure": False}, "admissionPolicies": {"required": False}}
 """0.1.0 has the flag of neither setting."""
