@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Callable, Mapping
-from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final, Generic, TypeVar
 
@@ -25,16 +24,16 @@ from fivespot.runtime import (
 )
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import decode, members
-from fivespot.runtime.workqueue import Backoff
 
 from .context import Context, NoDependencies
 from .decider import Decider, DecisionFailure, PreparedSpec
 from .definition import Provider
 from .dependencies import Dependencies
 from .due_batch import DueBatch
-from .object_state import MESSAGE_WRITE_INTERVAL, Decision, ObjectState
+from .object_state import Decision, ObjectState
 from .override_spec import read_records
 from .overrides import OverrideOutcome, apply_overrides
+from .requeue_delays import RequeueDelays
 from .status import (
     INVALID_SPEC,
     broken_status,
@@ -51,15 +50,6 @@ from .work_budget import WorkBudget
 from .write_trouble import Contest, UnwrittenStatus
 
 __all__ = ["ProviderReconciler"]
-
-LONGEST_SLEEP: Final = 43_200.0
-"""Seconds after which even a quiet schedule is decided again. A change of the wall clock is noticed elsewhere; this is
-for events of decisions, which may look back for a day."""
-UNWRITTEN_RETRY: Final = 30.0
-"""Seconds until an object is looked at again whose status was not written because it had changed or was gone."""
-_MARGIN: Final = 0.001
-_DECISION_RETRIES: Final = Backoff(base=1.0, cap=300.0)
-"""Between decisions that fail."""
 
 _log = structlog.get_logger("fivespot.provider")
 
@@ -89,7 +79,7 @@ class ProviderReconciler(Generic[Spec]):
         self._provider = provider
         self._get = get
         self._clock = context.clock
-        self._rng = context.rng
+        self._delays = RequeueDelays(context.clock, context.rng, provider.poll)
         self._plans = context.plans if context.settings.dry_run else None
         self._dependencies = dependencies
         self._decider = Decider(provider)
@@ -137,7 +127,7 @@ class ProviderReconciler(Generic[Spec]):
             if self._dependencies is not None:
                 self._dependencies.forget(key)
             written = await self._not_ready(key, obj, status, failure, now)
-            waits = [self._another_look()] if written is Written.OUTDATED else self._held(state)
+            waits = [self._delays.after_outdated_write()] if written is Written.OUTDATED else self._delays.held(state)
             return Result(requeue_after=min(waits, default=None), phase="Invalid")
         base, now = await self._base(key, state, status, now)
         if self._provider.review is not None and isinstance(base, Verdict):
@@ -149,9 +139,11 @@ class ProviderReconciler(Generic[Spec]):
             return await self._failed(key, obj, status, state, base, outcome, now)
         verdict = outcome.verdict
         if await self._decided(key, obj, status, verdict, outcome, now, base) is Written.OUTDATED:
-            return Result(requeue_after=self._another_look())
+            return Result(requeue_after=self._delays.after_outdated_write())
+        if self._due is not None and isinstance(base, Verdict):
+            self._due.add(key, base.until)
         return Result(
-            requeue_after=self._sleep(key, state, verdict, outcome, base),
+            requeue_after=self._delays.after_verdict(state, verdict, outcome, base),
             phase="Active" if verdict.active else "Inactive",
         )
 
@@ -325,14 +317,11 @@ class ProviderReconciler(Generic[Spec]):
         outcome: OverrideOutcome,
         now: datetime,
     ) -> Result:
-        assert state.failing is not None
-        quiet = state.failing[1] + failure.patience - self._clock.monotonic()
-        if quiet > 0:
-            waits = [quiet + _MARGIN, self._retry(state, failure), *_seconds(now, outcome.again)]
-            return Result(requeue_after=min(waits), phase="Failed")
-        await self._not_ready(key, obj, status, failure, now, outcome)
-        waits = [self._retry(state, failure), *_seconds(now, outcome.again), *self._held(state)]
-        return Result(requeue_after=min(waits), phase="Failed")
+        wait = self._delays.before_report(state, failure, outcome, now)
+        if wait is None:
+            await self._not_ready(key, obj, status, failure, now, outcome)
+            wait = self._delays.after_failure(state, failure, outcome, now)
+        return Result(requeue_after=wait, phase="Failed")
 
     async def _not_ready(
         self,
@@ -360,48 +349,6 @@ class ProviderReconciler(Generic[Spec]):
             for note in outcome.notes:
                 self._writer.record(obj, note)
         return written
-
-    # Waiting -----------------------------------------------------------------------------------------------------
-
-    def _sleep(
-        self, key: Key, state: ObjectState, verdict: Verdict, outcome: OverrideOutcome, base: Verdict | DecisionFailure
-    ) -> float:
-        """Seconds until the next run; instants are on the wall clock, which is read again after the write."""
-        now = self._clock.now()
-        waits = [
-            LONGEST_SLEEP * self._rng.uniform(0.5, 1.0),
-            *_seconds(now, verdict.until),
-            *_seconds(now, outcome.again),
-        ]
-        if isinstance(base, DecisionFailure):
-            waits.append(self._retry(state, base))
-        else:
-            if self._due is not None:
-                self._due.add(key, base.until)
-            waits += _seconds(now, base.again)
-            if outcome.overridden:
-                waits += _seconds(now, base.until)
-        waits += self._held(state)
-        if state.message_pending:
-            waits.append((1.0 - state.message_budget[0]) * MESSAGE_WRITE_INTERVAL + _MARGIN)
-        if self._provider.poll is not None:
-            waits.append(self._provider.poll * self._rng.uniform(0.9, 1.1))
-        return min(waits)
-
-    def _held(self, state: ObjectState) -> list[float]:
-        """Seconds until a status that was held back is written, if one was."""
-        until = state.held_until
-        return [max(until - self._clock.monotonic(), 0.0) + _MARGIN] if until is not None else []
-
-    def _another_look(self) -> float:
-        """Seconds until the next run after a status that was not written, should the change that is due not arrive."""
-        return UNWRITTEN_RETRY * self._rng.uniform(0.8, 1.2)
-
-    def _retry(self, state: ObjectState, failure: DecisionFailure) -> float:
-        if failure.retry is not None:
-            return max(failure.retry, _MARGIN) * self._rng.uniform(0.8, 1.2)
-        slowest = max(_DECISION_RETRIES.cap, self._provider.poll or 0.0)
-        return replace(_DECISION_RETRIES, cap=slowest).delay(state.failures, self._rng)
 
     def _forget(self, key: Key) -> None:
         self._states.pop(key, None)
@@ -442,7 +389,3 @@ def _spec(raw: msgspec.Raw) -> Mapping[str, Any]:
         # A spec that is no object has no fields; the model says which ones are missing.
         return {}
     return decode(_mapping, raw)
-
-
-def _seconds(now: datetime, instant: datetime | None) -> list[float]:
-    return [max((instant - now).total_seconds(), 0.0) + _MARGIN] if instant is not None else []

@@ -1,8 +1,9 @@
 """Controllers: sources, work queue, and runs of a reconciler."""
 
-from .controller import Controller, ControllerMetrics
+from .controller import Controller
 from .finalizers import ensure_finalizer, remove_finalizer
 from .reconciler import DONE, Reconciler, Result, reconcile_id
+from .runner import ControllerMetrics
 from .sources import InformerSource, KindSource, Source
 from .triggers import (
     Mapper,

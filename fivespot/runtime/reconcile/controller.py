@@ -6,54 +6,25 @@ import asyncio
 import math
 from collections.abc import Callable
 from contextvars import Context, copy_context
-from typing import Final, Protocol
+from typing import Final
 
 import structlog
 
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import (
-    ApiError,
-    ConflictError,
-    ConnectError,
-    FivespotError,
-    NotLeaderError,
     QueueShutDownError,
-    StaleReadError,
-    TerminalError,
 )
 from fivespot.runtime.objects import Change, GroupKind, Key, KindState, Resource, current_writer
 from fivespot.runtime.telemetry import NULL_TRACER, Tracer
 from fivespot.runtime.telemetry.logs import traceback_text
 from fivespot.runtime.workqueue import Backoff, QueueMetrics, WorkQueue
 
-from .reconciler import Reconciler, Result, new_reconcile_id, reconcile_id
+from .reconciler import Reconciler
+from .runner import ControllerMetrics, ReconcileRunner
 from .sources import InformerSource, KindSource, Source, SourceInformer, SourceKinds
 from .triggers import Mapper, Predicate, enqueue_self
 
-__all__ = ["Controller", "ControllerMetrics"]
-
-
-class ControllerMetrics(Protocol):
-    """Receives the events of one controller, with the meaning of controller-runtime's metrics.
-
-    All methods are called on the loop, must not block and must not raise.
-    """
-
-    def result(self, result: str, seconds: float, /) -> None:
-        """A run ended after so many seconds (``controller_runtime_reconcile_total``, ``_time_seconds``).
-
-        ``success``, ``requeue_after``, ``requeue``, ``error`` or ``terminal`` (an error that is not retried). A run
-        that is cancelled because the controller stops has no result.
-        """
-        ...
-
-    def active(self, change: int, /) -> None:
-        """A worker became busy (+1) or free (-1) (``controller_runtime_active_workers``)."""
-        ...
-
-    def workers(self, count: int, /) -> None:
-        """Return the limit of concurrent runs (``controller_runtime_max_concurrent_reconciles``)."""
-        ...
+__all__ = ["Controller"]
 
 
 _log = structlog.get_logger(__name__)
@@ -63,13 +34,6 @@ _REASONS_SHOWN = 5
 INITIAL_PRIORITY: Final = -100
 """Priority of keys that are wanted because of objects that existed before the start, as in controller-runtime: a new
 object does not wait behind thousands of old ones. A priority from the controller's own function takes its place."""
-
-
-def leaf_errors(error: BaseException) -> list[BaseException]:
-    """The errors inside nested exception groups; the error itself if it is no group."""
-    if isinstance(error, BaseExceptionGroup):
-        return [leaf for inner in error.exceptions for leaf in leaf_errors(inner)]
-    return [error]
 
 
 class Controller:
@@ -124,14 +88,20 @@ class Controller:
         self.workers = workers
         self.order = order
         self.queue: WorkQueue[Key] = WorkQueue(name, clock=clock, rng=rng, backoff=backoff, metrics=queue_metrics)
-        self._reconciler = reconciler
+        self._runner = ReconcileRunner(
+            name,
+            reconciler,
+            self.queue,
+            self._priority_of,
+            clock=clock,
+            rng=rng,
+            timeout=timeout,
+            metrics=metrics,
+            tracer=tracer,
+        )
         self._clock = clock
-        self._rng = rng
-        self._timeout = timeout
         self._start_within = start_within
         self._priority = priority
-        self._metrics = metrics
-        self._tracer = tracer
         self._sources: list[Source] = []
         self._attached = False
         self._running = False
@@ -324,7 +294,7 @@ class Controller:
                     # Workers start on demand: one for each waiting key, and one to wait for the next.
                     while self._started < self.workers and self._started <= self._busy + len(self.queue):
                         _ = self._start_worker(group, context)
-                    await self._run(key)
+                    await self._runner.run(key)
                 finally:
                     self._busy -= 1
                     self.queue.done(key)
@@ -349,107 +319,6 @@ class Controller:
         # Runs of the first pass may enqueue others, of objects that depend on them.
         if not self._first_pass and not self._busy and not len(self.queue):
             self._first_pass, self._first_pass_over = None, True
-
-    async def _run(self, key: Key) -> None:
-        # Bound to the worker's context until its next run; tasks that the run starts inherit it.
-        run_id = new_reconcile_id(self._rng)
-        reconcile_id.set(run_id)
-        structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name, reconcile_id=run_id)
-        metrics = self._metrics
-        if metrics is None:
-            await self._attempt(key, run_id)
-            return
-        started = self._clock.monotonic()
-        metrics.active(1)
-        try:
-            outcome = await self._attempt(key, run_id)
-            metrics.result(outcome, self._clock.monotonic() - started)
-        finally:
-            metrics.active(-1)
-
-    async def _attempt(self, key: Key, run_id: str) -> str:
-        """Run the reconciler once and requeue the key as needed; return the result for the metrics."""
-        limit = asyncio.timeout(self._timeout)
-        try:
-            async with limit:
-                with self._tracer.span(
-                    "reconcile", controller=self.name, namespace=key.namespace, name=key.name, reconcile_id=run_id
-                ):
-                    result = await self._reconciler.reconcile(key)
-            return self._succeeded(key, result)
-        except asyncio.CancelledError as error:
-            if self.queue.closed:
-                raise
-            # This worker is not being stopped: the reconciler awaited something that was cancelled from elsewhere. If
-            # the error passed, the worker would end and its task group would treat that as intended.
-            return self._failed(key, run_id, error, self._cut_off(limit) or "something awaited was cancelled")
-        except TimeoutError as error:
-            return self._failed(key, run_id, error, self._cut_off(limit))
-        except Exception as error:
-            # A reconciler is user code and may raise anything. The error is logged, the key is retried and other keys
-            # continue.
-            if all(isinstance(leaf, TerminalError) for leaf in leaf_errors(error)):
-                self.queue.forget(key)
-                text = "reconcile failed, will be retried after a change"
-                self._log_failure("error", text, key, run_id, error, "")
-                return "terminal"
-            return self._failed(key, run_id, error, "")
-
-    def _cut_off(self, limit: asyncio.Timeout) -> str:
-        return f"the run took longer than {self._timeout:g} s" if limit.expired() else ""
-
-    def _succeeded(self, key: Key, result: Result) -> str:
-        after = result.requeue_after
-        self.queue.forget(key)
-        if after is None or after == math.inf:
-            return "success"
-        self.enqueue(key, after=after)
-        return "requeue_after" if after > 0 else "requeue"
-
-    def _failed(self, key: Key, run_id: str, error: BaseException, words: str) -> str:
-        leaves = leaf_errors(error)
-        asked = max((leaf.retry_after or 0.0 for leaf in leaves if isinstance(leaf, ApiError)), default=0.0)
-        wait = self.queue.add_rate_limited(
-            key,
-            priority=self._priority_of(key),
-            at_least=asked,
-            unreached=all(isinstance(leaf, ConnectError) for leaf in leaves),
-        )
-        # A lost race is routine; an error of the API is a warning; anything else is a bug.
-        if all(isinstance(leaf, (ConflictError, StaleReadError, NotLeaderError)) for leaf in leaves):
-            level = "info"
-        elif all(isinstance(leaf, (FivespotError, TimeoutError)) for leaf in leaves):
-            level = "warning"
-        else:
-            level = "error"
-        self._log_failure(
-            level,
-            "reconcile failed",
-            key,
-            run_id,
-            error,
-            words,
-            attempt=self.queue.failures(key),
-            retry_in=round(wait, 3),
-        )
-        return "error"
-
-    def _log_failure(
-        self, level: str, event: str, key: Key, run_id: str, error: BaseException, words: str, **fields: object
-    ) -> None:
-        leaves = leaf_errors(error)
-        expected = all(isinstance(leaf, (FivespotError, TimeoutError, asyncio.CancelledError)) for leaf in leaves)
-        getattr(_log, level)(
-            event,
-            controller=self.name,
-            namespace=key.namespace,
-            name=key.name,
-            reconcile_id=run_id,
-            error=words or "; ".join(str(leaf) for leaf in leaves),
-            error_type=", ".join(dict.fromkeys(type(leaf).__name__ for leaf in leaves)),
-            **fields,
-            **({} if expected else {"exception": traceback_text(error)}),
-        )
 
     # Internals
 

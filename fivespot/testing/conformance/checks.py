@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from fivespot.api.names import LABEL_CLUSTERCTL_MOVE, PROVIDER_GROUP
 from fivespot.runtime import InvalidError, Key
 from fivespot.runtime.objects import parse_rfc3339, rfc3339
 
@@ -16,29 +15,23 @@ from .harness import FINALIZER, Harness, InconclusiveError, NoVerdictError, Viol
 from .history import ObjectHistory, Observation, StatusWrite, brief
 
 __all__ = [
-    "check_active_required",
     "check_boundary",
     "check_deletion",
     "check_flip",
     "check_foreign_conditions",
     "check_invalid_spec",
     "check_isolation",
-    "check_move_label",
     "check_ready",
     "check_recovers",
     "check_recreated",
     "check_restart",
-    "check_served",
     "check_status_restored",
-    "check_status_subresource",
     "check_steady",
     "check_verdict",
     "check_verdict_held",
     "check_write_loop",
 ]
 
-_DEFAULTED_KINDS: Final = frozenset({"TimeBasedSpotSchedule", "CapitalMarketsSchedule"})
-"""Kinds that keep the default of status.active for compatibility with the existing 5-Spot."""
 _SECOND: Final = 1.1
 """Seconds after which a timestamp with whole seconds differs."""
 _GRACE: Final = 1.0
@@ -60,73 +53,6 @@ _FOREIGN: Final = {
     "message": "written by another controller",
     "lastTransitionTime": "2026-01-01T00:00:00Z",
 }
-
-
-# -- the kind ------------------------------------------------------------------------------------------------------
-
-
-async def check_served(harness: Harness) -> str:
-    resource = harness.resource
-    if resource.group != PROVIDER_GROUP:
-        raise ViolationError(f"its group is {resource.group}, so no ScheduledMachine can reference it")
-    if not resource.namespaced:
-        raise ViolationError(f"{resource.kind} is cluster-scoped")
-    if harness.definition is None:
-        return f"served as {resource}; its CustomResourceDefinition cannot be read"
-    conditions = (harness.definition.get("status") or {}).get("conditions") or ()
-    states = {entry.get("type"): entry.get("status") for entry in conditions}
-    if states.get("Established") != "True":
-        raise ViolationError(f"{resource.qualified} is not Established")
-    if harness.definition["metadata"].get("deletionTimestamp"):
-        raise ViolationError(f"{resource.qualified} is being deleted")
-    return f"served as {resource}"
-
-
-async def check_status_subresource(harness: Harness) -> None:
-    for version in _versions(harness):
-        if "status" not in (version.get("subresources") or {}):
-            raise ViolationError(f"version {version['name']} has no status subresource")
-
-
-async def check_active_required(harness: Harness) -> str | None:
-    note = None
-    for version in _versions(harness):
-        where = f"status.active of version {version['name']}"
-        schema = (version.get("schema") or {}).get("openAPIV3Schema") or {}
-        status = (schema.get("properties") or {}).get("status") or {}
-        if "default" in status:
-            raise ViolationError(f"status of version {version['name']} has a default: {status['default']!r}")
-        active = (status.get("properties") or {}).get("active")
-        if active is None:
-            preserved = any(part.get("x-kubernetes-preserve-unknown-fields") for part in (status, schema))
-            if not preserved:
-                raise ViolationError(f"{where} is not in the schema, so the API server drops it")
-            raise ViolationError(f"{where} is not in the schema, so it may be absent or no boolean")
-        if active.get("type") != "boolean":
-            raise ViolationError(f"{where} has the type {active.get('type')!r} in the schema")
-        if "default" in active:
-            if harness.resource.kind not in _DEFAULTED_KINDS:
-                raise ViolationError(f"{where} has the default {active['default']!r}")
-            note = f"{where} keeps its default for compatibility"
-        elif "active" not in (status.get("required") or ()):
-            raise ViolationError(f"{where} is not required")
-    return note
-
-
-async def check_move_label(harness: Harness) -> None:
-    labels = _definition(harness)["metadata"].get("labels") or {}
-    if LABEL_CLUSTERCTL_MOVE not in labels and f"{LABEL_CLUSTERCTL_MOVE}-hierarchy" not in labels:
-        raise ViolationError(f"the CustomResourceDefinition has no label {LABEL_CLUSTERCTL_MOVE}")
-
-
-def _definition(harness: Harness) -> Mapping[str, Any]:
-    if harness.definition is None:
-        raise InconclusiveError("the CustomResourceDefinition cannot be read")
-    return harness.definition
-
-
-def _versions(harness: Harness) -> list[Mapping[str, Any]]:
-    return [version for version in _definition(harness)["spec"]["versions"] if version.get("served")]
 
 
 # -- verdicts ------------------------------------------------------------------------------------------------------

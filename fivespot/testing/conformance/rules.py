@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Final, TypeAlias
 
-from . import checks, invariants, surroundings
+from . import checks, crd_checks, invariants, surroundings
 from .harness import Harness
 from .history import Observation
 from .invariants import check_histories
@@ -71,7 +71,7 @@ RULES: Final = (
         "Install a CustomResourceDefinition of that kind in the group spotschedules.5spot.finos.org with "
         "scope: Namespaced, and wait until it is Established.",
         CheckPhase.KIND,
-        checks.check_served,
+        crd_checks.check_served,
     ),
     ConformanceRule(
         "status-subresource",
@@ -80,7 +80,7 @@ RULES: Final = (
         "Add subresources: {status: {}} to every version, so that users who may edit a schedule cannot write its "
         "verdict.",
         CheckPhase.KIND,
-        checks.check_status_subresource,
+        crd_checks.check_status_subresource,
     ),
     ConformanceRule(
         "active-required",
@@ -89,7 +89,7 @@ RULES: Final = (
         "Declare status.active as type: boolean, list it under required of status, and give it no default: with one, "
         "a status write without it deletes machines.",
         CheckPhase.KIND,
-        checks.check_active_required,
+        crd_checks.check_active_required,
     ),
     ConformanceRule(
         "move-label",
@@ -97,7 +97,7 @@ RULES: Final = (
         "B6.3",
         'Put the label clusterctl.cluster.x-k8s.io/move: "" on the CustomResourceDefinition.',
         CheckPhase.KIND,
-        checks.check_move_label,
+        crd_checks.check_move_label,
         required=False,
     ),
     ConformanceRule(

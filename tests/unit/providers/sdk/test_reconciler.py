@@ -295,7 +295,7 @@ async def test_a_clock_that_is_set_is_noticed_though_a_check_of_it_was_interrupt
 async def test_a_steady_provider_wakes_up_seldom_and_writes_nothing(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("fivespot.providers.sdk.reconciler.LONGEST_SLEEP", 7200.0)
+    monkeypatch.setattr("fivespot.providers.sdk.requeue_delays.LONGEST_SLEEP", 7200.0)
     for number in range(20):
         stage.apply(BELLS, f"bell-{number}", rings(days=90))
     async with on_stage(stage, BELL) as context:

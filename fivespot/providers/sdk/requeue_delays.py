@@ -1,0 +1,91 @@
+"""The seconds until a schedule is reconciled again."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Final
+
+from fivespot.runtime import Clock, Random
+from fivespot.runtime.workqueue import Backoff
+
+from .decider import DecisionFailure
+from .object_state import MESSAGE_WRITE_INTERVAL, ObjectState
+from .overrides import OverrideOutcome
+from .verdict import Verdict
+
+__all__ = ["RequeueDelays"]
+
+LONGEST_SLEEP: Final = 43_200.0
+"""Seconds after which even a quiet schedule is decided again. A change of the wall clock is noticed elsewhere; this is
+for events of decisions, which may look back for a day."""
+_OUTDATED_RETRY: Final = 30.0
+_SLOWEST_RETRY: Final = 300.0
+_MARGIN: Final = 0.001
+
+
+class RequeueDelays:
+    """Computes the delay for each way in which a run can end.
+
+    :param poll: the provider's polling interval in seconds, if it has one.
+    """
+
+    def __init__(self, clock: Clock, rng: Random, poll: float | None) -> None:
+        self._clock = clock
+        self._rng = rng
+        self._poll = poll
+        self._backoff = Backoff(base=1.0, cap=max(_SLOWEST_RETRY, poll or 0.0))
+
+    def after_verdict(
+        self, state: ObjectState, verdict: Verdict, outcome: OverrideOutcome, base: Verdict | DecisionFailure
+    ) -> float:
+        """Return the delay until the verdict may change. Reads the wall clock again, because the write took time."""
+        now = self._clock.now()
+        waits = [
+            LONGEST_SLEEP * self._rng.uniform(0.5, 1.0),
+            *_seconds(now, verdict.until),
+            *_seconds(now, outcome.again),
+        ]
+        if isinstance(base, DecisionFailure):
+            waits.append(self._retry(state, base))
+        else:
+            waits += _seconds(now, base.again)
+            if outcome.overridden:
+                waits += _seconds(now, base.until)
+        waits += self.held(state)
+        if state.message_pending:
+            waits.append((1.0 - state.message_budget[0]) * MESSAGE_WRITE_INTERVAL + _MARGIN)
+        if self._poll is not None:
+            waits.append(self._poll * self._rng.uniform(0.9, 1.1))
+        return min(waits)
+
+    def before_report(
+        self, state: ObjectState, failure: DecisionFailure, outcome: OverrideOutcome, now: datetime
+    ) -> float | None:
+        """Return the delay after a failure that is too recent to report; None once its patience has run out."""
+        assert state.failing is not None
+        quiet = state.failing[1] + failure.patience - self._clock.monotonic()
+        return min(quiet + _MARGIN, self._retry(state, failure), *_seconds(now, outcome.again)) if quiet > 0 else None
+
+    def after_failure(
+        self, state: ObjectState, failure: DecisionFailure, outcome: OverrideOutcome, now: datetime
+    ) -> float:
+        """Return the delay after a failure that was reported."""
+        return min([self._retry(state, failure), *_seconds(now, outcome.again), *self.held(state)])
+
+    def after_outdated_write(self) -> float:
+        """Return the delay after a write to an object that had changed, in case its watch event never arrives."""
+        return _OUTDATED_RETRY * self._rng.uniform(0.8, 1.2)
+
+    def held(self, state: ObjectState) -> list[float]:
+        """Return the delay until a status that was held back is written; empty if none was."""
+        until = state.held_until
+        return [max(until - self._clock.monotonic(), 0.0) + _MARGIN] if until is not None else []
+
+    def _retry(self, state: ObjectState, failure: DecisionFailure) -> float:
+        if failure.retry is not None:
+            return max(failure.retry, _MARGIN) * self._rng.uniform(0.8, 1.2)
+        return self._backoff.delay(state.failures, self._rng)
+
+
+def _seconds(now: datetime, instant: datetime | None) -> list[float]:
+    return [max((instant - now).total_seconds(), 0.0) + _MARGIN] if instant is not None else []
