@@ -17,8 +17,8 @@ from fivespot.runtime.crd import matches
 __all__ = [
     "LONGEST_CHAIN",
     "KindName",
+    "LocalReference",
     "ObjectName",
-    "ScheduleReference",
     "Target",
     "entries",
     "no_verdict",
@@ -56,7 +56,7 @@ ObjectName = Annotated[
 ]
 
 
-class ScheduleReference(ApiModel):
+class LocalReference(ApiModel):
     """Another schedule of the namespace."""
 
     EXAMPLE: ClassVar[str] = "{kind: TimeBasedSpotSchedule, name: office-hours}"

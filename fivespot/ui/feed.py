@@ -16,7 +16,7 @@ import msgspec
 from .history import record, tail
 from .rows import MachineRow, Removed, Row, ScheduleRow
 
-__all__ = ["TOMBSTONES", "Entry", "Feed", "Scope"]
+__all__ = ["TOMBSTONES", "Feed", "FeedEntry", "Scope"]
 
 TOMBSTONES: Final = 1000
 """Deletions that are remembered. A reader that has missed more starts over."""
@@ -29,7 +29,7 @@ class Scope(NamedTuple):
     resource: str
 
 
-class Entry(msgspec.Struct, frozen=True, gc=False):
+class FeedEntry(msgspec.Struct, frozen=True, gc=False):
     """A row with its place in the feed."""
 
     revision: int
@@ -55,7 +55,7 @@ class Feed:
         self.revision = 0
         self.floor = 0
         self.scopes: Counter[Scope] = Counter()
-        self._entries: dict[str, Entry] = {}
+        self._entries: dict[str, FeedEntry] = {}
         self._tombstones: OrderedDict[str, None] = OrderedDict()
 
     def put(self, scope: Scope, row: Row, now: int = 0) -> None:
@@ -71,7 +71,7 @@ class Feed:
         if old is not None:
             self._drop(row.id)
         self.revision += 1
-        self._entries[row.id] = Entry(self.revision, scope, row, history)
+        self._entries[row.id] = FeedEntry(self.revision, scope, row, history)
 
     def remove(self, row_id: str) -> None:
         """Replace a row, if there is one, by a tombstone."""
@@ -83,11 +83,11 @@ class Feed:
         if len(self._tombstones) > TOMBSTONES:
             self.floor = self._drop(next(iter(self._tombstones))).revision
 
-    def after(self, revision: int) -> list[Entry]:
+    def after(self, revision: int) -> list[FeedEntry]:
         """Return the entries that changed after a revision, newest first."""
         return list(takewhile(lambda entry: entry.revision > revision, reversed(self._entries.values())))
 
-    def _drop(self, row_id: str) -> Entry:
+    def _drop(self, row_id: str) -> FeedEntry:
         entry = self._entries.pop(row_id)
         self._tombstones.pop(row_id, None)
         self.scopes[entry.scope] -= 1

@@ -20,7 +20,7 @@ from fivespot.runtime import Clock, Key, Object, Offload
 
 from .feed import Feed, Scope
 from .outlook import no_outlook, outlook, outlook_id
-from .rows import Outlook, ScheduleRow, forecast_inputs, schedule_id
+from .rows import RowOutlook, ScheduleRow, forecast_inputs, schedule_id
 
 __all__ = ["Forecaster"]
 
@@ -115,7 +115,7 @@ class Forecaster:
         self._due.update((key, None) for key, referred in self._referred.items() if row_id in referred)
         self._work.set()
 
-    async def _compute(self, row: ScheduleRow) -> Outlook:
+    async def _compute(self, row: ScheduleRow) -> RowOutlook:
         if not self.reads(row.kind):
             return no_outlook(row, f"{row.kind} announces only its next change")
         over = threading.Event()

@@ -23,7 +23,7 @@ from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import ConfigError
 from fivespot.schedule import load_zone
 
-from .rows import Mark, Outlook, ScheduleRow, text
+from .rows import Mark, RowOutlook, ScheduleRow, text
 
 __all__ = ["no_outlook", "outlook", "outlook_id"]
 
@@ -48,9 +48,9 @@ def outlook_id(row_id: str) -> str:
     return f"{row_id}/outlook"
 
 
-def no_outlook(row: ScheduleRow, why: str) -> Outlook:
+def no_outlook(row: ScheduleRow, why: str) -> RowOutlook:
     """Return the outlook of a schedule of which only its status is known."""
-    return Outlook(outlook_id(row.id), 0, why, ())
+    return RowOutlook(outlook_id(row.id), 0, why, ())
 
 
 def outlook(
@@ -59,7 +59,7 @@ def outlook(
     providers: Mapping[str, Provider[Any]],
     now: datetime,
     out_of_time: Callable[[], bool],
-) -> Outlook:
+) -> RowOutlook:
     """Compute the outlook of a schedule.
 
     :param objects: the schedule, then those that it refers to, and the grants that it needs.
@@ -101,7 +101,7 @@ def outlook(
         *_special_days(spec, almanac, zone, now.date()),
         *_freezes_and_horizon(forecast, almanac, end),
     ]
-    return Outlook(
+    return RowOutlook(
         id=outlook_id(row.id),
         end=int(end.timestamp()),
         beyond=beyond,

@@ -26,9 +26,9 @@ __all__ = [
     "STATUS_ONLY",
     "MachineRow",
     "Mark",
-    "Outlook",
     "Removed",
     "Row",
+    "RowOutlook",
     "ScheduleRow",
     "forecast_inputs",
     "machine_row",
@@ -106,7 +106,7 @@ class Mark(msgspec.Struct, frozen=True, gc=False):
     label: str
 
 
-class Outlook(_Row, frozen=True, tag="outlook"):
+class RowOutlook(_Row, frozen=True, tag="outlook"):
     """The forecast of a schedule.
 
     :param end: the instant up to which it is known; 0 if there is no forecast.
@@ -126,7 +126,7 @@ class Outlook(_Row, frozen=True, tag="outlook"):
     lead: int = 0
 
 
-Row: TypeAlias = MachineRow | ScheduleRow | Outlook | Removed
+Row: TypeAlias = MachineRow | ScheduleRow | RowOutlook | Removed
 
 
 class _Spec(msgspec.Struct, rename="camel"):

@@ -16,7 +16,7 @@ class BellSpec(ApiModel):
     rings: str = "2100-01-01T00:00:00Z"
     """An instant. From then on it rings and falls silent in turn."""
     seconds: int = 60
-    """How long it rings, and how long it is silent."""
+    """Seconds of ringing, and of silence."""
     broken: bool = False
     """Whether deciding fails."""
 

@@ -61,12 +61,15 @@ _VERB_FORM = re.compile(r"(?:.*_)?(?!(?:ratcheting|string|testing|tracing)$)[a-z
 
 
 def clause_docstrings(source: str) -> list[str]:
-    """First lines of docstrings that are a clause in place of a sentence or a noun phrase."""
-    nodes = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
+    """First lines of docstrings that are a clause in place of a sentence or a noun phrase.
+
+    Docstrings of constants and fields count too.
+    """
     return [
         text.splitlines()[0]
         for node in ast.walk(ast.parse(source))
-        if isinstance(node, nodes) and (text := ast.get_docstring(node)) and _CLAUSE.match(text)
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
+        if _CLAUSE.match(text := str(node.value.value).lstrip())
     ]
 
 

@@ -19,7 +19,7 @@ Json = dict[str, Any]
 T = TypeVar("T")
 
 RUNNING_SECONDS = 60.0
-"""How long a machine may take to run: a second when the machine is idle. Cluster API tries a connection to a workload
+"""The limit until a Machine runs, which takes a second on an idle host. Cluster API tries a connection to a workload
 cluster that broke only every 30 seconds."""
 
 

@@ -6,6 +6,7 @@ import ast
 import re
 import subprocess
 import tomllib
+from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -74,6 +75,13 @@ def test_docstrings_begin_with_a_sentence_or_a_noun_phrase() -> None:
     assert not found
 
 
+def test_no_two_public_classes_share_a_name() -> None:
+    names = Counter(
+        name for path in sources(PRODUCT) for name in re.findall(r"(?m)^class ([A-Z]\w*)", path.read_text())
+    )
+    assert not [name for name, count in names.items() if count > 1]
+
+
 def test_no_module_is_named_by_a_verb_form() -> None:
     assert not [str(path) for path in repository_files() if path.suffix == ".py" and is_verb_form(path.stem)]
 
@@ -90,6 +98,7 @@ def test_no_module_is_named_by_a_verb_form() -> None:
 )
 def test_the_docstring_rule_finds_clauses(line: str, wrong: bool) -> None:
     assert bool(clause_docstrings(f'def f():\n    """{line}"""\n')) is wrong
+    assert bool(clause_docstrings(f'LIMIT = 1\n"""{line}"""\n')) is wrong
 
 
 @pytest.mark.parametrize(

@@ -65,7 +65,7 @@ def test_a_variable_that_cannot_be_used_is_named(environ: dict[str, str], words:
         program_settings(environ, ["toggle"], in_cluster=True, identity="me")
 
 
-def test_a_pod_is_reported_by_its_environment_unless_a_kubeconfig_is_named() -> None:
+def test_a_pod_is_recognised_by_its_environment_unless_a_kubeconfig_is_named() -> None:
     pod = {"KUBERNETES_SERVICE_HOST": "10.0.0.1"}
     assert in_pod(pod, None)
     assert not in_pod({}, None)

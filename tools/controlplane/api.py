@@ -31,7 +31,7 @@ _CONTENT_TYPE: Mapping[str, str] = {
 _TIMEOUT_SECONDS = 30.0
 _THROTTLED_SECONDS = 0.5
 _DISCOVERY_SECONDS = 5.0
-"""How long to wait for discovery, which lists a new kind slightly after it is served."""
+"""The longest wait for discovery, which lists a new kind slightly after it is served."""
 
 _IDLE_SECONDS = 20.0
 """The maximum idle time of a reused connection. The server closes idle ones, and a POST cannot be retried."""

@@ -35,7 +35,7 @@ POLICY: dict[str, Any] = {
 }
 
 _LATE_SECONDS = 10.0
-"""How long to wait for a write in progress."""
+"""The longest wait for a write in progress."""
 _POLL_SECONDS = 0.01
 _STAGE = re.compile(rb'"stage": ?"(\w+)"')
 _ID = re.compile(rb'"auditID": ?"([^"]+)"')

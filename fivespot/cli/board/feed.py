@@ -13,7 +13,7 @@ import click
 
 from fivespot.cli.console import colours
 
-__all__ = ["Feed", "JsonLines", "Line", "Lines"]
+__all__ = ["ActivityFeed", "JsonLines", "Line", "Lines"]
 
 _KEPT: Final = 200
 _ABOUT: Final = 38
@@ -37,7 +37,7 @@ class Line(NamedTuple):
     text: str
 
 
-class Feed:
+class ActivityFeed:
     """Keeps the last lines for the view.
 
     :param clock: the current time, as text.
@@ -63,7 +63,7 @@ class Feed:
         self.lines.append(line)
 
 
-class Lines(Feed):
+class Lines(ActivityFeed):
     """Writes each line at once.
 
     :param broken: called when the reader of standard output is gone.

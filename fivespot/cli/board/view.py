@@ -18,7 +18,7 @@ from fivespot.cli.cluster.summaries import MachineSummary, ScheduleSummary
 from fivespot.cli.console import count
 from fivespot.runtime import Key
 
-from .feed import Feed, Line
+from .feed import ActivityFeed, Line
 from .keys import DOWN, PAGE_DOWN, PAGE_UP, UP
 from .model import Board, in_one_zone
 
@@ -77,7 +77,7 @@ class Frame:
 class BoardView:
     """A context manager that takes the screen and restores it."""
 
-    def __init__(self, board: Board, feed: Feed, console: Console | None = None) -> None:
+    def __init__(self, board: Board, feed: ActivityFeed, console: Console | None = None) -> None:
         self._board = board
         self._feed = feed
         self._console = console or Console()

@@ -13,14 +13,22 @@ from fivespot.api import names
 from fivespot.runtime import Client, ConfigError, Discovery, GroupKind, Resource
 from fivespot.runtime.errors import KindNotServedError
 
-__all__ = ["INSTALL_CRDS", "MACHINE", "SCHEDULED_MACHINE", "ServedKind", "find_kind", "named_kind", "schedule_kinds"]
+__all__ = [
+    "INSTALL_CRDS",
+    "MACHINE",
+    "SCHEDULED_MACHINE",
+    "DiscoveredKind",
+    "find_kind",
+    "named_kind",
+    "schedule_kinds",
+]
 
 INSTALL_CRDS: Final = "fivespot crds | kubectl apply --server-side -f -"
 MACHINE: Final = GroupKind(names.CLUSTER_API_GROUP, "Machine")
 
 
 @dataclass(frozen=True, slots=True)
-class ServedKind:
+class DiscoveredKind:
     """A resource with its short names."""
 
     resource: Resource
@@ -32,7 +40,7 @@ class ServedKind:
         return (*self.short_names, self.resource.kind.lower(), self.resource.plural)
 
 
-SCHEDULED_MACHINE: Final = ServedKind(Resource(names.GROUP, names.VERSION, names.PLURAL, names.KIND), ("sm",))
+SCHEDULED_MACHINE: Final = DiscoveredKind(Resource(names.GROUP, names.VERSION, names.PLURAL, names.KIND), ("sm",))
 
 
 class _ListedResource(msgspec.Struct, rename="camel"):
@@ -46,24 +54,24 @@ class _ResourceList(msgspec.Struct):
     resources: tuple[_ListedResource, ...] = ()
 
 
-async def schedule_kinds(client: Client) -> list[ServedKind]:
+async def schedule_kinds(client: Client) -> list[DiscoveredKind]:
     """Discover the kinds of schedules, each at its preferred version, sorted by kind."""
     group = names.PROVIDER_GROUP
     try:
         versions = (await Discovery(client).group(group)).versions
     except KindNotServedError:
         return []
-    found: dict[str, ServedKind] = {}
+    found: dict[str, DiscoveredKind] = {}
     for version in versions:
         listed = msgspec.json.decode(await client.raw("GET", f"/apis/{group}/{version}"), type=_ResourceList)
         for entry in listed.resources:
             if entry.namespaced and "/" not in entry.name and entry.kind != names.GRANT_KIND:
                 resource = Resource(group, version, entry.name, entry.kind)
-                found.setdefault(entry.kind, ServedKind(resource, entry.short_names))
+                found.setdefault(entry.kind, DiscoveredKind(resource, entry.short_names))
     return [found[kind] for kind in sorted(found)]
 
 
-def named_kind(kinds: Iterable[ServedKind], text: str) -> Resource | None:
+def named_kind(kinds: Iterable[DiscoveredKind], text: str) -> Resource | None:
     """Look a kind up by any of its names, which may be followed by the group, or by version and group."""
     name, _, suffix = text.lower().partition(".")
     for kind in kinds:
@@ -73,7 +81,7 @@ def named_kind(kinds: Iterable[ServedKind], text: str) -> Resource | None:
     return None
 
 
-def find_kind(kinds: Sequence[ServedKind], text: str) -> Resource:
+def find_kind(kinds: Sequence[DiscoveredKind], text: str) -> Resource:
     """Look a kind up as :func:`named_kind` does.
 
     :raises ConfigError: there is none; the message suggests the nearest one.

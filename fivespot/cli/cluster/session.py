@@ -29,7 +29,7 @@ from fivespot.runtime.client.connection import CHECK_SECONDS
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 
 from .flags import ClusterFlags
-from .kinds import INSTALL_CRDS, SCHEDULED_MACHINE, ServedKind, schedule_kinds
+from .kinds import INSTALL_CRDS, SCHEDULED_MACHINE, DiscoveredKind, schedule_kinds
 from .server_time import server_now
 from .snapshot_client import SnapshotClient
 
@@ -66,7 +66,7 @@ class Session:
         """Read the API server's clock, to the second."""
         return await server_now(self.connection)
 
-    async def schedule_kinds(self) -> list[ServedKind]:
+    async def schedule_kinds(self) -> list[DiscoveredKind]:
         return await schedule_kinds(self.snapshot)
 
     async def resource(self, kind: GroupKind) -> Resource | None:

@@ -12,16 +12,16 @@ from typing import Final
 from fivespot.runtime import ApiError, ConfigError, ForbiddenError, Key, NotFoundError, Object, Resource, Selector
 from fivespot.runtime.errors import NotServedError
 
-from .kinds import SCHEDULED_MACHINE, ServedKind, find_kind, named_kind
+from .kinds import SCHEDULED_MACHINE, DiscoveredKind, find_kind, named_kind
 from .session import NOT_INSTALLED, Session
 
-__all__ = ["Target", "parse_target", "read_target"]
+__all__ = ["NamedObject", "parse_target", "read_target"]
 
 _PART: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,252}")
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class NamedObject:
     """A ScheduledMachine or a schedule."""
 
     resource: Resource
@@ -32,7 +32,7 @@ class Target:
         return self.resource == SCHEDULED_MACHINE.resource
 
 
-def parse_target(text: str, kinds: Sequence[ServedKind], *, default: str, flag: str | None = None) -> Target:
+def parse_target(text: str, kinds: Sequence[DiscoveredKind], *, default: str, flag: str | None = None) -> NamedObject:
     """Parse a name. Without a kind it is a ScheduledMachine's; the first of two parts is a kind if it can be one.
 
     :param kinds: the kinds of schedules.
@@ -51,10 +51,10 @@ def parse_target(text: str, kinds: Sequence[ServedKind], *, default: str, flag: 
     if before and flag not in (None, before[0]):
         hint = "" if resource is not None else _nearest_kind(before[0], name, kinds)
         raise ConfigError(f"{text!r} names another namespace than --namespace {flag}{hint and f'; {hint}'}")
-    return Target(resource or SCHEDULED_MACHINE.resource, Key(before[0] if before else flag or default, name))
+    return NamedObject(resource or SCHEDULED_MACHINE.resource, Key(before[0] if before else flag or default, name))
 
 
-async def read_target(session: Session, text: str) -> tuple[Target, Object]:
+async def read_target(session: Session, text: str) -> tuple[NamedObject, Object]:
     """Read the object that a person names.
 
     :raises ConfigError: it cannot be read; where it does not exist, the message says what may have been meant.
@@ -79,7 +79,7 @@ async def read_target(session: Session, text: str) -> tuple[Target, Object]:
         ) from error
 
 
-async def _suggestion(session: Session, target: Target) -> str:
+async def _suggestion(session: Session, target: NamedObject) -> str:
     """Look for the name under another kind, then in another namespace, then for a similar name."""
     namespace, name = target.key
     for schedule in await session.schedule_names(namespace):
@@ -93,7 +93,7 @@ async def _suggestion(session: Session, target: Target) -> str:
     return f"did you mean {near[0]}?" if near else ""
 
 
-def _nearest_kind(text: str, name: str, kinds: Sequence[ServedKind]) -> str:
+def _nearest_kind(text: str, name: str, kinds: Sequence[DiscoveredKind]) -> str:
     known = [each for kind in (SCHEDULED_MACHINE, *kinds) for each in kind.names]
     near = difflib.get_close_matches(text.lower(), known, n=1)
     return f"did you mean {near[0]}/{name}?" if near else ""

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from datetime import datetime, timedelta
 from typing import Final
 
-from fivespot.cli.board.feed import Feed
+from fivespot.cli.board.feed import ActivityFeed
 from fivespot.cli.board.model import Board
 from fivespot.runtime import ApiError, Client, Key, merge_patch
 from fivespot.testing.virtual_time import PacedLoop
@@ -30,7 +30,12 @@ class Controls:
     """
 
     def __init__(
-        self, client: Client, board: Board, feed: Feed, midnight: datetime, speed_changed: Callable[[float], None]
+        self,
+        client: Client,
+        board: Board,
+        feed: ActivityFeed,
+        midnight: datetime,
+        speed_changed: Callable[[float], None],
     ) -> None:
         loop = asyncio.get_running_loop()
         assert isinstance(loop, PacedLoop)

@@ -20,7 +20,7 @@ from typing import Final
 import click
 
 from fivespot.apiserver import HttpListener, kubeconfig, write_kubeconfig
-from fivespot.cli.board.feed import Feed, Lines
+from fivespot.cli.board.feed import ActivityFeed, Lines
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.keys import ENTER, on_keys
 from fivespot.cli.board.model import Board, short_time
@@ -207,7 +207,7 @@ class _Display:
 
     def __init__(self, clock: Clock, zone: Zone, stop: asyncio.Event, *, screen: bool) -> None:
         self._clock, self._zone, self._stop = clock, zone, stop
-        self.feed = Feed(self._stamp) if screen else Lines(self._stamp, stop.set)
+        self.feed = ActivityFeed(self._stamp) if screen else Lines(self._stamp, stop.set)
         self.board = Board(self.feed.saw, lambda instant: short_time(local(zone, instant), clock.now()))
 
     def open_screen(self, stack: ExitStack, controls: Controls, join: str, address: str) -> Callable[[], None]:

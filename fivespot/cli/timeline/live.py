@@ -14,14 +14,14 @@ from fivespot.providers.grants import GRANTS
 from fivespot.runtime import ConfigError, ForbiddenError, GroupKind, Key, Object
 from fivespot.runtime.objects import rfc3339
 
-__all__ = ["LiveObjects", "read_live"]
+__all__ = ["FetchedSchedule", "read_live"]
 
 _MOST: Final = 1000
 _CONFIG_MAP: Final = GroupKind("", "ConfigMap")
 
 
 @dataclass(frozen=True, slots=True)
-class LiveObjects:
+class FetchedSchedule:
     """A schedule with its sources, grants and feeds.
 
     :param bodies: the objects, the named schedule first.
@@ -34,7 +34,7 @@ class LiveObjects:
     reported: str
 
 
-async def read_live(session: Session, name: str) -> LiveObjects:
+async def read_live(session: Session, name: str) -> FetchedSchedule:
     """Read the schedule of that name, or that of the machine of that name.
 
     :raises ConfigError: it, or an object that it depends on, does not exist or may not be read.
@@ -50,7 +50,7 @@ async def read_live(session: Session, name: str) -> LiveObjects:
         objects = await _with_dependencies(session, first, obj)
     except ForbiddenError as error:
         raise ConfigError(f"{first.label}: you may not {error.request}, which it depends on; {reported}") from error
-    return LiveObjects([each.decode() for each in objects], await session.now(), reported)
+    return FetchedSchedule([each.decode() for each in objects], await session.now(), reported)
 
 
 async def _with_dependencies(session: Session, first: ScheduleId, obj: Object) -> list[Object]:

@@ -11,7 +11,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
-from fivespot.cli.board.feed import Feed, JsonLines, Lines
+from fivespot.cli.board.feed import ActivityFeed, JsonLines, Lines
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.keys import on_keys
 from fivespot.cli.board.model import Board, short_time
@@ -50,11 +50,11 @@ class Monitor:
         self._clock = session.client.clock
         self._stop = asyncio.Event()
         self._outage = ""
-        self._feed: Feed
+        self._feed: ActivityFeed
         if output == "json":
             self._feed = JsonLines(lambda: rfc3339(self._clock.now()), self._stop.set)
         else:
-            self._feed = Feed(self._stamp) if self._screen else Lines(self._stamp, self._stop.set)
+            self._feed = ActivityFeed(self._stamp) if self._screen else Lines(self._stamp, self._stop.set)
         self._board = Board(self._feed.saw, rfc3339 if output == "json" else self._short, namespaces=all_namespaces)
 
     async def run(self) -> None:

@@ -7,7 +7,7 @@ from datetime import UTC, date, datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
 from fivespot.schedule import HourRule, SpanWindow
-from fivespot.schedule.market import MarketCalendar, Session
+from fivespot.schedule.market import MarketCalendar, MarketSession
 
 if TYPE_CHECKING:
     from fivespot.schedule.market.exchange import Exchange
@@ -110,12 +110,12 @@ def remark_on(exchange: Exchange, day: date) -> str:
     return f"{what}: {name}" if name else what
 
 
-def _opening_days(session: HourRule | Session | SpanWindow) -> frozenset[int]:
+def _opening_days(session: HourRule | MarketSession | SpanWindow) -> frozenset[int]:
     """The days of the week that a session is open on as a rule, so that a holiday on them is missed."""
     if isinstance(session, SpanWindow):
         first, last = session.from_day, session.from_day + (session.from_time + session.length - 1) // _DAY_SECONDS
         return frozenset(day % 7 for day in range(first, last + 1))
-    return session.days if isinstance(session, Session) or session.hours else frozenset()
+    return session.days if isinstance(session, MarketSession) or session.hours else frozenset()
 
 
 def _seconds(local: datetime, day: date) -> int:

@@ -42,7 +42,7 @@ ExchangeCode = Annotated[
 HourExpression = Annotated[str, Field(max_length=128), whole_hours("start and end")]
 
 
-class Pause(ApiModel):
+class SessionBreak(ApiModel):
     """A break within a session."""
 
     EXAMPLE: ClassVar[str] = '{start: "12:00", end: "13:00"}'
@@ -53,7 +53,7 @@ class Pause(ApiModel):
     """Local time of day "HH:MM" at which it ends."""
 
 
-Pauses = Annotated[list[Pause], Field(max_length=4)]
+Pauses = Annotated[list[SessionBreak], Field(max_length=4)]
 
 _START: Final = "(has(self.start) ? self.start : self.open)"
 _END: Final = "(has(self.end) ? self.end : self.close)"

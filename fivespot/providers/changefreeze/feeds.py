@@ -9,7 +9,7 @@ from fivespot.api.names import LABEL_CALENDAR, ProviderReason
 from fivespot.providers.sdk import Context, NoVerdict
 from fivespot.runtime import Resource
 from fivespot.schedule import Zone
-from fivespot.schedule.freeze.events import MAX_BYTES, MAX_EVENTS, Event, Feed, FeedError
+from fivespot.schedule.freeze.events import MAX_BYTES, MAX_EVENTS, CalendarEvent, CalendarFeed, FeedError
 from fivespot.schedule.freeze.work import Steps, Work
 
 from .spec import ChangeFreezeScheduleSpec, EventFilter, FeedReference
@@ -47,12 +47,12 @@ def feed_texts(spec: ChangeFreezeScheduleSpec, context: Context, namespaces: Seq
     return texts
 
 
-def select_events(texts: Mapping[str, str], zone: Zone, wanted: EventFilter | None, work: Work) -> Steps[Feed]:
+def select_events(texts: Mapping[str, str], zone: Zone, wanted: EventFilter | None, work: Work) -> Steps[CalendarFeed]:
     """Parse feeds, and return the events that pass the filter.
 
     :raises NoVerdict: a feed cannot be read.
     """
-    events: list[Event] = []
+    events: list[CalendarEvent] = []
     warnings: list[str] = []
     total = 0
     for origin, text in texts.items():
@@ -73,7 +73,7 @@ def select_events(texts: Mapping[str, str], zone: Zone, wanted: EventFilter | No
                 yield
     if total and not events:
         warnings.append("spec.filter selects none of the events")
-    return Feed(tuple(events), tuple(warnings))
+    return CalendarFeed(tuple(events), tuple(warnings))
 
 
 def _check_size(texts: Mapping[str, str]) -> None:
@@ -103,7 +103,7 @@ def _from_config_map(reference: FeedReference, context: Context) -> Iterator[tup
         yield f"{name}, key {key}", data[key]
 
 
-def _passes(event: Event, wanted: EventFilter) -> bool:
+def _passes(event: CalendarEvent, wanted: EventFilter) -> bool:
     def has(texts: list[str] | None, found: str | frozenset[str], default: bool) -> bool:
         return any(text.casefold() in found for text in texts) if texts else default
 

@@ -28,7 +28,7 @@ from fivespot.schedule import (
 )
 from fivespot.schedule.fields import within
 from fivespot.schedule.freeze.events import FeedError, Freeze
-from fivespot.schedule.freeze.sweep import Margins, Outlook, sweep, window_source
+from fivespot.schedule.freeze.sweep import KnownFreezes, Margins, sweep, window_source
 from fivespot.schedule.freeze.work import Steps, Work
 from fivespot.schedule.grammar import DAY
 from fivespot.schedule.intervals import instant_at, seconds_of
@@ -65,10 +65,10 @@ class FreezeCalendar:
         self.warnings: tuple[str, ...] = ()
         lead, lag = (int(each.total_seconds()) for each in (bounds.lead_time, bounds.lag_time))
         self._margins = Margins(lead, lag, spec.active_during)
-        self._outlook: Outlook | None = None
+        self._outlook: KnownFreezes | None = None
         self._digests: dict[str, bytes] = {}
 
-    def outlook(self, texts: Mapping[str, str], at: int) -> Steps[Outlook]:
+    def outlook(self, texts: Mapping[str, str], at: int) -> Steps[KnownFreezes]:
         """Return the freezes from an instant on. Raises :class:`NoVerdict` if a feed cannot be read."""
         digests = {origin: hashlib.sha256(text.encode()).digest() for origin, text in texts.items()}
         if self._outlook is None or digests != self._digests or not self._outlook.serves(at):
@@ -107,13 +107,13 @@ def decide(calendar: FreezeCalendar, at: datetime, context: Context) -> Steps[Ve
     return _verdict(calendar, outlook, at)
 
 
-def _foreseen(calendar: FreezeCalendar, outlook: Outlook, at: datetime) -> Verdict | None:
+def _foreseen(calendar: FreezeCalendar, outlook: KnownFreezes, at: datetime) -> Verdict | None:
     if calendar.bounds.valid_until is not None and at >= calendar.bounds.valid_until:
         return Verdict(False)
     return _verdict(calendar, outlook, at) if outlook.start <= seconds_of(at) < outlook.end else None
 
 
-def _verdict(calendar: FreezeCalendar, outlook: Outlook, at: datetime) -> Verdict:
+def _verdict(calendar: FreezeCalendar, outlook: KnownFreezes, at: datetime) -> Verdict:
     bounds = calendar.bounds
     start = max(at, bounds.valid_from or at)
     frozen, change, name = outlook.state(seconds_of(start))

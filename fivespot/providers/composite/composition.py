@@ -9,9 +9,9 @@ from typing import Any, NamedTuple
 from fivespot.contract import Reference
 from fivespot.providers.sdk.status import stored_instant
 
-from .outlook import Outlook, Span, shifted
+from .outlook import Outlook, StateSpan, shifted
 
-__all__ = ["Clause", "Composition", "Evaluation"]
+__all__ = ["Clause", "CompositeEvaluation", "Composition"]
 
 
 class Clause(NamedTuple):
@@ -25,12 +25,12 @@ class Clause(NamedTuple):
     needed: int
     active: bool
 
-    def span(self, outlooks: Mapping[Reference, Outlook], at: datetime) -> Span:
+    def span(self, outlooks: Mapping[Reference, Outlook], at: datetime) -> StateSpan:
         """Return whether the condition holds at an instant."""
         return _at_least(self.needed, [outlooks[member](at) for member in self.members], self.active)
 
 
-class Evaluation(NamedTuple):
+class CompositeEvaluation(NamedTuple):
     """A composition from one instant on.
 
     :param result: whether all clauses hold.
@@ -50,17 +50,19 @@ class Composition(NamedTuple):
     lead: timedelta
     lag: timedelta
 
-    def evaluate(self, outlooks: Mapping[Reference, Outlook], status: Mapping[str, Any], now: datetime) -> Evaluation:
+    def evaluate(
+        self, outlooks: Mapping[Reference, Outlook], status: Mapping[str, Any], now: datetime
+    ) -> CompositeEvaluation:
         """Combine the outlooks of the members.
 
         :param status: the stored status of the CompositeSchedule.
         """
 
-        def result(at: datetime) -> Span:
+        def result(at: datetime) -> StateSpan:
             return _at_least(len(self.clauses), [clause.span(outlooks, at) for clause in self.clauses], True)
 
         closed = self._closed(result, status.get("result"), now) if self.lag else None
-        return Evaluation(result, shifted(result, self.lead, self.lag, now, closed), closed)
+        return CompositeEvaluation(result, shifted(result, self.lead, self.lag, now, closed), closed)
 
     def _closed(self, result: Outlook, stored: object, now: datetime) -> datetime | None:
         state = result(now).state
@@ -89,10 +91,10 @@ def _last_closing(result: Outlook, cursor: datetime, now: datetime) -> datetime 
     return closed
 
 
-def _at_least(needed: int, spans: Sequence[Span], wanted: bool) -> Span:
+def _at_least(needed: int, spans: Sequence[StateSpan], wanted: bool) -> StateSpan:
     """Return whether enough spans have the wanted state. The answer holds while enough of those that decide it do."""
     for answer, state, enough in ((True, wanted, needed), (False, not wanted, len(spans) - needed + 1)):
         ends = sorted(span.until for span in spans if span.state is state)
         if len(ends) >= enough:
-            return Span(answer, ends[-enough])
-    return Span(None, min(span.until for span in spans))
+            return StateSpan(answer, ends[-enough])
+    return StateSpan(None, min(span.until for span in spans))

@@ -18,7 +18,7 @@ from fivespot.providers.sdk.override_spec import read_records
 from fivespot.providers.settings import ProviderSettings
 
 from .composition import Composition
-from .outlook import NEVER, UNKNOWN, Outlook, Span, constant, overridden
+from .outlook import NEVER, UNKNOWN, Outlook, StateSpan, constant, overridden
 
 __all__ = ["Lookahead", "Specs"]
 
@@ -73,10 +73,10 @@ class Lookahead:
         whole: Outlook | None = None
         last = (NEVER, UNKNOWN)
 
-        def metered(at: datetime) -> Span:
+        def metered(at: datetime) -> StateSpan:
             return own(at) if own is not None and self._spend(cost) else UNKNOWN
 
-        def outlook(at: datetime) -> Span:
+        def outlook(at: datetime) -> StateSpan:
             nonlocal own, whole, last
             if whole is None:
                 own = self._own(target, spec, status, below) if self._spend(len(spec)) else None
@@ -102,7 +102,7 @@ class Lookahead:
         # A decision that needs more than its spec fails with this context, which reads nothing.
         context = Context(target.namespace, target.name)
 
-        def outlook(at: datetime) -> Span:
+        def outlook(at: datetime) -> StateSpan:
             if self._seconds > _SECONDS:
                 self.timed_out = True
                 return UNKNOWN
@@ -112,7 +112,7 @@ class Lookahead:
             if not isinstance(verdict, Verdict):
                 return UNKNOWN
             until = verdict.until or (None if verdict.foreseen else verdict.again)
-            return Span(verdict.active, min(until or NEVER, NEVER))
+            return StateSpan(verdict.active, min(until or NEVER, NEVER))
 
         return outlook
 

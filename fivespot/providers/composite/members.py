@@ -16,7 +16,7 @@ from fivespot.providers.sdk import NoVerdict, Resolved
 from fivespot.runtime.objects import parse_rfc3339
 
 from .lookahead import Lookahead
-from .outlook import NEVER, Outlook, Span, announced, constant
+from .outlook import NEVER, Outlook, StateSpan, announced, constant
 
 __all__ = ["LATE_SECONDS", "Member", "Members", "wait_for"]
 
@@ -96,9 +96,9 @@ class Members:
             if current.state is not active:
                 return Member(told) if current.state is None else _LATE
         else:
-            current = Span(active, until)
+            current = StateSpan(active, until)
 
-        def outlook(at: datetime) -> Span:
+        def outlook(at: datetime) -> StateSpan:
             if now <= at < current.until:
                 return current
             span = computed(at)

@@ -17,7 +17,7 @@ __all__ = [
     "NEVER",
     "UNKNOWN",
     "Outlook",
-    "Span",
+    "StateSpan",
     "announced",
     "constant",
     "overridden",
@@ -32,30 +32,30 @@ _STEPS: Final = 32
 """Spans that a search for the next change looks at. Members may alternate forever without changing the result."""
 
 
-class Span(NamedTuple):
+class StateSpan(NamedTuple):
     """A state, which holds at least until an instant."""
 
     state: bool | None
     until: datetime = NEVER
 
 
-Outlook: TypeAlias = Callable[[datetime], Span]
+Outlook: TypeAlias = Callable[[datetime], StateSpan]
 
-UNKNOWN: Final = Span(None)
+UNKNOWN: Final = StateSpan(None)
 
 
 def constant(state: bool | None) -> Outlook:
     """Return the outlook of a state that does not change."""
-    return lambda at: Span(state)
+    return lambda at: StateSpan(state)
 
 
 def announced(active: bool, change: datetime) -> Outlook:
     """Return the outlook that a status gives: the next change is known, and nothing after it."""
 
-    def outlook(at: datetime) -> Span:
+    def outlook(at: datetime) -> StateSpan:
         if at < change:
-            return Span(active, change)
-        return Span(not active, at + timedelta.resolution) if at == change else UNKNOWN
+            return StateSpan(active, change)
+        return StateSpan(not active, at + timedelta.resolution) if at == change else UNKNOWN
 
     return outlook
 
@@ -66,20 +66,20 @@ def shifted(result: Outlook, lead: timedelta, lag: timedelta, now: datetime, clo
     :param closed: the last closing up to ``now``, which is all that is known of the past.
     """
 
-    def outlook(at: datetime) -> Span:
+    def outlook(at: datetime) -> StateSpan:
         if at < now:
-            return Span(None, now)
+            return StateSpan(None, now)
         if closed is not None and at - closed < lag:
-            return Span(True, closed + lag)
+            return StateSpan(True, closed + lag)
         state: bool | None = False
         cursor = max(now, at - lag)
         while cursor <= at + lead and cursor < NEVER:
             found, cursor = result(cursor)
             if found:
-                return Span(True, min(cursor + lag, NEVER))
+                return StateSpan(True, min(cursor + lag, NEVER))
             if found is None:
                 state = None
-        return Span(state, cursor - lead if cursor < NEVER else NEVER)
+        return StateSpan(state, cursor - lead if cursor < NEVER else NEVER)
 
     return outlook if lead or lag else result
 
@@ -98,10 +98,10 @@ def overridden(base: Outlook, records: Iterable[OverrideRecord], now: datetime) 
     entries = [with_end(record) for record in records]
     edges = [instant for entry in entries for instant in (entry.start, entry.end) if instant is not None]
 
-    def outlook(at: datetime) -> Span:
+    def outlook(at: datetime) -> StateSpan:
         live = [entry for entry in entries if entry.live(at)]
-        span = Span(max(live, key=lambda entry: (entry.start, entry.name)).active) if live else base(at)
-        return Span(span.state, min([span.until, *(edge for edge in edges if edge > at)]))
+        span = StateSpan(max(live, key=lambda entry: (entry.start, entry.name)).active) if live else base(at)
+        return StateSpan(span.state, min([span.until, *(edge for edge in edges if edge > at)]))
 
     return outlook if entries else base
 

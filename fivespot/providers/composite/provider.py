@@ -15,7 +15,7 @@ from fivespot.providers.sdk import SCHEDULES, Context, NoVerdict, Provider, Reso
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime.objects import rfc3339
 
-from .composition import Clause, Composition, Evaluation
+from .composition import Clause, CompositeEvaluation, Composition
 from .lookahead import Lookahead, Specs
 from .members import LATE_SECONDS, Members, wait_for
 from .outlook import NEVER, Outlook, verdict_at
@@ -78,7 +78,7 @@ def _require_members(rule: Composition, outlooks: Mapping[Reference, Outlook], a
                 raise no_verdict(MEMBER_UNRESOLVED, str(member), resolution)
 
 
-def _reason(rule: Composition, evaluation: Evaluation, active: bool, at: datetime) -> str:
+def _reason(rule: Composition, evaluation: CompositeEvaluation, active: bool, at: datetime) -> str:
     if not active:
         return "ConditionsNotMet"
     if evaluation.result(at).state:
@@ -107,7 +107,7 @@ def _listed(members: Sequence[Reference], state: str) -> str:
     return f"{', '.join(map(str, members[:_NAMED]))}{more} {'is' if len(members) == 1 else 'are'} {state}"
 
 
-def _status(rule: Composition, evaluation: Evaluation, at: datetime) -> dict[str, Any]:
+def _status(rule: Composition, evaluation: CompositeEvaluation, at: datetime) -> dict[str, Any]:
     if not rule.lag:
         return {"result": None}
     result = verdict_at(evaluation.result, at)

@@ -9,7 +9,7 @@ from pydantic import Field
 
 from fivespot.api.types import LongDuration, ScheduleStatus, Timestamp, duration_seconds
 from fivespot.contract import Reference
-from fivespot.providers.references import ScheduleReference
+from fivespot.providers.references import LocalReference
 from fivespot.providers.sdk import ApiModel, SpecError
 from fivespot.runtime.crd import Cel, list_map
 
@@ -20,7 +20,7 @@ __all__ = ["MOST_MEMBERS", "CompositeScheduleSpec", "CompositeScheduleStatus", "
 MOST_MEMBERS: Final = 32
 """Entries in each list of members."""
 
-_Members = Annotated[list[ScheduleReference], Field(min_length=1, max_length=MOST_MEMBERS), list_map("kind", "name")]
+_Members = Annotated[list[LocalReference], Field(min_length=1, max_length=MOST_MEMBERS), list_map("kind", "name")]
 
 
 class CompositeScheduleSpec(ApiModel):

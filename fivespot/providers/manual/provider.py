@@ -7,7 +7,7 @@ from typing import Final
 
 from fivespot.api.names import PROVIDER_GROUP, PROVIDER_VERSION
 from fivespot.api.types import ApiModel
-from fivespot.providers.references import LONGEST_CHAIN, ScheduleReference, Target, no_verdict, targets_of
+from fivespot.providers.references import LONGEST_CHAIN, LocalReference, Target, no_verdict, targets_of
 from fivespot.providers.sdk import (
     SCHEDULES,
     Column,
@@ -49,7 +49,7 @@ class ManualScheduleSpec(ApiModel):
 
     enabled: bool | None = None
     """Whether machines should exist."""
-    base: ScheduleReference | None = None
+    base: LocalReference | None = None
     """The schedule that decides while no override does."""
 
 
@@ -82,7 +82,7 @@ def decide(spec: ManualScheduleSpec, at: datetime, context: Context) -> Verdict:
     )
 
 
-def _follow(base: ScheduleReference, context: Context) -> None:
+def _follow(base: LocalReference, context: Context) -> None:
     """Follow the chain of bases, which only ManualSchedules have.
 
     :raises NoVerdict: one of them comes twice, or there are too many.

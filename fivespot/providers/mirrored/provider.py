@@ -15,7 +15,7 @@ from fivespot.providers.composite.members import LATE_SECONDS, Members, wait_for
 from fivespot.providers.composite.outlook import verdict_at
 from fivespot.providers.grants import is_granted
 from fivespot.providers.graph import ReferenceGraph
-from fivespot.providers.references import ScheduleReference, Target, no_verdict
+from fivespot.providers.references import LocalReference, Target, no_verdict
 from fivespot.providers.sdk import SCHEDULES, ApiModel, Column, Context, NoVerdict, Provider, Resolved, Verdict
 from fivespot.providers.settings import DNS_LABEL_PATTERN, ProviderSettings
 from fivespot.runtime.crd import matches
@@ -39,7 +39,7 @@ _Namespace = Annotated[
 ]
 
 
-class Source(ScheduleReference):
+class MirrorSource(LocalReference):
     """A schedule in any namespace."""
 
     EXAMPLE: ClassVar[str] = "{namespace: calendars, kind: CapitalMarketsSchedule, name: nyse}"
@@ -52,7 +52,7 @@ class Source(ScheduleReference):
 class MirroredScheduleSpec(ApiModel):
     """The schedule to follow."""
 
-    source: Source
+    source: MirrorSource
     """The schedule whose verdict is passed on while no override decides."""
 
 

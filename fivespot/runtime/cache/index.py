@@ -7,7 +7,7 @@ from functools import lru_cache
 
 from fivespot.runtime.objects import Change, ChangeType, Key, Object
 
-__all__ = ["Index", "IndexFunction", "Report"]
+__all__ = ["IndexFunction", "Report", "StoreIndex"]
 
 IndexFunction = Callable[[Change], Iterable[str] | None]
 """Computes the values under which an object is found. Pure; given a change so that a decoded body is shared.
@@ -26,7 +26,7 @@ def _distinct(values: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(values))
 
 
-class Index:
+class StoreIndex:
     """One index over one set of objects.
 
     An index added to a store that already holds objects starts with all their keys *to do*: they are worked off in
@@ -52,9 +52,9 @@ class Index:
         """Whether every object has been indexed."""
         return not self._todo
 
-    def fork(self) -> Index:
+    def fork(self) -> StoreIndex:
         """Make an empty index of the same function, for the objects of a list that is being read."""
-        return Index(self.name, self.fn, self._report)
+        return StoreIndex(self.name, self.fn, self._report)
 
     def put(self, key: Key, change: Change) -> None:
         """Take in the new state of an object."""
@@ -73,7 +73,7 @@ class Index:
             values = ()
         self._set(key, values)
 
-    def adopt(self, key: Key, obj: Object, other: Index) -> None:
+    def adopt(self, key: Key, obj: Object, other: StoreIndex) -> None:
         """Take in an object that ``other``, an index of the same function, may have seen in the very same state."""
         values = other._values.get(key)
         if values is None:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 
 from fivespot.runtime.objects import Change, ChangeType, Head, Key, Object
 
-from .index import Index
+from .index import StoreIndex
 
 __all__ = ["Staging", "Swap"]
 
@@ -22,7 +22,7 @@ class Staging:
     :param indexes: the store's indexes; the new ones are built object by object while pages arrive.
     """
 
-    def __init__(self, epoch: int, current: Mapping[Key, Object], indexes: Mapping[str, Index]) -> None:
+    def __init__(self, epoch: int, current: Mapping[Key, Object], indexes: Mapping[str, StoreIndex]) -> None:
         self.epoch = epoch
         self.objects: dict[Key, Object] = {}
         self.indexes = {name: index.fork() for name, index in indexes.items()}

@@ -23,7 +23,7 @@ from typing import NamedTuple
 
 from fivespot.runtime.objects import Change, ChangeType, Head, Key, Object, WireMeta, Write, same_function
 
-from .index import Index, IndexFunction, Report
+from .index import IndexFunction, Report, StoreIndex
 from .staged_list import Staging, Swap
 
 __all__ = [
@@ -83,7 +83,7 @@ class Store:
         self.version = 0
         self._report = report
         self._objects: dict[Key, Object] = {}
-        self._indexes: dict[str, Index] = {}
+        self._indexes: dict[str, StoreIndex] = {}
         self._hidden: dict[Key, _Hidden] = {}
         self._own: dict[Key, _Own] = {}
         self._epoch = 0
@@ -111,7 +111,7 @@ class Store:
     def count(self, namespace: str) -> int:
         return self._namespaces().count(namespace, self._objects)
 
-    def _namespaces(self) -> Index:
+    def _namespaces(self) -> StoreIndex:
         if _NAMESPACE_INDEX not in self._indexes:
             # Few informers are ever asked by namespace, so the index is built for those only.
             self.add_index(_NAMESPACE_INDEX, _namespace)
@@ -119,7 +119,7 @@ class Store:
 
     # Indexes
 
-    def add_index(self, name: str, fn: IndexFunction) -> Index | None:
+    def add_index(self, name: str, fn: IndexFunction) -> StoreIndex | None:
         """Add an index and return it if it has objects to fill in; None when nothing is left to do.
 
         :raises ValueError: the name is taken by another function.
@@ -131,8 +131,8 @@ class Store:
             return None
         if self._staging is not None:
             # Made before the live one is known to the staging, and filled by whoever asks first after the swap.
-            self._staging.indexes[name] = Index(name, fn, self._report, self._staging.objects)
-        index = self._indexes[name] = Index(name, fn, self._report, self._objects)
+            self._staging.indexes[name] = StoreIndex(name, fn, self._report, self._staging.objects)
+        index = self._indexes[name] = StoreIndex(name, fn, self._report, self._objects)
         return None if index.complete else index
 
     def fill_indexes(self, limit: int) -> bool:

@@ -20,7 +20,7 @@ from fivespot.runtime.clock import Clock
 from fivespot.runtime.errors import ApiError, ForbiddenError, ProtocolError, TransportError
 from fivespot.runtime.telemetry import LogLimiter
 
-__all__ = ["REVIEW_PATHS", "Access", "AccessReview"]
+__all__ = ["REVIEW_PATHS", "AccessDecision", "AccessReview"]
 
 _TOKENS: Final = "/apis/authentication.k8s.io/v1/tokenreviews"
 _RIGHTS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
@@ -39,7 +39,7 @@ _log = structlog.get_logger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class Access:
+class AccessDecision:
     """The answer to one request.
 
     :param status: 200, or the HTTP status of the refusal.
@@ -69,36 +69,38 @@ class AccessReview:
     def __init__(self, client: ReviewClient, clock: Clock) -> None:
         self._client = client
         self._clock = clock
-        self._known: OrderedDict[tuple[bytes, str | None], tuple[Access, float]] = OrderedDict()
+        self._known: OrderedDict[tuple[bytes, str | None], tuple[AccessDecision, float]] = OrderedDict()
         self._second = -1
         self._in_second = 0
         self._turns = asyncio.Semaphore(_REVIEWS_PER_SECOND)
         self._log_limiter = LogLimiter(_LOG_INTERVAL)
 
-    async def check(self, authorization: str, path: str | None = None) -> Access:
+    async def check(self, authorization: str, path: str | None = None) -> AccessDecision:
         """Return whether a request with this Authorization header may read a path; without a path, whether the token
         is valid.
         """
         scheme, _, token = authorization.partition(" ")
         token = token.strip()
         if scheme.lower() != "bearer" or not token:
-            return Access(401, "send the token of an account as Authorization: Bearer TOKEN")
+            return AccessDecision(401, "send the token of an account as Authorization: Bearer TOKEN")
         key = (hashlib.sha256(token.encode("latin-1", "replace")).digest(), path)
         known = self._known.get(key)
         if known is not None and self._clock.monotonic() < known[1]:
             return known[0]
         # A token that was valid is renewed outside the limit, and outlasts refused ones in the cache.
         if (known is None or known[0].status != 200) and not self._has_turn():
-            return Access(429, "too many unknown tokens; try again in a second")
+            return AccessDecision(429, "too many unknown tokens; try again in a second")
         try:
             async with self._turns:
                 access = await self._review(token, path)
         except ForbiddenError as error:
             self._complain(error)
-            return Access(500, "tokens cannot be checked: grant the manager TokenReviews and SubjectAccessReviews")
+            return AccessDecision(
+                500, "tokens cannot be checked: grant the manager TokenReviews and SubjectAccessReviews"
+            )
         except (ApiError, TransportError, ProtocolError, TimeoutError) as error:
             self._complain(error)
-            return Access(503, "tokens cannot be checked at the moment")
+            return AccessDecision(503, "tokens cannot be checked at the moment")
         held_for = _ALLOWED_FOR if access.status == 200 else _DENIED_FOR
         self._known[key] = (access, self._clock.monotonic() + held_for)
         self._known.move_to_end(key)
@@ -117,14 +119,16 @@ class AccessReview:
         async with self._turns:
             return await self._allowed(user, {"resourceAttributes": attributes})
 
-    async def _review(self, token: str, path: str | None) -> Access:
+    async def _review(self, token: str, path: str | None) -> AccessDecision:
         review = await self._post(_TOKENS, "authentication.k8s.io/v1", "TokenReview", {"token": token})
         user = _mapping(review.get("user"))
         if review.get("authenticated") is not True or not user.get("username"):
-            return Access(401, "the API server does not know this token")
+            return AccessDecision(401, "the API server does not know this token")
         if path is not None and not await self._allowed(user, {"nonResourceAttributes": {"path": path, "verb": "get"}}):
-            return Access(403, f"{user['username']} may not get {path}; a ClusterRole with nonResourceURLs grants it")
-        return Access(200, user=user)
+            return AccessDecision(
+                403, f"{user['username']} may not get {path}; a ClusterRole with nonResourceURLs grants it"
+            )
+        return AccessDecision(200, user=user)
 
     async def _allowed(self, user: Mapping[str, Any], attributes: Mapping[str, Any]) -> bool:
         details = {name: user[name] for name in ("groups", "uid", "extra") if user.get(name)}

@@ -9,7 +9,7 @@ from fivespot.schedule.civil import Zone
 from fivespot.schedule.errors import ScheduleError
 from fivespot.schedule.grammar import DAY
 
-from .rrule import Rule
+from .rrule import RecurrenceRule
 from .work import Work
 
 MAX_BYTES: Final = 1 << 20
@@ -67,7 +67,7 @@ class Exclusions(NamedTuple):
 class Series(NamedTuple):
     """The occurrences of a rule after DTSTART that start no later than the instant ``last``."""
 
-    rule: Rule
+    rule: RecurrenceRule
     zone: Zone
     length: Length
     last: int
@@ -89,7 +89,7 @@ class Series(NamedTuple):
             yield floor, batch
 
 
-class Event(NamedTuple):
+class CalendarEvent(NamedTuple):
     """A VEVENT that takes place.
 
     :param name: the summary, shortened for messages.
@@ -104,8 +104,8 @@ class Event(NamedTuple):
     series: Series | None
 
 
-class Feed(NamedTuple):
+class CalendarFeed(NamedTuple):
     """The events of one iCalendar text, and warnings about things that its author probably did not mean."""
 
-    events: tuple[Event, ...]
+    events: tuple[CalendarEvent, ...]
     warnings: tuple[str, ...]

@@ -13,7 +13,7 @@ from fivespot.schedule.civil import Zone
 from fivespot.schedule.grammar import DAY
 
 from .components import Component, Property, printable, read_calendars
-from .events import Event, Exclusions, Feed, FeedError, Freeze, Length, Series
+from .events import CalendarEvent, CalendarFeed, Exclusions, FeedError, Freeze, Length, Series
 from .timezones import Timezones
 from .values import Time, read_duration, read_rule, read_time
 from .work import Steps, Work
@@ -23,15 +23,15 @@ _MAX_DATES: Final = 20_000
 _MAX_WARNINGS: Final = 5
 
 
-def read_feed(text: str, zone: Zone, work: Work) -> Steps[Feed]:
+def read_feed(text: str, zone: Zone, work: Work) -> Steps[CalendarFeed]:
     """Read a feed, with dates and floating times in ``zone``. Raises :class:`FeedError`."""
     reader = _Reader(zone, work)
     for calendar in (yield from read_calendars(text, work)):
         yield from reader.read(calendar)
-    return Feed(tuple(reader.events), tuple(reader.warnings[:_MAX_WARNINGS]))
+    return CalendarFeed(tuple(reader.events), tuple(reader.warnings[:_MAX_WARNINGS]))
 
 
-def cached_feed(text: str, zone: Zone) -> Steps[Feed]:
+def cached_feed(text: str, zone: Zone) -> Steps[CalendarFeed]:
     """As :func:`read_feed`. Callers with the same text share the result, and the work while it is in progress."""
     shared = _shared(text, zone)
     while shared.step():
@@ -43,7 +43,7 @@ def cached_feed(text: str, zone: Zone) -> Steps[Feed]:
 
 class _SharedRead:
     def __init__(self, text: str, zone: Zone) -> None:
-        self.result: Feed | FeedError = FeedError("an earlier attempt to read it failed unexpectedly")
+        self.result: CalendarFeed | FeedError = FeedError("an earlier attempt to read it failed unexpectedly")
         self._steps = self._read(text, zone)
         self._lock = Lock()  # forecasts run in a thread beside the controller
 
@@ -65,7 +65,7 @@ _shared: Final = lru_cache(maxsize=8)(_SharedRead)
 
 class _Reader:
     def __init__(self, zone: Zone, work: Work) -> None:
-        self.events: list[Event] = []
+        self.events: list[CalendarEvent] = []
         self.warnings: list[str] = []
         self._zone = zone
         self._work = work
@@ -104,7 +104,7 @@ class _Reader:
                 yield from self._time(identifier, identifier.value, self._zone)  # one time, not a list
                 replaced.setdefault(identifier.value, []).append(each)
         moved = [same[0].require("RECURRENCE-ID") for same in replaced.values()]
-        inherited: tuple[Event, Length] | None = None
+        inherited: tuple[CalendarEvent, Length] | None = None
         for master in masters:
             inherited = yield from self._event(master, moved, None)
         for same in replaced.values():
@@ -113,8 +113,8 @@ class _Reader:
                     yield from self._event(each, (), inherited)
 
     def _event(
-        self, event: Component, moved: Sequence[Property], master: tuple[Event, Length] | None
-    ) -> Steps[tuple[Event, Length]]:
+        self, event: Component, moved: Sequence[Property], master: tuple[CalendarEvent, Length] | None
+    ) -> Steps[tuple[CalendarEvent, Length]]:
         if unsupported := event.get("EXRULE"):
             raise unsupported.error("is not supported (RFC 5545 removed it); use EXDATE")
         first = event.require("DTSTART")
@@ -140,7 +140,7 @@ class _Reader:
         self.events.append(found._replace(freezes=tuple(freezes), series=series))
         return found, length
 
-    def _labels(self, event: Component, master: Event | None) -> Steps[Event]:
+    def _labels(self, event: Component, master: CalendarEvent | None) -> Steps[CalendarEvent]:
         """Return an event without occurrences. It inherits a missing summary or categories from its series."""
         summary = unescape_backslash(event.value("SUMMARY"))
         categories: set[str] = set()
@@ -148,9 +148,9 @@ class _Reader:
             categories.update(each.strip().casefold() for each in split_on_unescaped_comma(listed.value))
             if self._work.pause_due(2 + len(listed.value) // 4):
                 yield
-        master = master or Event("", "", frozenset(), (), None)
+        master = master or CalendarEvent("", "", frozenset(), (), None)
         name, folded = (printable(summary), summary.casefold()) if summary else (master.name, master.summary)
-        return Event(name, folded, frozenset(categories) or master.categories, (), None)
+        return CalendarEvent(name, folded, frozenset(categories) or master.categories, (), None)
 
     def _length(self, event: Component, start: Time) -> Steps[Length | None]:
         end, duration = event.get("DTEND"), event.get("DURATION")

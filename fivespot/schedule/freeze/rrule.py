@@ -26,7 +26,7 @@ _LAST_DAY: Final = day_of(date(9998, 12, 31))
 
 
 @dataclass(frozen=True, slots=True)
-class Rule:
+class RecurrenceRule:
     """A rule on the wall clock, without its end. Dates are days from 1970; an empty BY part allows everything.
 
     :param frequency: HOURLY, DAILY, WEEKLY, MONTHLY or YEARLY.

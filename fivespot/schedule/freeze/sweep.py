@@ -26,7 +26,7 @@ _SPARE_WORK: Final = 4_000
 """Once the next change is known, a sweep spends at most this on up to ``_KEPT`` freezes for later decisions."""
 
 
-class Outlook(NamedTuple):
+class KnownFreezes(NamedTuple):
     """The merged freezes that are known for the instants from ``start`` until ``end`` (``FAR``: for ever)."""
 
     start: int
@@ -68,7 +68,7 @@ def window_source(windows: WeeklySchedule, since: int, work: Work) -> Source:
 
 def sweep(
     freezes: Iterable[Freeze], sources: Sequence[Source], at: int, margins: Margins, work: Work
-) -> Steps[Outlook]:
+) -> Steps[KnownFreezes]:
     """Merge single freezes and recurring ones, whose sources must begin no later than ``at - margins.lag``.
 
     :raises FeedError: the limit of work is reached before a change, or a day without one, is known.
@@ -101,7 +101,7 @@ def sweep(
         if work.pause_due(3):
             yield
     union.close()
-    outlook = Outlook(at, FAR if frontier == FAR else frontier - margins.lead, tuple(union.complete))
+    outlook = KnownFreezes(at, FAR if frontier == FAR else frontier - margins.lead, tuple(union.complete))
     if outlook.end < at + DAY and outlook.state(at)[1] is None:
         raise FeedError("the recurring events are too many, too frequent or too long to evaluate; remove some")
     return outlook

@@ -17,7 +17,7 @@ from fivespot.schedule.zones import load_zone
 
 from .components import Property, printable
 from .events import Length, resolve
-from .rrule import LAST_COUNTED, Rule
+from .rrule import LAST_COUNTED, RecurrenceRule
 from .work import Steps, Work
 
 MAX_PER_DAY: Final = 96
@@ -76,7 +76,7 @@ def read_duration(source: Property, value: str) -> Length:
     return Length(days.days, (whole - days) // timedelta(seconds=1))
 
 
-def read_rule(source: Property, start: Time, work: Work) -> Steps[tuple[Rule, int]]:
+def read_rule(source: Property, start: Time, work: Work) -> Steps[tuple[RecurrenceRule, int]]:
     """Read an RRULE, and return it with the latest instant at which an occurrence may start."""
     with source.expecting("a rule such as FREQ=WEEKLY;BYDAY=FR;COUNT=10"):
         parts = _parts(source)
@@ -94,7 +94,7 @@ def read_rule(source: Property, start: Time, work: Work) -> Steps[tuple[Rule, in
     return rule, last
 
 
-def _count_out(source: Property, rule: Rule, start: Time, count: int, work: Work) -> Steps[int]:
+def _count_out(source: Property, rule: RecurrenceRule, start: Time, count: int, work: Work) -> Steps[int]:
     """Return the start of the last occurrence, so that later expansions need not begin at DTSTART."""
     left, first = count - 1, start.reading // DAY  # DTSTART is the first occurrence
     if not left:
@@ -130,7 +130,7 @@ def _parts(source: Property) -> dict[str, str]:
     return parts
 
 
-def _rule(source: Property, parts: Mapping[str, str], start: Time) -> Rule:
+def _rule(source: Property, parts: Mapping[str, str], start: Time) -> RecurrenceRule:
     frequency = parts.get("FREQ", "")
     if frequency not in _FREQUENCIES:
         problem = f"FREQ={printable(frequency)} is not supported" if frequency else "FREQ is missing"
@@ -151,7 +151,7 @@ def _rule(source: Property, parts: Mapping[str, str], start: Time) -> Rule:
             by["BYMONTHDAY"] = (first.day,)
             if frequency == "YEARLY" and not by["BYMONTH"]:
                 by["BYMONTH"] = (first.month,)
-    return Rule(
+    return RecurrenceRule(
         frequency=frequency,
         interval=_positive(source, parts, "INTERVAL"),
         start=start.reading,

@@ -11,7 +11,7 @@
 datetime.datetime(2026, 11, 27, 14, 30, tzinfo=datetime.timezone.utc)
 """
 
-from .rules import Breaks, EarlyClose, LateOpen, MarketCalendar, Session, SpecialSession, TradingHours
+from .rules import Breaks, EarlyClose, LateOpen, MarketCalendar, MarketSession, SpecialSession, TradingHours
 from .spec import read_calendar
 from .timeline import MarketTimeline
 
@@ -20,8 +20,8 @@ __all__ = [
     "EarlyClose",
     "LateOpen",
     "MarketCalendar",
+    "MarketSession",
     "MarketTimeline",
-    "Session",
     "SpecialSession",
     "TradingHours",
     "read_calendar",

@@ -84,7 +84,7 @@ class TradingHours:
 
 
 @dataclass(frozen=True)
-class Session:
+class MarketSession:
     """Trading hours that open on each of ``days``."""
 
     days: frozenset[int]
@@ -94,7 +94,9 @@ class Session:
         check_days(self.days)
 
     @classmethod
-    def parse(cls, days: Iterable[str], opens: str, closes: str, breaks: Iterable[tuple[str, str]] = ()) -> Session:
+    def parse(
+        cls, days: Iterable[str], opens: str, closes: str, breaks: Iterable[tuple[str, str]] = ()
+    ) -> MarketSession:
         """Read ``{days, start, end, breaks}``. Raises :class:`GrammarError`."""
         with within("days"):
             found = parse_days(days)
@@ -149,7 +151,7 @@ class MarketCalendar:
     """
 
     zone: Zone
-    sessions: tuple[HourRule | Session | SpanWindow, ...] = ()
+    sessions: tuple[HourRule | MarketSession | SpanWindow, ...] = ()
     holidays: frozenset[date] = frozenset()
     early_closes: tuple[EarlyClose, ...] = ()
     late_opens: tuple[LateOpen, ...] = ()

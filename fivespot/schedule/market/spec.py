@@ -29,7 +29,7 @@ from .rules import (
     EarlyClose,
     LateOpen,
     MarketCalendar,
-    Session,
+    MarketSession,
     SpecialSession,
     TradingHours,
     close_after,
@@ -71,7 +71,7 @@ def _entries(spec: Fields, name: str, read: Callable[[Fields], Entry]) -> tuple[
     return tuple(found)
 
 
-def _session(item: Fields) -> HourRule | Session | SpanWindow:
+def _session(item: Fields) -> HourRule | MarketSession | SpanWindow:
     if item.get("from") is not None or item.get("until") is not None:
         given = [name for name in _OF_A_DAY if item.get(name) not in (None, [])]
         if given:
@@ -87,7 +87,7 @@ def _session(item: Fields) -> HourRule | Session | SpanWindow:
     if hours:
         raise GrammarError("has both: a session has either hoursOfDay, or start and end", field="hoursOfDay")
     with _named(days=days, start=start, end=end):
-        return Session.parse(texts(item, days), text_of(item, start), text_of(item, end), _pauses(item))
+        return MarketSession.parse(texts(item, days), text_of(item, start), text_of(item, end), _pauses(item))
 
 
 _OF_A_DAY = ("days", "daysOfWeek", "hoursOfDay", "start", "open", "end", "close", "breaks")

@@ -57,7 +57,7 @@ def test_a_timeout_of_nothing_means_that_nothing_is_drained(
 
 
 @pytest.mark.contract("B2.5")
-def test_a_machine_of_ours_is_not_reported_again_before_its_deletion(
+def test_a_machine_of_ours_is_not_patched_again_before_its_deletion(
     scenario: Scenario, control_plane: ControlPlane
 ) -> None:
     scenario.create(nodeDrainTimeout="2m")

@@ -98,7 +98,7 @@ def test_turns_of_machines_that_are_wanted_again_go_to_the_next() -> None:
     assert fleet.ask(Key("b", "late")) == 0.0
 
 
-def test_who_moves_up_is_reported_and_goes_earlier_than_announced() -> None:
+def test_a_machine_that_moves_up_is_woken_and_goes_earlier_than_announced() -> None:
     fleet = Fleet(1)
     fleet.want(*keys("a", 30))
     fleet.run(1)

@@ -368,12 +368,12 @@ def test_docstrings_flow_and_keep_their_paragraphs() -> None:
 
         model_config = ConfigDict(use_attribute_docstrings=True, alias_generator=to_camel)
         some_field: int
-        """What it
-        means."""
+        """Its
+        meaning."""
 
     schema = structural_schema(Noted)
     assert schema["description"] == "One line.\n\nAnother paragraph."
-    assert schema["properties"]["someField"]["description"] == "What it means."
+    assert schema["properties"]["someField"]["description"] == "Its meaning."
 
 
 def test_a_rule_judges_in_python_too() -> None:

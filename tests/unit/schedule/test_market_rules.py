@@ -16,8 +16,8 @@ from fivespot.schedule.market import (
     EarlyClose,
     LateOpen,
     MarketCalendar,
+    MarketSession,
     MarketTimeline,
-    Session,
     SpecialSession,
     TradingHours,
     read_calendar,
@@ -424,7 +424,7 @@ def test_a_calendar_can_be_built_without_a_spec() -> None:
     day = date(2027, 1, 5)
     calendar = MarketCalendar(
         zone=load_zone("UTC"),
-        sessions=(Session.parse(["mon-wed"], "09:30", "16:00", [("12:00", "13:00")]),),
+        sessions=(MarketSession.parse(["mon-wed"], "09:30", "16:00", [("12:00", "13:00")]),),
         late_opens=(LateOpen(day, 36_000),),
         early_closes=(EarlyClose(day, close_after(14)),),
         special_sessions=(SpecialSession(date(2027, 1, 6), TradingHours.parse("10:00", "11:00")),),
@@ -441,7 +441,7 @@ def test_a_calendar_can_be_built_without_a_spec() -> None:
         lambda: TradingHours(86_400, 60),
         lambda: TradingHours(0, 86_401),
         lambda: TradingHours(0, 60, ((0, 61),)),
-        lambda: Session(frozenset({7}), TradingHours(0, 60)),
+        lambda: MarketSession(frozenset({7}), TradingHours(0, 60)),
         lambda: EarlyClose(date(2027, 1, 1), -1),
         lambda: LateOpen(date(2027, 1, 1), 86_400),
         lambda: close_after(24),

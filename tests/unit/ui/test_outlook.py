@@ -8,7 +8,7 @@ from itertools import count
 from fivespot.forecast.schedules import Schedule
 from fivespot.providers.registry import shipped_provider
 from fivespot.ui.outlook import outlook
-from fivespot.ui.rows import Outlook, ScheduleRow
+from fivespot.ui.rows import RowOutlook, ScheduleRow
 from support.ui_fleet import HOURS, MARKET, NOW, Json, horizon_of, november, weekdays
 
 OFFICE = (HOURS.kind, weekdays("UTC", "08:00", "18:00"))
@@ -16,7 +16,7 @@ OFFICE = (HOURS.kind, weekdays("UTC", "08:00", "18:00"))
 
 def outlook_of(
     *specs: tuple[str, Json], now: datetime = NOW, decisions: int = 10_000, until: int | None = None
-) -> Outlook:
+) -> RowOutlook:
     """Return the outlook of the first of the schedules s0, s1, ..., which reports that it is active."""
     schedules = [Schedule(kind, f"s{n}", "a", {"spec": spec, "status": {}}) for n, (kind, spec) in enumerate(specs)]
     row = ScheduleRow("id", "a", specs[0][0], "s0", "active", "", "", next=until)

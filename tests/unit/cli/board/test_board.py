@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from fivespot.cli.board.feed import Feed
+from fivespot.cli.board.feed import ActivityFeed
 from fivespot.cli.board.keys import DOWN, ENTER, PAGE_DOWN, UP, split_keys
 from fivespot.cli.board.model import Board, in_one_zone
 from fivespot.cli.board.view import BoardView, Frame
@@ -26,7 +26,7 @@ class Told:
     """A board, what it said, and a way to change what it sees."""
 
     def __init__(self) -> None:
-        self.feed = Feed(lambda: "Mon 08:00:00")
+        self.feed = ActivityFeed(lambda: "Mon 08:00:00")
         self.board = Board(self.feed.saw, lambda instant: f"{instant:%H:%M}")
 
     def see(self, resource: Resource, name: str, *, deleted: bool = False, **fields: Any) -> None:

@@ -10,7 +10,7 @@ import pytest
 from fivespot.api import names
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.model import Board
-from fivespot.cli.cluster.kinds import ServedKind
+from fivespot.cli.cluster.kinds import DiscoveredKind
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import parse_target
 from fivespot.cli.completion import kubectl_completions
@@ -24,7 +24,7 @@ from harness.providers import provider_crd
 from simulation.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES
 from unit.cli.cluster.terminal import THIRD_PARTY, Terminal
 
-KINDS = [ServedKind(SCHEDULES, ("tbss",))]
+KINDS = [DiscoveredKind(SCHEDULES, ("tbss",))]
 
 
 @pytest.mark.parametrize(

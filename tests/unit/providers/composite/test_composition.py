@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from fivespot.contract import Reference
 from fivespot.providers.composite.composition import Clause, Composition
 from fivespot.providers.composite.lookahead import Lookahead, Specs
-from fivespot.providers.composite.outlook import NEVER, Outlook, Span, announced, constant, verdict_at
+from fivespot.providers.composite.outlook import NEVER, Outlook, StateSpan, announced, constant, verdict_at
 from fivespot.providers.references import Target
 from support.schedule_kinds import HOURS, daily
 
@@ -38,10 +38,10 @@ def test_a_verdict_is_unknown_exactly_when_the_unknown_members_could_change_it()
 
 
 def hourly(active: set[int]) -> Outlook:
-    def outlook(at: datetime) -> Span:
+    def outlook(at: datetime) -> StateSpan:
         hour = (at - START) // HOUR
         changes = (START + n * HOUR for n in range(hour + 1, 20) if (n in active) != (hour in active))
-        return Span(hour in active, next(changes, NEVER))
+        return StateSpan(hour in active, next(changes, NEVER))
 
     return outlook
 

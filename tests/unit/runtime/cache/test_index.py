@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 
-from fivespot.runtime.cache.index import Index
+from fivespot.runtime.cache.index import StoreIndex
 from fivespot.runtime.objects import Change, ChangeType, Key, Object
 
 KEY = Key("ns", "web")
@@ -32,7 +32,7 @@ class ByTeam:
 
 def test_values_stay_when_the_function_says_that_they_are_those_of_before() -> None:
     by_team = ByTeam()
-    index = Index("team", by_team, lambda what, error: None)
+    index = StoreIndex("team", by_team, lambda what, error: None)
     first, second, third = obj(1, "red"), obj(2, "blue"), obj(10, "blue")
     index.put(KEY, Change(ChangeType.ADDED, first))
     index.put(KEY, Change(ChangeType.MODIFIED, second, first))
@@ -44,7 +44,7 @@ def test_values_stay_when_the_function_says_that_they_are_those_of_before() -> N
 def test_an_index_that_is_still_being_filled_looks_at_what_it_never_saw() -> None:
     by_team = ByTeam()
     first, second = obj(1, "red"), obj(2, "blue")
-    index = Index("team", by_team, lambda what, error: None, todo=[KEY])
+    index = StoreIndex("team", by_team, lambda what, error: None, todo=[KEY])
     index.put(KEY, Change(ChangeType.MODIFIED, second, first))
     assert index.keys("blue", {KEY: second}) == [KEY]
     assert by_team.looked == 1

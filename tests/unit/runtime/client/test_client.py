@@ -292,7 +292,7 @@ async def test_a_subresource_of_another_kind_does_not_pass_for_the_object() -> N
     assert setup.writes.told == []
 
 
-async def test_dry_runs_are_marked_and_nobody_is_reported() -> None:
+async def test_dry_runs_are_marked_and_no_observer_is_notified() -> None:
     unstored = {"metadata": {"name": "web", "namespace": "prod"}}
     success = {"kind": "Status", "status": "Success"}
     setup = Setup(answer(unstored, 201), *[answer(machine())] * 3, answer(success), answer(machine()))
@@ -357,7 +357,7 @@ async def test_a_delete_never_hits_another_object_of_the_name() -> None:
     assert setup.writes.told == []
 
 
-async def test_observers_are_reported_before_the_caller_and_can_leave() -> None:
+async def test_observers_are_notified_before_the_caller_and_can_leave() -> None:
     setup = Setup(answer(machine(8)), answer(machine(9)))
     setup.client.add_observer(setup.writes)
     await setup.client.patch(MACHINES, WEB, merge_patch({}))

@@ -251,7 +251,7 @@ async def test_without_a_provider_nothing_is_carried() -> None:
         ("/", ("/", "", "")),
     ],
 )
-def test_a_path_is_reported_by_its_form(path: str, found: tuple[str, str, str]) -> None:
+def test_a_path_is_recognised_by_its_form(path: str, found: tuple[str, str, str]) -> None:
     assert read_path(path) == found
 
 
