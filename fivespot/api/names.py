@@ -30,7 +30,6 @@ INFRASTRUCTURE_GROUPS: Final = ("infrastructure.cluster.x-k8s.io", "k0smotron.io
 
 FINALIZER: Final = f"{GROUP}/scheduledmachine"
 FIELD_MANAGER: Final = "5spot-controller"
-EVENT_REPORTER: Final = "5spot-controller"
 SYSTEM_NAMESPACE: Final = "5spot-system"
 LEADER_LEASE: Final = "5spot-leader"
 """The Lease of a manager that runs the machine reconciler; 5-Spot uses the same, so that the two exclude each other.

@@ -23,6 +23,7 @@ from fivespot.explanation.judge import REQUEST, Evaluated
 from fivespot.explanation.live import Unread
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import GroupKind, find_condition
+from fivespot.runtime.objects import rfc3339
 
 __all__ = ["Remedy", "remedies", "right_to_read"]
 
@@ -141,8 +142,7 @@ def _schedule(j: Evaluated) -> Iterator[Remedy]:
     announced = j.announced
     if isinstance(resolution, Resolved) and announced is not None and announced < s.now - _LATE:
         yield Remedy(
-            f"{kind} {name} was to change at {announced:%Y-%m-%dT%H:%M:%SZ} and has not: its controller does not run, "
-            "or fails",
+            f"{kind} {name} was to change at {rfc3339(announced)} and has not: its controller does not run, or fails",
             show,
         )
         yield from _provider_controller(kind)

@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta, timezone
 from typing import Final
 
 from fivespot.providers.sdk import EventNote
+from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Cause, SkippedWindow, Zone
 
 __all__ = ["both_times", "cause_text", "skipped_around"]
@@ -34,7 +35,7 @@ def both_times(zone: Zone, instant: datetime, remark: str = "") -> str:
     """An instant as the zone's wall clock shows it, and in UTC; the remark stands between the two."""
     offset = timedelta(seconds=zone.era(int(instant.timestamp())).offset)
     local = f"{instant.astimezone(timezone(offset)):%a %Y-%m-%d %H:%M} {zone.name}"
-    return f"{local}{f' ({remark})' if remark else ''} = {instant:%Y-%m-%dT%H:%M:%SZ}"
+    return f"{local}{f' ({remark})' if remark else ''} = {rfc3339(instant)}"
 
 
 def skipped_around(
@@ -53,7 +54,7 @@ def skipped_around(
 def _note(window: SkippedWindow, what: str) -> EventNote:
     message = (
         f"the {what} {window.start}-{window.end} of {window.date.isoformat()} does not take place: "
-        f"the clock jumps over all of it at {window.at:%Y-%m-%dT%H:%M:%SZ}"
+        f"the clock jumps over all of it at {rfc3339(window.at)}"
     )
     return EventNote(
         reason="WindowSkipped", message=message, warning=True, once=f"{window.date.isoformat()} {window.start}"

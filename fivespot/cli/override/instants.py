@@ -10,6 +10,7 @@ from fivespot.cli.timeline.period import local
 from fivespot.providers.sdk.override_spec import FOREVER, NEXT_TRANSITION
 from fivespot.providers.sdk.overrides import Until
 from fivespot.runtime import ConfigError
+from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 
 __all__ = ["read_duration", "read_until"]
@@ -53,7 +54,7 @@ def read_until(text: str, now: datetime, zone: Zone | None) -> Until:
         return "forever"
     end = _read(text, written, now, zone)
     if end <= now:
-        raise ConfigError(f"--until {text} is in the past: it is {now:%Y-%m-%dT%H:%M:%SZ}")
+        raise ConfigError(f"--until {text} is in the past: it is {rfc3339(now)}")
     if end - now > _LONGEST:
         raise ConfigError(f"--until {text} is more than ten years ahead; write {FOREVER}")
     return end

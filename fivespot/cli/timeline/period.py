@@ -8,6 +8,7 @@ from typing import Final
 
 from fivespot.forecast.forecast import Period
 from fivespot.runtime import ConfigError
+from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import UnknownZone, Zone, load_zone
 
 __all__ = ["LONGEST", "local", "read_period", "read_zone", "start_of"]
@@ -49,7 +50,7 @@ def read_period(start: str, end: str, zone: Zone, now: datetime) -> Period:
     begins = _read("--from", start, zone, now, now)
     ends = _read("--to", end, zone, now, begins)
     if ends <= begins:
-        raise ConfigError(f"--to {end} is not after --from {start}: {_show(begins)} to {_show(ends)}")
+        raise ConfigError(f"--to {end} is not after --from {start}: {rfc3339(begins)} to {rfc3339(ends)}")
     if ends - begins > LONGEST:
         raise ConfigError(f"--from {start} to --to {end} is longer than {LONGEST.days} days: ask for a shorter period")
     return Period(begins, ends)
@@ -110,7 +111,3 @@ def _at_reading(zone: Zone, reading: datetime) -> datetime:
     whole = reading.replace(tzinfo=UTC, microsecond=0)
     seconds = zone.instant_of((whole - _EPOCH) // timedelta(seconds=1))
     return _EPOCH + timedelta(seconds=seconds, microseconds=reading.microsecond)
-
-
-def _show(instant: datetime) -> str:
-    return f"{instant:%Y-%m-%dT%H:%M:%SZ}"

@@ -10,6 +10,7 @@ from typing import Final
 from fivespot.api import Reason, names
 from fivespot.runtime import Head, Key
 from fivespot.runtime.clock import Clock
+from fivespot.runtime.objects import rfc3339
 
 from .activation_limiter import ActivationLimiter, ActivationLimits, Exceeded
 from .holds import CreationHold
@@ -105,7 +106,6 @@ def _hold(key: Key, exceeded: Exceeded, now: datetime) -> CreationHold:
         else (f"namespace {key.namespace}", "--max-namespace-activations-per-hour")
     )
     message = (
-        f"the machine is created at {until:%Y-%m-%dT%H:%M:%SZ}: the manager allows {what} {allowed} activations an "
-        f"hour ({flag})"
+        f"the machine is created at {rfc3339(until)}: the manager allows {what} {allowed} activations an hour ({flag})"
     )
     return CreationHold(Reason.ACTIVATION_RATE_LIMITED, message, until)

@@ -7,7 +7,7 @@ from typing import Final
 
 from fivespot.api import Phase, Reason, names
 from fivespot.contract import EffectiveVerdict, Unreadable, Unresolved
-from fivespot.runtime.objects import replace
+from fivespot.runtime.objects import replace, rfc3339
 from fivespot.runtime.telemetry import EventNote
 
 from .children import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
@@ -115,7 +115,7 @@ def _grace(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineV
     return replace(
         _base(s, verdict, want, machine),
         reason=Reason.GRACE_PERIOD_ACTIVE,
-        message=f"the machine is kept until {due:%Y-%m-%dT%H:%M:%SZ} ({what}), then drained",
+        message=f"the machine is kept until {rfc3339(due)} ({what}), then drained",
         shutdown_requested=begun,
         next_cleanup=due,
         events=events,
@@ -150,7 +150,7 @@ def _rate_limited(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: M
     """B8.3: the limit applies neither to the kill switch nor to deletions by people."""
     turn = _expected_turn(s)
     message = (
-        f"the deletion is expected to begin at {turn:%Y-%m-%dT%H:%M:%SZ}: the manager limits deletions per minute "
+        f"the deletion is expected to begin at {rfc3339(turn)}: the manager limits deletions per minute "
         "(--max-deletions-per-minute)"
     )
     return replace(
@@ -173,7 +173,7 @@ def _expected_turn(s: Snapshot) -> datetime:
 def _unresolved_event(s: Snapshot, machine: MachineView, due: datetime) -> EventNote:
     message = (
         f"spec.schedule now names {s.spec.schedule}, which has never resolved, so nothing wants the machine: "
-        f"it is deleted at {due:%Y-%m-%dT%H:%M:%SZ} unless that schedule appears"
+        f"it is deleted at {rfc3339(due)} unless that schedule appears"
     )
     token = f"{machine.head.uid}/{s.spec.schedule}"
     return EventNote(reason=Reason.SCHEDULE_REFERENCE_UNRESOLVED, message=message, warning=True, once=token)

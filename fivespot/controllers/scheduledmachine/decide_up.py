@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 
 from fivespot.api import Phase, Reason, names
 from fivespot.contract import EffectiveVerdict
-from fivespot.runtime.objects import replace
+from fivespot.runtime.objects import replace, rfc3339
 from fivespot.runtime.telemetry import EventNote
 
 from .cluster_api import Known, MachineView
@@ -255,7 +255,7 @@ def _create(s: Snapshot, verdict: EffectiveVerdict, want: Want, replaced: Replac
         return refused
     braked = _brake(s, replaced)
     if braked is not None:
-        message = f"replacement {replaced.count} is created at {braked:%Y-%m-%dT%H:%M:%SZ}; each loss doubles the delay"
+        message = f"replacement {replaced.count} is created at {rfc3339(braked)}; each loss doubles the delay"
         return replace(base, reason="ReplacementDelayed", message=message, wake=braked)
     if s.creation_hold is not None:
         # B8.4

@@ -20,6 +20,8 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final, Literal, TypeAlias
 
+from fivespot.runtime.objects import rfc3339
+
 from .verdict import EventNote, Verdict
 
 __all__ = [
@@ -240,7 +242,7 @@ def _notes(entry: OverrideRecord, before: OverrideRecord | None) -> Iterable[Eve
     if entry.state is OverrideState.EXPIRED:
         if (before is None or before.state is not OverrideState.EXPIRED) and entry.end is not None:
             unseen = " before it was seen, and has no effect" if before is None else ""
-            text = f"override {name} ({says}) ended at {_text(entry.end)}{unseen}"
+            text = f"override {name} ({says}) ended at {rfc3339(entry.end)}{unseen}"
             yield EventNote(
                 reason="OverrideExpired", message=text, warning=False, once=f"ended {mark} {entry.end.isoformat()}"
             )
@@ -248,7 +250,7 @@ def _notes(entry: OverrideRecord, before: OverrideRecord | None) -> Iterable[Eve
     if entry.state is OverrideState.PENDING:
         return
     if before is None or before.state is OverrideState.PENDING:
-        text = f"override {name} holds from {_text(entry.start)}: {says} {_end(entry)}"
+        text = f"override {name} holds from {rfc3339(entry.start)}: {says} {_end(entry)}"
         yield EventNote(reason=OVERRIDE_STARTED, message=text, warning=False, once=f"started {mark}")
     if entry.open_ended and entry.until == "nextTransition" and (before is None or not before.open_ended):
         text = f"override {name} waits for a transition that never comes: the schedule does not change; it holds until "
@@ -264,11 +266,7 @@ def _message(entry: OverrideRecord, reason: str, base: Verdict | None) -> str:
 
 def _end(entry: OverrideRecord) -> str:
     if entry.end is not None:
-        return f"until {_text(entry.end)}"
+        return f"until {rfc3339(entry.end)}"
     if entry.open_ended:
         return "until it is removed"
     return "until the schedule's next change"
-
-
-def _text(instant: datetime) -> str:
-    return f"{instant:%Y-%m-%dT%H:%M:%SZ}"
