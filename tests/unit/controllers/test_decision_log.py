@@ -26,7 +26,7 @@ from fivespot.runtime.clock import LoopClock
 from fivespot.runtime.errors import ServerError
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.runtime.manager.debug import PlanBook
-from fivespot.runtime.reconcile import controller as running
+from fivespot.runtime.reconcile import runner
 from fivespot.runtime.telemetry import LogFormat
 from unit.controllers.build import DOWN, NAME, NAMESPACE, UID, UP, ready_machine, snapshot
 from unit.controllers.build import stored_status as remembered
@@ -38,7 +38,7 @@ KEY = Key(NAMESPACE, NAME)
 @pytest.fixture(autouse=True)
 def _put_back(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     handlers, level = list(logging.getLogger().handlers), logging.getLogger().level
-    for module in (status_writer, running):
+    for module in (status_writer, runner):
         monkeypatch.setattr(module, "_log", None)
     yield
     structlog.reset_defaults()
@@ -94,7 +94,7 @@ async def lines_of(
     """Return the log of a controller that runs once for each snapshot, without its start."""
     stream = io.BytesIO()
     configure_logging(format, stream=stream, now=lambda: NOW)
-    for module in (status_writer, running):
+    for module in (status_writer, runner):
         # A logger that was used keeps the configuration that it had then.
         setattr(module, "_log", structlog.get_logger("fivespot.test"))  # noqa: B010 - mypy knows no private name here
     reconciler = OneReport(ControllerSettings(dry_run=dry_run), Client(error), *snapshots)
@@ -102,7 +102,7 @@ async def lines_of(
     # One run after the other, each with an identity of its own, without what else a controller does.
     structlog.contextvars.bind_contextvars(controller=CONTROLLER)
     for _ in snapshots:
-        await controller._run(KEY)
+        await controller._runner.run(KEY)
     assert reconciler.left == 0
     return stream.getvalue().decode().splitlines()
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import structlog
 
-from fivespot.runtime.reconcile import controller
+from fivespot.runtime.reconcile import controller, runner
 
 
 @pytest.fixture(autouse=True)
@@ -21,5 +21,6 @@ def logged(monkeypatch: pytest.MonkeyPatch) -> list[MutableMapping[str, Any]]:
         wrapper_class=structlog.make_filtering_bound_logger(0),
         cache_logger_on_first_use=False,
     )
-    monkeypatch.setattr(controller, "_log", logger)
+    for module in (controller, runner):
+        monkeypatch.setattr(module, "_log", logger)
     return capture.entries

@@ -857,7 +857,7 @@ async def test_the_first_pass_is_done_when_every_initial_key_and_what_it_enqueue
             controller.enqueue(Key("ns", "dependant"))
         return DONE
 
-    controller._reconciler = Runs(chain)
+    controller._runner._reconciler = Runs(chain)
     controller.watches(FakeInformer(make_object("a"), make_object("b")))
     async with running(controller):
         for _ in range(3):

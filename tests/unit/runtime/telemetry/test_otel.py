@@ -121,7 +121,7 @@ async def test_a_run_is_the_parent_of_its_requests_which_carry_the_trace(
 ) -> None:
     wire = Wire(ConnectError("nobody is there"), OBJECT)
     client = client_of(wire, tracer)
-    await controller_of(lambda key: client.get(WIDGETS, key), tracer)._run(KEY)
+    await controller_of(lambda key: client.get(WIDGETS, key), tracer)._runner.run(KEY)
     failed, answered, run = exported.get_finished_spans()
     assert (run.name, run.kind, run.parent) == ("reconcile widgets", SpanKind.INTERNAL, None)
     run_id = said(run)["fivespot.reconcile_id"]
@@ -204,7 +204,7 @@ async def test_only_what_nobody_expected_comes_with_its_place(
             await asyncio.sleep(1)
 
     for work in (fails, is_refused, is_cut_off):
-        await controller_of(work, tracer)._run(KEY)
+        await controller_of(work, tracer)._runner.run(KEY)
     first, second, third = exported.get_finished_spans()
     assert [said(span)["error.type"] for span in (first, second, third)] == [
         "ZeroDivisionError",

@@ -96,7 +96,7 @@ async def test_runs_and_the_requests_in_them_get_spans_with_all_attempts_and_how
             return DONE
 
     controller = Controller("widgets", Reader(), clock=clock(), rng=random.Random(1), tracer=spans)
-    await controller._run(KEY)
+    await controller._runner.run(KEY)
     request = {
         "method": "GET",
         "server": "https://here:6443",
@@ -111,7 +111,7 @@ async def test_runs_and_the_requests_in_them_get_spans_with_all_attempts_and_how
     assert (run[2]["controller"], run[2]["namespace"], run[2]["name"]) == ("widgets", "prod", "web")
 
     spans.ended.clear()
-    await controller._run(KEY)
+    await controller._runner.run(KEY)
     assert [(name, end) for _, name, _, end in spans.ended] == [
         *[("request", "ConnectError")] * 4,  # the attempts of the retry policy
         ("reconcile", "ConnectError"),
