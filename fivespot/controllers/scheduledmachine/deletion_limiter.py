@@ -14,7 +14,7 @@ __all__ = ["DeletionLimiter"]
 
 _MINUTE = 60.0
 _PATIENCE = 5.0
-"""Seconds after which a machine that did not take its turn lets others of its namespace go first."""
+"""Seconds after which a machine that did not take its turn loses its place."""
 _NOTICEABLE = 1.0
 
 
@@ -63,7 +63,10 @@ class DeletionLimiter:
         return len(self._announced) + len(self._granted)
 
     def begin_term(self, begun: Iterable[float]) -> None:
-        """Start over at the beginning of a term. :param begun: the times of known deletions, by whichever process."""
+        """Start over at the beginning of a term.
+
+        :param begun: the times of known deletions, by whichever process.
+        """
         self._lines.clear()
         self._announced.clear()
         self._granted.clear()
@@ -74,7 +77,7 @@ class DeletionLimiter:
         if self._per_minute is None or key in self._granted:
             return 0.0
         self._expire(now)
-        self._pass_over_absent(now)
+        self._pass_over_absent(key, now)
         line = self._lines.setdefault(key.namespace, _Line())
         if key not in line.places:
             self._append(line, key)
@@ -122,12 +125,11 @@ class DeletionLimiter:
         while self._begun and self._begun[0] + _MINUTE <= now:
             self._begun.popleft()
 
-    def _pass_over_absent(self, now: float) -> None:
-        for line in self._lines.values():
-            if len(line.places) > 1 and self._announced.get(line.at(0), now) + _PATIENCE < now:
-                key = line.at(0)
-                line.remove(key)
-                self._append(line, key)
+    def _pass_over_absent(self, asking: Key, now: float) -> None:
+        """Drop machines that missed their turn, so that they hold up nobody; they queue again when they return."""
+        for line in list(self._lines.values()):
+            while line.order and (key := line.at(0)) != asking and self._announced.get(key, now) + _PATIENCE < now:
+                self._leave(key)
 
     def _position(self, key: Key) -> int:
         """Return the number of deletions before this one when namespaces take turns."""

@@ -145,6 +145,21 @@ def test_a_turn_that_nobody_takes_goes_to_the_next_in_the_namespace() -> None:
     assert fleet.begun[-1][1] == other
 
 
+@pytest.mark.parametrize("count", [1, 2])
+def test_a_turn_that_nobody_takes_goes_to_another_namespace(count: int) -> None:
+    fleet = Fleet(1)
+    first, *absent = keys("a", 1 + count)
+    (other,) = keys("b", 1)
+    fleet.want(first)
+    fleet.run(1)
+    for key in absent:
+        fleet.ask(key)
+        del fleet.due[key]
+    fleet.want(other)
+    fleet.run(300)
+    assert fleet.begun[-1][1] == other
+
+
 @given(
     limit=st.integers(1, 4),
     arrivals=st.lists(st.tuples(st.integers(0, 2), st.integers(0, 40)), max_size=25),
