@@ -14,13 +14,24 @@ from typing import Final
 import structlog
 
 from fivespot.api import names
-from fivespot.runtime import ApiError, Client, Clock, Head, Key, NotFoundError, Resource, Selector, TransportError
+from fivespot.runtime import (
+    ApiError,
+    Client,
+    Clock,
+    Head,
+    Key,
+    KindAbsent,
+    NotFoundError,
+    Resource,
+    Selector,
+    TransportError,
+)
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import Exists, KindState
 
 from .cluster_api import read_cluster
 from .instants import read_instant
-from .observe import MACHINE_KIND
+from .observe import CLUSTER_KIND, MACHINE_KIND
 from .pause import pause_in_force
 from .protocols import Inputs, ObjectReader
 from .sources import SCHEDULED_MACHINES
@@ -138,14 +149,16 @@ class OrphanSearch:
             machine.head.uid == uid or pause_in_force(machine.head.annotations, self._clock.now())
         ):
             return False
-        return not self._paused(head)
+        return not self._may_be_paused(head)
 
-    def _paused(self, head: Head) -> bool:
+    def _may_be_paused(self, head: Head) -> bool:
         """B6.2, B6.3: a paused Cluster may be on its way to another management cluster."""
         if names.ANNOTATION_PAUSED in head.annotations:
             return True
         clusters = self._inputs.clusters
-        found = clusters.get(Key(head.namespace, head.labels.get(names.LABEL_CLUSTER, ""))) if clusters else None
+        if clusters is None or not clusters.synced or clusters.status.error_since is not None:
+            return not isinstance(self._inputs.lookup(CLUSTER_KIND), KindAbsent)
+        found = clusters.get(Key(head.namespace, head.labels.get(names.LABEL_CLUSTER, "")))
         return found is not None and read_cluster(found).paused
 
     # -- confirming ----------------------------------------------------------------------------------------------
@@ -155,9 +168,12 @@ class OrphanSearch:
         owner = await self._live(SCHEDULED_MACHINES, _key(head))
         if owner is not None and owner.uid == head.annotations[names.ANNOTATION_UID]:
             return False
-        machines = self._machines()
-        if resource.group_kind == MACHINE_KIND or machines is None:
+        if resource.group_kind == MACHINE_KIND:
             return True
+        machines = self._machines()
+        if machines is None:
+            # Machines may exist while their definition is unreadable or serves no version.
+            return isinstance(self._inputs.lookup(MACHINE_KIND), KindAbsent)
         # A Machine of that name may use the object.
         return await self._live(machines.resource(), _key(head)) is None
 

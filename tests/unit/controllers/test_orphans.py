@@ -116,6 +116,20 @@ async def test_nothing_is_deleted_while_the_server_does_not_confirm_it(
         assert await one.find(infrastructure, key) is not None
 
 
+async def test_nothing_is_deleted_while_it_is_unknown_whether_its_cluster_is_paused(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    async with one_machine(fivespot_cluster, on=False) as (one, running):
+        await running.kill()
+        _, infrastructure = children(one)
+        key = await leave(one, infrastructure)
+        await one.pause_cluster(on=True)
+        one.fail(Fail(403), "", "clusters")
+        async with one.system.manager():
+            await asyncio.sleep(LONG)
+        assert await one.find(infrastructure, key) is not None
+
+
 async def test_a_dry_run_deletes_nothing(fivespot_cluster: EmbeddedCluster) -> None:
     from fivespot.runtime.manager import ControllerSettings  # noqa: PLC0415
 
