@@ -161,7 +161,8 @@ class Candidate:
         """Take the record as read; ``at`` is the monotonic instant at which the answer was complete."""
         before = self.lease
         self.lease = lease
-        if lease is None:
+        # A Lease that was recreated from a manifest is blank, whereas a release writes a renewal time.
+        if lease is None or not (lease.holder or lease.renewed):
             if before is not None and before.holder and not self._wrote(before):
                 # The holder does not know yet that its Lease was deleted, and leads until its deadline.
                 self._vanished_until = at + (before.duration or self.timings.lease_duration)
@@ -201,9 +202,9 @@ class Candidate:
     def may_claim_at(self) -> float:
         """The monotonic instant from which an unchanged record may be claimed; in the past when it may be now."""
         lease = self.lease
-        if lease is None:
+        if lease is None or not lease.holder:
             return self._vanished_until
-        if not lease.holder or self.ours:
+        if self.ours:
             return -math.inf
         return self._seen_at + (lease.duration or self.timings.lease_duration)
 

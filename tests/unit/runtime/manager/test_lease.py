@@ -70,6 +70,17 @@ def test_a_missing_lease_and_a_released_one_are_free_at_once() -> None:
     assert me.may_claim_at() <= 100
 
 
+@pytest.mark.parametrize("seen_missing", [True, False])
+def test_a_lease_that_is_recreated_blank_is_free_after_the_holders_duration(seen_missing: bool) -> None:
+    me = candidate()
+    me.observe(held("other", duration=40), 98)
+    me.observe(None if seen_missing else parse({}), 100)
+    me.observe(parse({}), 102)
+    assert me.may_claim_at() == 140
+    me.observe(held(""), 104)
+    assert me.may_claim_at() <= 104, "a release counts at once"
+
+
 def test_a_held_lease_is_free_after_the_holders_duration_counted_from_the_first_sight_here() -> None:
     """kubernetes PR#120824: the clocks written in the record say nothing. kubernetes#114872: whose duration."""
     me = candidate(ElectionTimings(15, 10, 2))
