@@ -65,6 +65,11 @@ class Informer:
         return self._synced and bool(self._parts)
 
     @property
+    def released(self) -> bool:
+        """Whether :meth:`release` was called."""
+        return not self._parts
+
+    @property
     def status(self) -> InformerStatus:
         """The state of the informer; for several namespaces the worst of each, and sums.
 

@@ -114,7 +114,10 @@ class Controller:
             metrics.workers(workers)
 
     def at_start(self, fn: Callable[[], None]) -> None:
-        """Call ``fn`` at the beginning of every :meth:`run`, before any key runs; it may enqueue keys."""
+        """Call ``fn`` at the beginning of every :meth:`run`, before any key runs; it may enqueue keys.
+
+        An error in ``fn`` ends :meth:`run`, because no key should run on a state that was not set up.
+        """
         self._at_start.append(fn)
 
     # Sources
@@ -334,7 +337,7 @@ class Controller:
         if self._priority is None:
             return 0
         try:
-            return self._priority(key)
+            return int(self._priority(key))
         except Exception as error:
             # User code. A key with the wrong priority is better than a lost change.
             _log.error(

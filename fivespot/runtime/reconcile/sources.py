@@ -6,16 +6,22 @@ A source exists from the moment it is declared, so that a standby keeps its cach
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Protocol
+
+import structlog
 
 from fivespot.runtime.cache import InformerStatus
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, KindAbsent, KindState, KindUnknown, Object, Resource
+from fivespot.runtime.telemetry.logs import traceback_text
 
 __all__ = ["Closable", "InformerSource", "KindSource", "Source", "SourceInformer", "SourceKinds"]
 
 Deliver = Callable[[Change], None]
 Callback = Callable[[], None]
+
+_log = structlog.get_logger(__name__)
 
 
 class Closable(Protocol):
@@ -28,7 +34,13 @@ class SourceInformer(Protocol):
     """The part of an :class:`~fivespot.runtime.cache.Informer` that a source uses."""
 
     @property
+    def resource(self) -> Resource: ...
+
+    @property
     def synced(self) -> bool: ...
+
+    @property
+    def released(self) -> bool: ...
 
     @property
     def status(self) -> InformerStatus: ...
@@ -107,6 +119,8 @@ class _Feed:
 
     @property
     def not_ready_reason(self) -> str:
+        if self.informer.released:
+            return f"the informer of {self.informer.resource} was released; close its source first"
         if self.informer.synced:
             return ""
         status = self.informer.status
@@ -164,7 +178,7 @@ class InformerSource:
 
     @property
     def status(self) -> InformerStatus | None:
-        return self._feed.informer.status
+        return None if self._feed.informer.released else self._feed.informer.status
 
     def attach(self) -> None:
         self._feed.attach()
@@ -317,10 +331,20 @@ class KindSource:
         feed.informer.release()
         if self._attached:
             for obj in held:
-                self._deliver(Change(ChangeType.DELETED, obj, obj, final_state_unknown=True))
+                with self._isolated():
+                    self._deliver(Change(ChangeType.DELETED, obj, obj, final_state_unknown=True))
         self._changed()
 
     def _changed(self) -> None:
         self._on_state_change()
         if self._on_change is not None:
-            self._on_change()
+            with self._isolated():
+                self._on_change()
+
+    @contextmanager
+    def _isolated(self) -> Iterator[None]:
+        """Log an error of user code, which must not keep the informer of the next version from being opened."""
+        try:
+            yield
+        except Exception as error:
+            _log.error("a callback of a source failed", kind=str(self._group_kind), exception=traceback_text(error))

@@ -329,6 +329,17 @@ async def test_the_priority_function_orders_keys_and_may_fail(logged: list[Mutab
     assert [line["event"] for line in logged][:1] == ["the priority function failed"]
 
 
+async def test_a_priority_that_is_no_number_counts_as_zero() -> None:
+    priorities: dict[str, Any] = {"none": None, "text": "urgent", "high": 9}
+    runs = Runs()
+    controller = make(runs, priority=lambda key: priorities[key.name], workers=1)
+    for name in priorities:
+        controller.enqueue(Key("ns", name))
+    async with running(controller):
+        await asyncio.sleep(1)
+    assert [key.name for key in runs.keys] == ["high", "none", "text"]
+
+
 # Failures
 
 

@@ -9,8 +9,9 @@ from typing import Any, Self
 import pytest
 
 from fivespot.runtime.clock import SystemClock
-from fivespot.runtime.objects import Key, KindAbsent, KindState, KindUnknown, Resource
+from fivespot.runtime.objects import Change, ChangeType, Key, KindAbsent, KindState, KindUnknown, Resource
 from fivespot.runtime.reconcile import Controller, KindSource
+from unit.runtime.cache.fakes import WIDGETS, Server, make_cache, make_client
 
 from .fakes import WIDGET, FakeInformer, FakeKinds, Runs, kind_state, make_object
 
@@ -223,3 +224,30 @@ async def test_a_standby_holds_the_informer_open_without_delivering() -> None:
     assert not world.opened[0].released
     assert world.opened[0].subscribers == []
     assert sorted(key.name for key in world.runs.keys) == ["a", "b"]
+
+
+async def test_a_mapper_that_raises_does_not_keep_the_next_version_from_being_read() -> None:
+    def mapper(change: Change) -> list[Key]:
+        if change.type is ChangeType.DELETED:
+            raise KeyError("bug in a mapper")
+        return [change.key]
+
+    async with World(kind_state("v1"), mapper=mapper) as world:
+        world.objects = [make_object("b")]
+        world.kinds.set(kind_state("v2"))
+        await asyncio.sleep(1)
+    assert [key.name for key in world.runs.keys] == ["a", "b"]
+
+
+async def test_an_informer_that_is_released_under_its_controller_is_named_and_ends_nothing() -> None:
+    world = World(KindAbsent())
+    async with make_cache(make_client(Server())) as cache:
+        informer = cache.informer(WIDGETS)
+        world.controller.watches(informer)
+        for _term in range(2):
+            async with world:
+                await asyncio.sleep(1)
+                informer.release()
+                assert not world.task.done()
+                assert "was released; close its source first" in world.controller.not_ready_reason
+                assert world.controller.stale_reason(0) == ""
