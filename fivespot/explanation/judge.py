@@ -76,7 +76,7 @@ class Evaluated:
     @property
     def announced(self) -> datetime | None:
         """``status.nextTransitionTime`` of the schedule, which the controller does not look at: nothing rests on it."""
-        status = self.provider.decode().get("status") if self.provider is not None else None
+        status = self.provider.decode(truncate=True).get("status") if self.provider is not None else None
         return read_instant(status.get("nextTransitionTime")) if isinstance(status, Mapping) else None
 
 
@@ -137,7 +137,7 @@ class _Judge:
         self._client = client
         self._clock = clock
         self._obj = obj
-        self._body = obj.decode()
+        self._body = obj.decode(truncate=True)
         self._capi_version = capi_version
         self._inputs = inputs
 

@@ -158,7 +158,7 @@ _schedule: Final = msgspec.json.Decoder(_Schedule)
 def machine_row(obj: Object) -> MachineRow:
     """Read a ScheduledMachine. Never raises for what the object holds."""
     try:
-        body = obj.decode_as(_machine)
+        body = obj.decode_as(_machine, truncate=True)
     except ProtocolError:
         body = _Machine()
     head, spec, status = obj.head, body.spec, body.status

@@ -14,6 +14,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.contract import clean
 from fivespot.runtime import Cache, Change, ForbiddenError, Informer, Projection, Resource, Selector
 from fivespot.runtime.objects import EVERYTHING, Exists
+from fivespot.runtime.objects.wire import decode, encode_exact
 
 from .model import Board
 
@@ -33,8 +34,15 @@ class _Machine(_Status):
     spec: _MachineSpec | None = None
 
 
+_machine_decoder: Final = msgspec.json.Decoder(_Machine)
+
+
+def _keep_machine(raw: bytes | msgspec.Raw) -> bytes:
+    return encode_exact(decode(_machine_decoder, raw, truncate=True))
+
+
 # Embedded specs may be large and hold credentials, so they are not kept.
-_MACHINES: Final = Projection.fields("board", _Machine, annotations=frozenset({names.ANNOTATION_PAUSED}))
+_MACHINES: Final = Projection("board", _keep_machine, annotations=frozenset({names.ANNOTATION_PAUSED}))
 _STATUS: Final = Projection.fields("board", _Status, annotations=frozenset())
 
 

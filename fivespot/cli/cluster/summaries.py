@@ -124,7 +124,7 @@ class ScheduleSummary:
 
 def summarize_schedule(kind: str, obj: Object) -> ScheduleSummary:
     """Read a schedule."""
-    head, body = obj.head, obj.decode()
+    head, body = obj.head, obj.decode(truncate=True)
     status = body.get("status")
     resolution = read_provider(obj.raw, name=head.name, generation=head.generation)
     display, warnings = resolution.display, [condition(status, type_) for type_ in _WARNINGS]
@@ -180,7 +180,7 @@ class MachineSummary:
 
 def summarize_machine(obj: Object) -> MachineSummary:
     """Read a ScheduledMachine."""
-    body = obj.decode()
+    body = obj.decode(truncate=True)
     status, schedule = body.get("status"), value_at(body, "spec", "schedule")
 
     def state_of(type_: str) -> str:
@@ -220,7 +220,7 @@ class ClusterMachineSummary:
 
 def summarize_cluster_machine(obj: Object) -> ClusterMachineSummary:
     """Read a Machine at v1beta1 or v1beta2."""
-    status, owner = obj.decode().get("status"), obj.head.controller
+    status, owner = obj.decode(truncate=True).get("status"), obj.head.controller
     node = text_at(status, "nodeRef", "name")
     health = text_at(condition(status, "NodeReady") or condition(status, "NodeHealthy"), "status")
     return ClusterMachineSummary(

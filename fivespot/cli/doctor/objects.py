@@ -66,7 +66,7 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
     """Find machines that have failed, are ignored, do not come up, or are held without an end."""
     machines, now = await installation.session.machines(installation.namespace), installation.now
     for obj in machines:
-        machine, status = summarize_machine(obj), obj.decode().get("status")
+        machine, status = summarize_machine(obj), obj.decode(truncate=True).get("status")
         key, ready = machine.key, condition(status, ConditionType.READY)
         explain = ("For the cause and what to do:", f"fivespot why {key}")
         since = read_instant(value_at(ready, "lastTransitionTime")) or now
@@ -90,7 +90,7 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
 
 def _just_edited(obj: Object, now: datetime) -> bool:
     """Whether the object was written so recently that its controller may not have reported yet."""
-    writes = items_at(obj.decode(), "metadata", "managedFields")
+    writes = items_at(obj.decode(truncate=True), "metadata", "managedFields")
     times = [
         obj.head.creation_timestamp,
         *(text_at(each, "time") for each in writes if not text_at(each, "subresource")),

@@ -168,7 +168,7 @@ async def _end(session: Session, machine: Object, terms: HoldTerms, now: datetim
 async def _schedule_zone(session: Session, machine: Object) -> Zone | None:
     with suppress(ApiError, UnknownZone):
         schedule = await find_schedule(session, summarize_machine(machine).schedule)
-        body = schedule.decode() if schedule is not None else {}
+        body = schedule.decode(truncate=True) if schedule is not None else {}
         if name := text_at(body, "status", "calendar", "timezone") or text_at(body, "spec", "timezone"):
             return load_zone(name)
     return None

@@ -176,4 +176,7 @@ async def read_schedule(client: Client, resource: Resource, key: Key) -> LiveSch
 
 async def list_schedules(client: Client, resource: Resource, namespace: str) -> list[LiveSchedule]:
     """Read all schedules of a kind in a namespace; "" for all namespaces."""
-    return [LiveSchedule(resource, obj.key, obj.decode()) for obj in await client.list(resource, namespace or None)]
+    return [
+        LiveSchedule(resource, obj.key, obj.decode(truncate=True))
+        for obj in await client.list(resource, namespace or None)
+    ]

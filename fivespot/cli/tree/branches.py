@@ -97,7 +97,11 @@ async def _schedule(session: Session, schedule: ScheduleId, now: datetime) -> Br
 
 async def _scheduled_machine(session: Session, obj: Object) -> Branch:
     summary = summarize_machine(obj)
-    pause = text_at(condition(obj.decode().get("status"), ConditionType.PAUSED), "message") if summary.paused else ""
+    pause = (
+        text_at(condition(obj.decode(truncate=True).get("status"), ConditionType.PAUSED), "message")
+        if summary.paused
+        else ""
+    )
     state = summary.phase or "no status"
     children = await _machine(session, obj)
     return Branch("ScheduledMachine", *obj.key, state, summary.as_wanted, pause or summary.message, children)
@@ -122,7 +126,7 @@ async def _machine(session: Session, owner: Object) -> list[Branch]:
 
 
 async def _children(session: Session, owner: Object, machine: MachineView | None) -> list[Branch]:
-    body, key = owner.decode(), owner.key
+    body, key = owner.decode(truncate=True), owner.key
     needed = {ref.group_kind for ref in (machine.bootstrap, machine.infrastructure) if ref} if machine else set()
     named = named_kinds(read_references(body), read_stored_status(body), machine)
     found = []

@@ -105,7 +105,7 @@ def _remedy(resource: Resource, schedule: ScheduleSummary) -> Remedy:
 
 
 def _overrides(obj: Object) -> tuple[str, ...]:
-    body = obj.decode()
+    body = obj.decode(truncate=True)
     reports = {text_at(report, "name"): report for report in items_at(body, "status", "overrides")}
     lines = []
     for entry in items_at(body, "spec", "overrides"):

@@ -118,6 +118,6 @@ class SnapshotSource:
         found, checksum = self._specs.get(key), spec_checksum(obj)
         if found is not None and found[:2] == (obj.head.uid, checksum):
             return found[2]
-        spec = read_spec(obj.decode())
+        spec = read_spec(obj.decode(truncate=True))
         self._specs[key] = (obj.head.uid, checksum, spec)
         return spec

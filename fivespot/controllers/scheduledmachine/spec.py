@@ -29,6 +29,8 @@ _DURATION = re.compile(r"0*([1-9][0-9]*+|0)([smh])", re.ASCII)
 _UNITS = {"s": 1, "m": 60, "h": 3600}
 _DEFAULT_TIMEOUT = timedelta(minutes=5)
 _LONGEST = timedelta(hours=24)
+_DEEPEST = 100
+"""The levels of nesting that a field may have: fewer than truncation leaves, so that a truncated spec is invalid."""
 _NOT_ACTED_ON = ("killIfCommands", "kubeconfigSecretRef", "kata")
 
 
@@ -97,16 +99,16 @@ _raw_spec_decoder = msgspec.json.Decoder(_RawSpec)
 
 def spec_checksum(obj: Object) -> int:
     """Return a number that changes with the spec. The generation alone can repeat after etcd is restored."""
-    return zlib.crc32(obj.decode_as(_raw_spec_decoder).spec, obj.head.generation)
+    return zlib.crc32(obj.decode_as(_raw_spec_decoder, truncate=True).spec, obj.head.generation)
 
 
 def outline(obj: Object) -> Mapping[str, Any]:
     """Decode what a ScheduledMachine refers to, in spec and status, and nothing of its embedded objects."""
     try:
-        return obj.decode_as(_outline_decoder)
+        return obj.decode_as(_outline_decoder, truncate=True)
     except ProtocolError:
         # Stored before there was a schema, with a text where an object belongs.
-        return obj.decode()
+        return obj.decode(truncate=True)
 
 
 def read_references(body: Mapping[str, Any]) -> SpecView:
@@ -123,9 +125,12 @@ def read_references(body: Mapping[str, Any]) -> SpecView:
 
 def read_spec(body: Mapping[str, Any]) -> SpecView:
     """Read a stored ScheduledMachine. Never raises for what the object holds."""
-    problems: tuple[str, ...] = ()
+    spec = _mapping(body.get("spec"))
+    too_deep = [field for field, value in spec.items() if _is_too_deep(value)]
+    problems = tuple(f"spec.{field}: must not be nested more than {_DEEPEST} levels deep" for field in too_deep)
     try:
-        validate_machine(body)
+        if not too_deep:
+            validate_machine(body)
     except InvalidObject as error:
         problems = tuple(str(problem) for problem in error.problems)
     refers = read_references(body)
@@ -134,7 +139,6 @@ def read_spec(body: Mapping[str, Any]) -> SpecView:
         problems += (
             "spec.infrastructureSpec.kind: must differ from bootstrapSpec.kind, since both objects have the same name",
         )
-    spec = _mapping(body.get("spec"))
     priority = spec.get("priority", 50)
     return replace(
         refers,
@@ -144,10 +148,24 @@ def read_spec(body: Mapping[str, Any]) -> SpecView:
         grace=read_duration(spec.get("gracefulShutdownTimeout")),
         drain_timeout=read_duration(spec.get("nodeDrainTimeout")),
         tainted=bool(spec.get("nodeTaints")),
-        template_hash=template_hash(spec),
+        template_hash="" if too_deep else template_hash(spec),
         unsupported=tuple(field for field in _NOT_ACTED_ON if spec.get(field)),
         problems=problems,
     )
+
+
+def _is_too_deep(value: object) -> bool:
+    level: list[Any] = [value] if isinstance(value, dict | list) else []
+    for _ in range(_DEEPEST):
+        if not level:
+            break
+        level = [
+            member
+            for parent in level
+            for member in (parent.values() if isinstance(parent, dict) else parent)
+            if isinstance(member, (dict, list))
+        ]
+    return bool(level)
 
 
 def _template(value: object) -> TemplateKind | None:

@@ -211,7 +211,7 @@ def _switches(s: Snapshot, plan: Plan, written: Object) -> Iterator[EventNote]:
         return
     for want, field, on, off in _SWITCHES:
         if want is plan.want or want.value == before:
-            writer = field_writer(written.decode(), "spec", field)
+            writer = field_writer(written.decode(truncate=True), "spec", field)
             if writer is not None:
                 message = f"spec.{field} is {on if want is plan.want else off}, {writer}"
                 yield EventNote(reason=Reason.SWITCHED, message=message, warning=False)

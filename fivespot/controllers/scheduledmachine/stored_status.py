@@ -61,7 +61,7 @@ _reported_decoder: msgspec.json.Decoder[Mapping[str, Any]] = msgspec.json.Decode
 
 def stored_status_of(obj: Object) -> StoredStatus:
     """Read ``status`` of a ScheduledMachine, and decode nothing else of it."""
-    return read_stored_status(obj.decode_as(_reported_decoder))
+    return read_stored_status(obj.decode_as(_reported_decoder, truncate=True))
 
 
 def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:

@@ -91,7 +91,7 @@ def with_switch(message: str, answer: Object | None, now: datetime) -> str:
 
     :param answer: the object as the server returned it; None where nothing was written.
     """
-    writer = field_writer(answer.decode(), "spec", "enabled") if answer is not None else None
+    writer = field_writer(answer.decode(truncate=True), "spec", "enabled") if answer is not None else None
     set_at = parse_rfc3339(writer.time) if writer is not None else None
     if set_at is None or abs((now - set_at).total_seconds()) > _JUST_NOW:
         return message
@@ -106,7 +106,7 @@ def with_setter(note: EventNote, answer: Object | None) -> EventNote:
     if note.reason != OVERRIDE_STARTED or answer is None:
         return note
     name = note.once.split(" ")[1]
-    body = answer.decode()
+    body = answer.decode(truncate=True)
     # A list without keys, as another provider's schema may have it, is recorded as a whole.
     writer = field_writer(body, "spec", "overrides", f'k:{{"name":"{name}"}}') or field_writer(
         body, "spec", "overrides"

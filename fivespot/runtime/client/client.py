@@ -242,7 +242,7 @@ class Client(Reader):
         :raises ConflictError: the object has changed since it was read, or another object has its name.
         :raises NotFoundError: the object does not exist.
         """
-        if isinstance(obj, Object) and _has_values(obj.decode().get("status"), status):
+        if isinstance(obj, Object) and _has_values(obj.decode(truncate=True).get("status"), status):
             return obj
         head = obj.head if isinstance(obj, Object) else obj
         return await self.patch(

@@ -146,20 +146,23 @@ class Object(msgspec.Struct, gc=False, eq=False):
         """Namespace and name."""
         return Key(self.head.namespace, self.head.name)
 
-    def decode(self) -> dict[str, Any]:
+    def decode(self, *, truncate: bool = False) -> dict[str, Any]:
         """Decode the object into a new dict that the caller owns.
 
+        :param truncate: if it is nested too deeply, read lists and objects below 128 levels as None instead of raising.
+            Do not write such a result back.
         :raises ProtocolError: it is nested too deeply, or holds what Python cannot represent.
         """
-        return self.decode_as(_any_decoder)
+        return self.decode_as(_any_decoder, truncate=truncate)
 
-    def decode_as(self, decoder: msgspec.json.Decoder[T]) -> T:
+    def decode_as(self, decoder: msgspec.json.Decoder[T], *, truncate: bool = False) -> T:
         """Decode the object with a decoder that the caller keeps: the fastest way.
 
+        :param truncate: as in :meth:`decode`.
         :raises ProtocolError: a field has another type than the decoder's says; the text holds its path.
         """
         try:
-            return decode(decoder, self.raw)
+            return decode(decoder, self.raw, truncate=truncate)
         except ProtocolError as error:
             raise ProtocolError(f"{self.key}: {error}") from error
 

@@ -10,6 +10,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from functools import lru_cache
+from itertools import accumulate
 from typing import Any, Final, TypeVar
 
 import msgspec
@@ -37,18 +39,24 @@ Json = bytes | bytearray | memoryview | msgspec.Raw
 UNDECODABLE: Final = (msgspec.DecodeError, ValueError, RecursionError)
 """Errors of decoders for JSON that they cannot decode. ValueError is Python's for an integer that is too long."""
 
+TRUNCATED_DEPTH: Final = 128
+"""The levels of nesting that are left of a truncated document."""
+
 _VERSION_DIGITS: Final = 20
 """Digits of the largest resourceVersion: etcd's revisions are 64 bits wide."""
 
 
-def decode(decoder: msgspec.json.Decoder[T], raw: Json) -> T:
+def decode(decoder: msgspec.json.Decoder[T], raw: Json, *, truncate: bool = False) -> T:
     """Decode JSON. A Struct is decoded also if a member that it does not have is what cannot be decoded.
 
+    :param truncate: if it is nested too deeply, read lists and objects below :data:`TRUNCATED_DEPTH` as null.
     :raises ProtocolError: it is no JSON, is nested too deeply, or has another shape than the decoder's type says.
     """
     try:
         return decoder.decode(raw)
     except UNDECODABLE as error:
+        if truncate and isinstance(error, RecursionError):
+            return decode(decoder, _truncated(_as_bytes(raw)))
         fields: tuple[str, ...] = getattr(decoder.type, "__struct_encode_fields__", ())
         if fields:
             try:
@@ -190,6 +198,10 @@ _SCALAR_AT = re.compile(rb'[^\s"\[\]{},:]++')
 _SPACE_AT = re.compile(rb"[ \t\r\n]*+")
 _NEXT_BRACKET = re.compile(rb'[^"\[\]{}]*+(?:' + _STRING + rb'[^"\[\]{}]*+)*+([\[\]{}])', re.DOTALL)
 _OPENING: Final = frozenset(b"[{")
+_BEFORE_BLOCKS: Final = 64
+_BLOCK = re.compile(rb'(?:[^"]{1,16}+|' + _STRING + rb"){1,32}+", re.DOTALL)
+_STEPS: Final = bytes.maketrans(b"[{]}", b"\x01\x01\xff\xff")
+_NO_BRACKETS: Final = bytes(set(range(256)) - set(b"[{]}"))
 _name_decoder = msgspec.json.Decoder(str)
 
 
@@ -263,13 +275,39 @@ def _value_end(text: bytes, at: int) -> int:
 
 
 def _nested_end(text: bytes, at: int) -> int:
-    depth, start = 0, at
+    end = _reach(text, at, 0)
+    if end is None:
+        raise ProtocolError(f"the value that begins at byte {at} never ends")
+    return end
+
+
+def _reach(text: bytes, at: int, target: int) -> int | None:
+    """Return the position after the first bracket that brings the depth, counted from ``at``, to ``target``."""
+    depth = seen = 0
     while match := _NEXT_BRACKET.match(text, at):
         at = match.end()
         depth += 1 if text[at - 1] in _OPENING else -1
-        if not depth:
+        if depth == target:
             return at
-    raise ProtocolError(f"what begins at byte {start} never ends")
+        seen += 1
+        # A megabyte of brackets must not cost a turn of this loop each: blocks that miss the target are skipped.
+        while seen == _BEFORE_BLOCKS and (block := _BLOCK.match(text, at)):
+            steps = _STRING_AT.sub(b"", block[0]).translate(_STEPS, _NO_BRACKETS)
+            depths = list(accumulate(memoryview(steps).cast("b"), initial=depth))
+            if target in depths:
+                break
+            at, depth = block.end(), depths[-1]
+    return None
+
+
+# One object is read several times in a row: by its indexes, then by its reconciler.
+@lru_cache(maxsize=1)
+def _truncated(text: bytes) -> bytes:
+    parts, at, levels = [], 0, TRUNCATED_DEPTH + 1
+    while (opened := _reach(text, at, levels)) is not None:
+        parts.append(text[at : opened - 1])
+        at, levels = _nested_end(text, opened - 1), 1
+    return b"null".join([*parts, text[at:]])
 
 
 def _skip_space(text: bytes, at: int) -> int:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+import msgspec
 import pytest
 
 from fivespot.api import names
@@ -89,6 +90,18 @@ def test_why_all_gives_the_answers_of_single_calls_and_the_highest_exit_code(ter
     assert terminal.json("why --all") == [terminal.json("why lost"), terminal.json("why web")]
     result = terminal.run("why --all")
     assert (result.exit_code, result.output.splitlines()[-1]) == (1, "1 of 2 machines as wanted")
+
+
+def test_a_deeply_nested_machine_hides_no_other(terminal: Terminal) -> None:
+    terminal.add_machine("deep", enabled=False)
+    nested = msgspec.Raw(b"[" * 1600 + b"]" * 1600)
+    terminal.patch(SCHEDULED_MACHINES, "deep", spec={"bootstrapSpec": {"spec": {"x": nested}}})
+    terminal.wait(5)
+    assert terminal.run("why --all").output.splitlines()[-1] == "1 of 2 machines as wanted"
+    for line in ("why deep", "tree", f"doctor -n {terminal.namespace}"):
+        assert "must not be nested" in " ".join(terminal.run(line).output.split()), line
+    terminal.delete(SCHEDULED_MACHINES, "deep")
+    terminal.wait(5)
 
 
 def test_requests_do_not_grow_with_the_number_of_machines(terminal: Terminal, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -163,3 +163,17 @@ def test_reading_an_object_that_cannot_be_decoded_is_a_protocol_error_that_names
 def test_a_version_is_a_number_of_64_bits_without_leading_zeros(text: str) -> None:
     with pytest.raises(ProtocolError):
         parse_version(text)
+
+
+@pytest.mark.parametrize(
+    "deep", [DEEP, DEEP_MAPS, b'["]\\"}\\\\",' * 20_000 + b"1" + b"]" * 20_000], ids=["lists", "maps", "strings"]
+)
+def test_truncation_keeps_everything_beside_the_deep_values(deep: bytes) -> None:
+    wide = [["[" * length] for length in range(200)]
+    raw = b'{%s,"a":%s,"wide":%s,"b":%s,"last":1}' % (META, deep, json.dumps(wide).encode(), deep)
+    body = Object.parse(raw).decode(truncate=True)
+    assert (body["wide"], body["last"], body["a"]) == (wide, 1, body["b"])
+    value, levels = body["a"], 1
+    while value is not None:
+        value, levels = value["a"] if isinstance(value, dict) else value[-1], levels + 1
+    assert levels == 128
