@@ -66,6 +66,12 @@ def test_nothing_yields_inside_a_timeout_or_task_group() -> None:
     assert not found
 
 
+def test_no_traceback_is_left_to_a_renderer_that_may_print_local_variables() -> None:
+    """They may hold credentials: log ``exception=traceback_text(error)`` instead."""
+    folders = (PRODUCT / "runtime", PRODUCT / "controllers", PRODUCT / "providers")
+    assert not [str(path) for path in sources(*folders) if "log.exception(" in path.read_text()]
+
+
 def test_docstrings_begin_with_a_sentence_or_a_noun_phrase() -> None:
     found = {
         str(path.relative_to(ROOT)): clauses

@@ -13,6 +13,7 @@ import structlog
 
 from fivespot.providers.settings import PrometheusEndpoint, ProviderSettings
 from fivespot.runtime import Clock, Key, ManagerContext, Offload
+from fivespot.runtime.telemetry.logs import traceback_text
 
 from .client import PrometheusClient, QueryClient
 from .query import QUERY_FAILED, Failure, Poll, Query, Reading, Sample
@@ -199,9 +200,9 @@ class QueryPoller:
                 return await client.query(shared.query)
         except TimeoutError:
             return Failure(QUERY_FAILED, f"endpoint {endpoint} was busy with other queries for {_TURN_SECONDS} s")
-        except Exception:
+        except Exception as error:
             # One query must not end the manager.
-            _log.exception("a query failed unexpectedly", endpoint=endpoint)
+            _log.error("a query failed unexpectedly", endpoint=endpoint, exception=traceback_text(error))
             return Failure(QUERY_FAILED, "the query failed unexpectedly; the manager's log says why")
         finally:
             tenant.waiting -= 1

@@ -13,6 +13,7 @@ import structlog
 from pydantic import BaseModel
 
 from fivespot.api import validate
+from fivespot.runtime.telemetry.logs import traceback_text
 
 from .almanac import Almanac
 from .context import Context
@@ -82,7 +83,7 @@ class Decider(Generic[Spec]):
         except ValueError as error:
             return PreparedSpec(uid, generation, failure=DecisionFailure(INVALID_SPEC, str(error)))
         except Exception as error:
-            _log.exception("a spec could not be prepared", kind=self._provider.kind)
+            _log.error("a spec could not be prepared", kind=self._provider.kind, exception=traceback_text(error))
             return PreparedSpec(uid, generation, failure=_failed("reading the spec", error))
         return PreparedSpec(uid, generation, rule, overrides, advice=advice, almanac=almanac)
 
@@ -127,8 +128,8 @@ class Decider(Generic[Spec]):
         assert self._provider.review is not None
         try:
             return _checked(self._provider.review(prepared.rule, verdict, at, context), at)
-        except Exception:
-            _log.exception("a verdict could not be reviewed", kind=self._provider.kind)
+        except Exception as error:
+            _log.error("a verdict could not be reviewed", kind=self._provider.kind, exception=traceback_text(error))
             return verdict
 
     async def _in_turns(self, steps: _Steps, namespace: str) -> Verdict | DecisionFailure:
