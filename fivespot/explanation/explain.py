@@ -259,7 +259,7 @@ def _step(s: Snapshot, step: Step) -> str:
         case DeleteChildren():
             return f"delete {', '.join(str(child) for child in step.children)}"
         case DropFinalizer():
-            return f"let go of ScheduledMachine {s.head.name}"
+            return f"remove the finalizer of ScheduledMachine {s.head.name}"
 
 
 def _next(j: Evaluated, schedule: ScheduleFacts) -> Iterator[Next]:

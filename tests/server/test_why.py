@@ -251,7 +251,7 @@ def test_a_pause_holds_what_is_due(scenario: Scenario, why: Why) -> None:
     scenario.wait_phase("Pending", "Paused")
     found = why()
     agrees(scenario, found)
-    assert "paused: acting waits until it is resumed" in found.headline
+    assert "paused: the next step waits until the pause ends" in found.headline
     assert ("Paused", "Cluster prod is paused") in [(said.type, said.message) for said in found.also]
     assert f"kubectl -n {scenario.namespace} patch clusters.cluster.x-k8s.io prod" in commands(found)
     assert [rung.state for rung in found.precedence if rung.name == "Cluster prod"] == ["is paused"]

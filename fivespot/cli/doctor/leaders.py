@@ -58,7 +58,7 @@ async def check_manager(installation: Installation, result: CheckResult) -> None
         if stop is not None:
             problem = "an administrator has stopped all creation and deletion" + (stop and f": {clean(stop, 256)}")
             command = f"kubectl -n {key.namespace} annotate lease {key.name} {names.ANNOTATION_STOP}-"
-            result.warning("Stopped", problem, "To let the manager go on:", command)
+            result.warning("Stopped", problem, "To resume:", command)
     result.summary = "; ".join(running)
 
 

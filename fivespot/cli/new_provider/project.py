@@ -92,7 +92,7 @@ def write_project(names: Names, folder: Path) -> list[Path]:
     """Write the whole project into a new or empty folder; the paths of its files, in order.
 
     :raises ConfigError: the folder holds something, or cannot be written to.
-    :raises FivespotError: the manifests cannot be made.
+    :raises FivespotError: the manifests cannot be generated.
     """
     templates = files("fivespot.cli") / "_template"
     try:
@@ -119,5 +119,5 @@ def _crds(names: Names, folder: Path, *arguments: str) -> str:
         [*command, *arguments], cwd=folder, capture_output=True, text=True, check=False, timeout=_SECONDS
     )
     if done.returncode:
-        raise FivespotError(f"the manifests cannot be made: {done.stderr.strip() or done.returncode}")
+        raise FivespotError(f"the manifests cannot be generated: {done.stderr.strip() or done.returncode}")
     return done.stdout

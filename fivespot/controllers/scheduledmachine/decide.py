@@ -136,8 +136,8 @@ def _respect_pause(s: Snapshot, plan: Plan) -> Plan:
         return plan
     if any(isinstance(step, CreateChildren) for step in held):
         plan = replace(plan, phase=Phase.PENDING)
-    what = "letting go of it" if any(isinstance(step, DropFinalizer) for step in held) else "acting"
-    return replace(plan, reason="Paused", message=f"paused: {what} waits until it is resumed", settled=False)
+    what = "finalizer removal" if any(isinstance(step, DropFinalizer) for step in held) else "the next step"
+    return replace(plan, reason="Paused", message=f"paused: {what} waits until the pause ends", settled=False)
 
 
 def _respect_stop(s: Snapshot, plan: Plan) -> Plan:
