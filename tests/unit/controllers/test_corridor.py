@@ -203,3 +203,20 @@ async def test_a_kill_switch_cleared_during_deletion_does_not_bring_the_machine_
         assert found is not None
         assert found.head.finalizers == ("test/keep",)
         assert names.FINALIZER not in found.head.finalizers
+
+
+@pytest.mark.parametrize("edit", [{"enabled": False}, {"overrides": [{"name": "off", "active": False}]}])
+async def test_a_schedule_that_is_being_deleted_follows_edits_after_a_restart(
+    fivespot_cluster: EmbeddedCluster, edit: dict[str, Any]
+) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, running):
+        client = fivespot_cluster.client
+        held = await client.patch(SWITCHES, KEY, merge_patch({"metadata": {"finalizers": ["example.com/hold"]}}))
+        await client.delete(SWITCHES, KEY, uid=held.head.uid)
+        await running.kill()
+        async with one.manager():
+            await asyncio.sleep(30)
+            assert await one.machine() is not None
+            await client.patch(SWITCHES, KEY, merge_patch({"spec": edit}))
+            await asyncio.sleep(120)
+        assert await one.machine() is None

@@ -281,6 +281,15 @@ def test_a_machine_of_ours_is_not_patched_before_its_deletion() -> None:
     assert [type(step) for step in decide(s).steps] == [DeleteMachine]
 
 
+@pytest.mark.contract("B2.5")
+@pytest.mark.parametrize("seconds", [0, 10])
+def test_a_timeout_that_is_edited_during_a_drain_leaves_the_machine_alone(seconds: int) -> None:
+    plan = decide(
+        down(machine=machine(deleting=True), stored=OVER, spec=spec(drain_timeout=timedelta(seconds=seconds)))
+    )
+    assert plan.steps == ()
+
+
 # Trouble --------------------------------------------------------------------------------------------------------
 
 

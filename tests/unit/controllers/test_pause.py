@@ -135,3 +135,10 @@ def test_an_overdue_deletion_is_reported_though_clusters_cannot_be_read() -> Non
 def test_without_cluster_api_there_is_no_pause_to_wait_for() -> None:
     s = snapshot(DOWN, head=head(deleted=at()), capi=NO_CAPI, cluster=UNKNOWN_CLUSTER)
     assert decide(s).steps == (DropFinalizer(),)
+
+
+@pytest.mark.contract("B6.2")
+def test_a_deletion_under_a_pause_says_why_the_finalizer_stays(pause: Any) -> None:
+    _, stored = judged(pause(replace(snapshot(DOWN), head=head(deleted=at(seconds=5)))))
+    assert condition(stored, "Ready") == ("False", "Paused")
+    assert "finalizer removal waits until the pause ends" in stored["message"]
