@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import codecs
+import re
+from base64 import b64decode
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final
+from typing import Any, Final
 
 from fivespot.api.names import LABEL_CALENDAR, ProviderReason
 from fivespot.providers.sdk import Context, NoVerdict
@@ -19,6 +22,9 @@ __all__ = ["CONFIG_MAPS", "feed_texts", "select_events", "unreadable"]
 CONFIG_MAPS: Final = Resource("", "v1", "configmaps", "ConfigMap")
 
 _MAX_FEEDS: Final = 8
+_SPLIT_CHARACTER: Final = re.compile(rb"(\r?\n[ \t])([\x80-\xbf]{1,3})")
+_MAX_SPLITS: Final = MAX_BYTES // 64
+"""More folds than a feed with lines of 75 bytes can have."""
 _RETRY: Final = 3600.0
 """Seconds between attempts on a feed that has not changed. A change is noticed at once."""
 
@@ -89,18 +95,32 @@ def _from_config_map(reference: FeedReference, context: Context) -> Iterator[tup
     # The manager's cache holds labelled ConfigMaps only, but the files of `fivespot timeline` may hold any.
     if found is None or (found["metadata"].get("labels") or {}).get(LABEL_CALENDAR) != "true":
         raise unreadable(f"{name} does not exist, or lacks the label {LABEL_CALENDAR}=true")
-    data = found.get("data") or {}
+    data, binary = found.get("data") or {}, found.get("binaryData") or {}
     keys = [
         key
-        for key in sorted({*data, *(found.get("binaryData") or ())})
+        for key in sorted({*data, *binary})
         if (key == reference.key if reference.key else key.lower().endswith(".ics"))
     ]
     if not keys:
         raise unreadable(f"{name} has no key {reference.key or 'that ends in .ics; set spec.configMaps[].key'}")
     for key in keys:
-        if not isinstance(data.get(key), str):
-            raise unreadable(f"{name}, key {key}: must be UTF-8 text in data; binaryData is not read")
-        yield f"{name}, key {key}", data[key]
+        origin = f"{name}, key {key}"
+        yield origin, data[key] if isinstance(data.get(key), str) else _decode(origin, binary.get(key))
+
+
+def _decode(origin: str, encoded: Any) -> str:
+    """Decode an entry of binaryData, where kubectl puts every file that is not valid UTF-8."""
+    try:
+        raw = b64decode(encoded)
+        if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+            return raw.decode("utf-16")
+        # Exporters that count bytes fold lines inside a character (RFC 5545, 3.1).
+        return _SPLIT_CHARACTER.sub(rb"\2\1", raw, count=_MAX_SPLITS).decode()
+    except UnicodeDecodeError as error:
+        line = error.object.count(b"\n", 0, error.start) + 1
+        raise unreadable(f"{origin}: line {line}: is neither UTF-8 nor UTF-16; save the file as UTF-8") from None
+    except (TypeError, ValueError):
+        raise unreadable(f"{origin}: must be text in data, or base64 in binaryData") from None
 
 
 def _passes(event: CalendarEvent, wanted: EventFilter) -> bool:

@@ -157,8 +157,9 @@ def _unfold(text: str) -> Iterator[tuple[int, str]]:
     """Yield unfolded lines with their numbers, and an empty one for each continuation so that the caller can pause."""
     first = 1
     pieces: list[str] = []
-    for number, match in enumerate(_LINE.finditer(text, int(text.startswith("\ufeff"))), 1):
-        line = match[1]
+    for number, match in enumerate(_LINE.finditer(text), 1):
+        # Files that were joined on Windows each keep their byte order mark, and `copy` appends Ctrl-Z.
+        line = match[1].lstrip("\ufeff").removesuffix("\x1a")
         if not line or line[0] in " \t":
             pieces.append(line[1:])
             yield number, ""

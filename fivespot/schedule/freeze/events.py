@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple, TypeAlias
 
-from fivespot.schedule.civil import Zone
+from fivespot.schedule.civil import FAR, Zone
 from fivespot.schedule.errors import ScheduleError
 from fivespot.schedule.grammar import DAY
 
@@ -64,6 +64,14 @@ class Exclusions(NamedTuple):
         return instant in self.instants or reading // DAY in self.days
 
 
+class Stretch(NamedTuple):
+    """The occurrences between two wall-clock readings (exclusive), moved by ``shift`` seconds on the wall clock."""
+
+    after: int = -FAR
+    before: int = FAR
+    shift: int = 0
+
+
 class Series(NamedTuple):
     """The occurrences of a rule after DTSTART that start no later than the instant ``last``."""
 
@@ -72,21 +80,24 @@ class Series(NamedTuple):
     length: Length
     last: int
     excluded: Exclusions
+    stretch: Stretch = Stretch()
 
     def source(self, name: str, since: int, work: Work) -> Source:
         """Yield at least the occurrences that end after ``since``."""
+        zone, (after, before, shift) = self.zone, self.stretch
         # One more day covers every offset from UTC.
-        first = (since - self.length.seconds) // DAY - self.length.days - 1
-        for day, readings in self.rule.expand(first, work):
-            floor = self.zone.instant_of(day * DAY)
-            if floor > self.last:
+        first = (since - self.length.seconds - shift) // DAY - self.length.days - 1
+        for day, readings in self.rule.expand(max(first, after // DAY), work):
+            floor = zone.instant_of(day * DAY)
+            if floor > self.last or day * DAY >= before:
                 return
             batch = [
-                Freeze(start, self.length.end(self.zone, reading), name)
+                Freeze(resolve(zone, reading + shift) if shift else start, self.length.end(zone, reading + shift), name)
                 for reading in readings
-                if (start := resolve(self.zone, reading)) <= self.last and not self.excluded.cover(start, reading)
+                if after < reading < before
+                if (start := resolve(zone, reading)) <= self.last and not self.excluded.cover(start, reading)
             ]
-            yield floor, batch
+            yield zone.instant_of(day * DAY + shift) if shift else floor, batch
 
 
 class CalendarEvent(NamedTuple):

@@ -2,32 +2,37 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
+from itertools import pairwise
 from threading import Lock
-from typing import Final
+from typing import Final, NamedTuple
 
 from icalendar.parser import split_on_unescaped_comma, unescape_backslash
 
-from fivespot.schedule.civil import Zone
+from fivespot.schedule.civil import FAR, Zone
 from fivespot.schedule.grammar import DAY
 
 from .components import Component, Property, printable, read_calendars
-from .events import CalendarEvent, CalendarFeed, Exclusions, FeedError, Freeze, Length, Series
+from .events import MAX_EVENTS, CalendarEvent, CalendarFeed, Exclusions, FeedError, Freeze, Length, Series, Stretch
+from .revisions import Revision, current
 from .timezones import Timezones
-from .values import Time, read_duration, read_rule, read_time
+from .values import MAX_WORK, Time, read_duration, read_rule, read_time
 from .work import Steps, Work
 
 _MAX_DATES: Final = 20_000
 """Dates and times that the events of a feed may list."""
+_MAX_RANGES: Final = 32
+"""Changes of one series with RANGE=THISANDFUTURE."""
 _MAX_WARNINGS: Final = 5
+_NEGOTIATION: Final = frozenset({"REPLY", "REFRESH", "COUNTER", "DECLINECOUNTER"})
+"""Methods of messages that quote an event or propose another time, and change nothing."""
 
 
 def read_feed(text: str, zone: Zone, work: Work) -> Steps[CalendarFeed]:
     """Read a feed, with dates and floating times in ``zone``. Raises :class:`FeedError`."""
     reader = _Reader(zone, work)
-    for calendar in (yield from read_calendars(text, work)):
-        yield from reader.read(calendar)
+    yield from reader.read((yield from read_calendars(text, work)))
     return CalendarFeed(tuple(reader.events), tuple(reader.warnings[:_MAX_WARNINGS]))
 
 
@@ -63,6 +68,20 @@ class _SharedRead:
 _shared: Final = lru_cache(maxsize=8)(_SharedRead)
 
 
+class _Entry(NamedTuple):
+    """A VEVENT as it is written.
+
+    :param event: its labels and its series, without freezes.
+    :param listed: the occurrences of DTSTART and RDATE.
+    """
+
+    event: CalendarEvent
+    start: Time
+    length: Length
+    listed: Sequence[tuple[Time, Length]]
+    excluded: Exclusions
+
+
 class _Reader:
     def __init__(self, zone: Zone, work: Work) -> None:
         self.events: list[CalendarEvent] = []
@@ -71,74 +90,119 @@ class _Reader:
         self._work = work
         self._timezones = Timezones(work)
         self._dates = 0
-        self._other_zone: Property | None = None
+        self._warned_of_zone = False
 
-    def read(self, calendar: Component) -> Steps[None]:
-        if self._work.pause_due(4):
-            yield
-        if calendar.value("METHOD").upper() == "CANCEL":
-            return
-        self._timezones.begin(calendar)
-        named = calendar.get("X-WR-TIMEZONE")
-        self._other_zone = named if named and named.value != self._zone.name else None
-        by_uid: dict[str | int, list[Component]] = {}
-        for child in calendar.children:
-            if child.name == "VEVENT":
-                by_uid.setdefault(child.value("UID") or child.line, []).append(child)
-            elif child.name == "VFREEBUSY":
-                raise FeedError("VFREEBUSY is not read; export the calendar's events", field=f"line {child.line}")
+    def read(self, calendars: Sequence[Component]) -> Steps[None]:
+        by_uid: dict[str | int, list[Revision]] = {}
+        for calendar in calendars:
+            if self._work.pause_due(4 + len(calendar.children)):
+                yield
+            method = calendar.value("METHOD").upper()
+            if method == "ADD":
+                raise calendar.require("METHOD").error("ADD is not supported; export the whole series")
+            if method in _NEGOTIATION:
+                self.warnings.append(f"line {calendar.line}: a calendar with METHOD:{method} is ignored")
+                continue
+            for child in calendar.children:
+                if child.name == "VEVENT":
+                    by_uid.setdefault(child.value("UID") or child.line, []).append(Revision(child, calendar))
+                elif child.name == "VFREEBUSY":
+                    raise FeedError("VFREEBUSY is not read; export the calendar's events", field=f"line {child.line}")
         for group in by_uid.values():
             yield from self._group(group)
 
-    def _group(self, group: list[Component]) -> Steps[None]:
-        """Read the events of one UID: the series, and those that replace one of its occurrences."""
-        revisions = _latest([each for each in group if each.get("RECURRENCE-ID") is None])
-        masters = [each for each in revisions if not _cancelled(each)]
-        if revisions and not masters:
-            return
-        replaced: dict[str, list[Component]] = {}
-        for each in group:
-            if identifier := each.get("RECURRENCE-ID"):
-                if identifier.range:
-                    raise identifier.error("RANGE is not supported; end the series with UNTIL and begin another")
-                yield from self._time(identifier, identifier.value, self._zone)  # one time, not a list
-                replaced.setdefault(identifier.value, []).append(each)
-        moved = [same[0].require("RECURRENCE-ID") for same in replaced.values()]
-        inherited: tuple[CalendarEvent, Length] | None = None
-        for master in masters:
-            inherited = yield from self._event(master, moved, None)
+    def _group(self, group: list[Revision]) -> Steps[None]:
+        """Read the events of one UID: the series, and those that change its occurrences."""
+        changes = [each for each in group if each.event.get("RECURRENCE-ID")]
+        revisions = [each for each in group if not each.event.get("RECURRENCE-ID")]
+        master: _Entry | None = None
+        replaced: dict[int, list[Revision]] = {}
+        if not revisions:
+            replaced, _ = yield from self._identify(changes, Time(0, self._zone, False))
+            if orphan := next((each for each in changes if _has_range(each) and not each.cancelled), None):
+                raise orphan.event.require("RECURRENCE-ID").error("RANGE needs the series of this UID in the same feed")
+        for revision in current(revisions):
+            if changes and self._work.spent > MAX_WORK:
+                raise revision.event.require("UID").error("has too many copies and changes; remove past events")
+            master = yield from self._entry(revision, None)
+            replaced, moved = yield from self._identify(changes, master.start)
+            excluded = Exclusions(master.excluded.instants | moved.instants, master.excluded.days | moved.days)
+            yield from self._series(revision, master._replace(excluded=excluded), replaced)
         for same in replaced.values():
-            for each in _latest(same):
-                if not _cancelled(each):
-                    yield from self._event(each, (), inherited)
+            for each in current(same):
+                yield from self._add((yield from self._entry(each, master)), Stretch())
 
-    def _event(
-        self, event: Component, moved: Sequence[Property], master: tuple[CalendarEvent, Length] | None
-    ) -> Steps[tuple[CalendarEvent, Length]]:
+    def _identify(
+        self, changes: Sequence[Revision], start: Time
+    ) -> Steps[tuple[dict[int, list[Revision]], Exclusions]]:
+        """Return changes by the wall-clock reading of the occurrence that they replace, and those occurrences."""
+        replaced: dict[int, list[Revision]] = {}
+        times = []
+        for each in changes:
+            self._timezones.enter(each.calendar)
+            identifier = each.event.require("RECURRENCE-ID")
+            times.append((yield from self._time(identifier, identifier.value, start.zone)))
+            replaced.setdefault(_occurrence(start, times[-1]), []).append(each)
+        instants = frozenset(time.instant for time in times if not _names_a_day(start, time))
+        days = frozenset(time.reading // DAY for time in times if _names_a_day(start, time))
+        return replaced, Exclusions(instants, days)
+
+    def _series(self, revision: Revision, master: _Entry, replaced: Mapping[int, list[Revision]]) -> Steps[None]:
+        """Add a series, in one stretch for each change of "this and future" occurrences (RFC 5545, 3.8.4.4)."""
+        ranges = {at: found for at, same in replaced.items() if (found := list(filter(_has_range, same)))}
+        if len(ranges) > _MAX_RANGES:
+            raise revision.event.require("UID").error(
+                f"has more than {_MAX_RANGES} changes with RANGE; split the series"
+            )
+        edges = [*sorted(ranges), FAR]
+        yield from self._add(master, Stretch(before=edges[0]))
+        for after, before in pairwise(edges):
+            for each in current(ranges[after])[-1:]:
+                if (rule := each.event.get("RRULE")) and rule.value != revision.event.value("RRULE"):
+                    raise rule.error("cannot be changed with RANGE; end the series with UNTIL and begin another")
+                change = yield from self._entry(each, master)
+                changed = master._replace(event=change.event._replace(series=master.event.series), length=change.length)
+                if change.length != master.length:
+                    changed = changed._replace(listed=[(time, change.length) for time, _ in master.listed])
+                shift = _on_the_clock_of(master.start, change.start) - after
+                yield from self._add(changed, Stretch(after, before, shift))
+
+    def _add(self, entry: _Entry, stretch: Stretch) -> Steps[None]:
+        freezes = []
+        for time, length in entry.listed:
+            reading = _on_the_clock_of(entry.start, time)
+            within = stretch.after < reading < stretch.before
+            if within and any(length) and not entry.excluded.cover(time.instant, reading):
+                moved = time._replace(reading=time.reading + stretch.shift)
+                freezes.append(Freeze(moved.instant, length.end(moved.zone, moved.reading), entry.event.name))
+            if self._work.pause_due(4):
+                yield
+        series = entry.event.series if any(entry.length) else None
+        if series is not None:
+            series = series._replace(length=entry.length, excluded=entry.excluded, stretch=stretch)
+        if len(self.events) >= MAX_EVENTS:
+            raise FeedError(f"more than {MAX_EVENTS} events, where one with RANGE counts twice; remove past ones")
+        self.events.append(entry.event._replace(freezes=tuple(freezes), series=series))
+
+    def _entry(self, revision: Revision, master: _Entry | None) -> Steps[_Entry]:
+        event = revision.event
+        self._timezones.enter(revision.calendar)
         if unsupported := event.get("EXRULE"):
             raise unsupported.error("is not supported (RFC 5545 removed it); use EXDATE")
         first = event.require("DTSTART")
         start = yield from self._time(first, first.value, self._zone)
-        length = (yield from self._length(event, start)) or (master[1] if master else Length(int(start.is_date), 0))
-        found = yield from self._labels(event, master[0] if master else None)
-        excluded = yield from self._exclusions([*event.all("EXDATE"), *moved], start)
+        length = (yield from self._length(event, start)) or (master.length if master else Length(int(start.is_date), 0))
+        found = yield from self._labels(event, master.event if master else None)
+        excluded = yield from self._excluded(event, start)
         occurrences, series = [(start, length)], None
         # Some exporters copy the rule of a series into the events that replace one occurrence.
         if event.get("RECURRENCE-ID") is None:
             occurrences += yield from self._additions(event, start, length)
             if written := event.get("RRULE"):
                 rule, last = yield from read_rule(written, start, self._work)
-                series = Series(rule, start.zone, length, last, excluded) if any(length) else None
-        freezes = []
-        for time, lasts in occurrences:
-            at = time.instant
-            if any(lasts) and not excluded.cover(at, at + start.zone.era(at).offset):
-                freezes.append(Freeze(at, lasts.end(time.zone, time.reading), found.name))
-            if self._work.pause_due(4):
-                yield
-        self._warn(event, start, length)
-        self.events.append(found._replace(freezes=tuple(freezes), series=series))
-        return found, length
+                series = Series(rule, start.zone, length, last, excluded)
+        self._warn(revision, start, length)
+        return _Entry(found._replace(series=series), start, length, occurrences, excluded)
 
     def _labels(self, event: Component, master: CalendarEvent | None) -> Steps[CalendarEvent]:
         """Return an event without occurrences. It inherits a missing summary or categories from its series."""
@@ -160,13 +224,13 @@ class _Reader:
             return _between(end, start, (yield from self._time(end, end.value, start.zone)))
         return read_duration(duration, duration.value) if duration else None
 
-    def _exclusions(self, sources: Sequence[Property], start: Time) -> Steps[Exclusions]:
-        instants, days = set(), set()
-        for source in sources:
+    def _excluded(self, event: Component, start: Time) -> Steps[Exclusions]:
+        instants: set[int] = set()
+        days: set[int] = set()
+        for source in event.all("EXDATE"):
             for value in filter(None, source.value.split(",")):
                 time = yield from self._time(source, value, start.zone)
-                # Outlook names an occurrence of an all-day series by its midnight in the organiser's zone.
-                if time.is_date or (start.is_date and time.reading % DAY == 0):
+                if _names_a_day(start, time):
                     days.add(time.reading // DAY)
                 else:
                     instants.add(time.instant)
@@ -198,13 +262,14 @@ class _Reader:
             return read_time(source, value, floating)
         return read_time(source, value, (yield from self._timezones.zone(source, floating)))
 
-    def _warn(self, event: Component, start: Time, length: Length) -> None:
+    def _warn(self, revision: Revision, start: Time, length: Length) -> None:
+        event, other = revision.event, revision.calendar.get("X-WR-TIMEZONE")
         first = event.require("DTSTART")
         if not any(length):
             self.warnings.append(f"line {event.line}: the event has no length and freezes nothing; add DTEND")
         if start.is_date or not (first.tzid or first.value.upper().endswith("Z")):
-            if other := self._other_zone:
-                self._other_zone = None
+            if other and other.value != self._zone.name and not self._warned_of_zone:
+                self._warned_of_zone = True
                 self.warnings.append(
                     f"line {other.line}: the calendar is in {printable(other.value)}, but its all-day events and "
                     f"floating times are read in {self._zone.name}; set spec.timezone"
@@ -228,20 +293,25 @@ def _between(source: Property, start: Time, end: Time) -> Length:
     return Length(0, elapsed)
 
 
-def _cancelled(event: Component) -> bool:
-    return event.value("STATUS").upper() == "CANCELLED"
+def _has_range(change: Revision) -> bool:
+    identifier = change.event.require("RECURRENCE-ID")
+    if identifier.range.upper() not in ("", "THISANDFUTURE"):
+        raise identifier.error(f"RANGE={printable(identifier.range)} is not supported; use THISANDFUTURE")
+    return bool(identifier.range)
 
 
-def _latest(revisions: list[Component]) -> list[Component]:
-    """Return the events with the highest SEQUENCE. Equal ones all count, so that a copied UID loses no freeze."""
-    numbers = [_sequence(each) for each in revisions]
-    highest = max(numbers, default=0)
-    return [each for each, number in zip(revisions, numbers, strict=True) if number == highest]
+def _on_the_clock_of(start: Time, time: Time) -> int:
+    """Return a time as a reading of the wall clock that a series follows."""
+    if time.is_date or time.zone is start.zone:
+        return time.reading
+    return time.instant + start.zone.era(time.instant).offset
 
 
-def _sequence(event: Component) -> int:
-    written = event.get("SEQUENCE")
-    if written is None:
-        return 0
-    with written.expecting("a whole number"):
-        return int(written.value)
+def _occurrence(start: Time, named: Time) -> int:
+    """Return the wall-clock reading of the occurrence that a RECURRENCE-ID names."""
+    return named.reading + start.reading % DAY if _names_a_day(start, named) else _on_the_clock_of(start, named)
+
+
+def _names_a_day(start: Time, time: Time) -> bool:
+    # Outlook names an occurrence of an all-day series by its midnight in the organiser's zone.
+    return time.is_date or (start.is_date and time.reading % DAY == 0)

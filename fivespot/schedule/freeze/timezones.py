@@ -38,13 +38,14 @@ class Timezones:
         self._zones: dict[str, Zone] = {}
         self._overruled: dict[str, Zone] = {}
         self._loaded: dict[object, Zone] = {}
+        self._calendars: dict[int, tuple[dict[str, Component], dict[str, Zone], dict[str, Zone]]] = {}
 
-    def begin(self, calendar: Component) -> None:
-        """Turn to a calendar. Definitions do not carry over from the one before."""
-        self._definitions = {
-            unescape_backslash(child.value("TZID")): child for child in calendar.children if child.name == "VTIMEZONE"
-        }
-        self._zones, self._overruled = {}, {}
+    def enter(self, calendar: Component) -> None:
+        """Switch to a calendar. Definitions do not carry over from the others."""
+        if calendar.line not in self._calendars:
+            zones = (child for child in calendar.children if child.name == "VTIMEZONE")
+            self._calendars[calendar.line] = {unescape_backslash(each.value("TZID")): each for each in zones}, {}, {}
+        self._definitions, self._zones, self._overruled = self._calendars[calendar.line]
 
     def zone(self, source: Property, floating: Zone) -> Steps[Zone]:
         """Return the zone of a property, or ``floating`` if it has no TZID. Raises :class:`FeedError`."""

@@ -112,7 +112,17 @@ UNREADABLE = {
     "line 4: DTEND: the event ends before it starts": feed(event("DTSTART:20270202", "DTEND:20270201")),
     'line 4: DURATION: "-P1D" must be a positive': feed(event("DTSTART:20270202", "DURATION:-P1D")),
     'line 3: DTSTART: TZID "Mars/Olympus" is not': feed(event("DTSTART;TZID=Mars/Olympus:20270101T000000")),
-    "line 3: RECURRENCE-ID: RANGE is not": feed(event("RECURRENCE-ID;RANGE=THISANDFUTURE:20270101")),
+    "line 3: RECURRENCE-ID: RANGE needs the series": feed(event("RECURRENCE-ID;RANGE=THISANDFUTURE:20270101")),
+    "line 3: RECURRENCE-ID: RANGE=THISANDPRIOR is not": feed(event("RECURRENCE-ID;RANGE=THISANDPRIOR:20270101")),
+    "line 2: METHOD: ADD is not supported": feed("METHOD:ADD"),
+    "line 3: UID: has more than 32 changes": feed(
+        event("UID:a", "DTSTART:20270101"),
+        *(event("UID:a", f"RECURRENCE-ID;RANGE=THISANDFUTURE:{2028 + n}0101") for n in range(33)),
+    ),
+    "line 9: RRULE: cannot be changed with RANGE": feed(
+        event("UID:a", "DTSTART:20270101"),
+        event("UID:a", "RECURRENCE-ID;RANGE=THISANDFUTURE:20270101", "RRULE:FREQ=DAILY"),
+    ),
     'line 3: RECURRENCE-ID: ",," must be a date': feed(event("RECURRENCE-ID:,,")),
     "line 5: RRULE: INTERVAL must be 1 or more": feed(recurring("FREQ=DAILY;INTERVAL=0")),
     "line 5: RRULE: RSCALE is not supported": feed(recurring("RSCALE=HEBREW;FREQ=YEARLY")),

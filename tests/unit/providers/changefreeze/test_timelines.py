@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from base64 import b64encode
 from typing import Any
 
 import pytest
@@ -42,6 +43,18 @@ LABELLED = (
 def inline(*parts: str, **more: Any) -> dict[str, Any]:
     return {"calendar": feed(*parts), **more}
 
+
+def joined(*calendars: str) -> dict[str, Any]:
+    return {"calendar": "".join(calendars)}
+
+
+def from_then_on(occurrence: str, *lines: str) -> str:
+    return event("UID:a", f"RECURRENCE-ID;RANGE=THISANDFUTURE:{occurrence}", *lines)
+
+
+INVITATION = feed("METHOD:REQUEST", event("UID:a", "DTSTART:20270201"))
+UPDATE = feed("METHOD:REQUEST", event("UID:a", "SEQUENCE:1", "DTSTART:20270301"))
+CANCELLATION = feed("METHOD:CANCEL", event("UID:a"))
 
 # Each with its inactive times of 2027, in UTC.
 CASES: dict[str, tuple[dict[str, Any], str]] = {
@@ -117,6 +130,45 @@ CASES: dict[str, tuple[dict[str, Any], str]] = {
     "a later revision cancels a series": (
         inline(event(*MONDAYS, "SEQUENCE:1", "STATUS:CANCELLED"), event(*MONDAYS), MOVED),
         "",
+    ),
+    "a cancellation withdraws an invitation": (joined(INVITATION, CANCELLATION), ""),
+    "an invitation after its cancellation counts": (joined(CANCELLATION, INVITATION), "02-01T00:00/02-02T00:00"),
+    "the highest sequence wins in any order": (joined(UPDATE, CANCELLATION, INVITATION), "03-01T00:00/03-02T00:00"),
+    "a proposal moves nothing": (joined(INVITATION, UPDATE.replace("REQUEST", "COUNTER")), "02-01T00:00/02-02T00:00"),
+    "files joined on Windows": (joined("\ufeff", INVITATION, "\ufeff", UPDATE, "\x1a"), "03-01T00:00/03-02T00:00"),
+    "a cancellation names a moved occurrence in its own zone": (
+        joined(
+            feed(event(*MONDAYS), MOVED),
+            feed("METHOD:CANCEL", vtimezone("X", "+0300"), event("UID:a", "RECURRENCE-ID;TZID=X:20270111T120000")),
+        ),
+        "01-04T09:00/01-04T10:00 01-18T09:00/01-18T10:00",
+    ),
+    "this and future occurrences are cancelled": (
+        inline(event(*MONDAYS, "RDATE:20270601T090000Z"), from_then_on("20270111T090000Z", "STATUS:CANCELLED")),
+        "01-04T09:00/01-04T10:00",
+    ),
+    "this and future occurrences move, except one that was moved itself": (
+        inline(
+            event(*MONDAYS, "RDATE:20270601T090000Z"),
+            from_then_on("20270104T090000Z", "DTSTART:20270102T080000Z", "DURATION:PT3H"),
+            MOVED,
+        ),
+        "01-02T08:00/01-02T11:00 01-12T15:00/01-12T16:00 01-16T08:00/01-16T11:00 05-30T08:00/05-30T11:00",
+    ),
+    "each range lasts until the next and follows the wall clock": (
+        inline(
+            event("UID:a", "DTSTART;TZID=Europe/Berlin:20270320T090000", "DURATION:PT1H", "RRULE:FREQ=WEEKLY;COUNT=4"),
+            from_then_on("20270403T070000Z", "DTSTART:20270403T120000Z"),
+            from_then_on("20270320T080000Z", "DTSTART:20270321T080000Z"),
+        ),
+        "03-21T08:00/03-21T09:00 03-28T07:00/03-28T08:00 04-03T12:00/04-03T13:00 04-10T12:00/04-10T13:00",
+    ),
+    "a range moves past occurrences into the present": (
+        inline(
+            event("UID:a", "DTSTART:20261201", "RRULE:FREQ=WEEKLY;COUNT=2"),
+            from_then_on("20261201", "DTSTART:20261230"),
+        ),
+        "01-06T00:00/01-07T00:00",
     ),
     "a copied UID loses no freeze": (
         inline(event("UID:a", "DTSTART:20270201"), event("UID:a", "DTSTART:20270202", "DTEND:20270202")),
@@ -228,7 +280,7 @@ def test_a_config_map_is_read_from_the_files() -> None:
     assert inactive(documents(spec, source)) == "02-01T00:00/02-02T00:00"
     assert "add it with another -f" in str(run("-f", "-", given=documents(spec)).exception)
     source["binaryData"] = {"other.ics": "/w=="}
-    assert "key other.ics: must be UTF-8" in str(run("-f", "-", given=documents(spec, source)).exception)
+    assert "key other.ics: line 1: is neither UTF-8" in str(run("-f", "-", given=documents(spec, source)).exception)
     del source["metadata"]["labels"]
     assert "lacks the label" in str(run("-f", "-", given=documents(spec, source)).exception)
 
@@ -245,3 +297,17 @@ def test_a_config_map_is_read_from_the_files() -> None:
 )
 def test_likely_mistakes_are_pointed_out(spec: dict[str, Any], warning: str) -> None:
     assert warning in shown("-f", "-", "--from", "2027-01-01", given=documents(spec))
+
+
+ACCENTED = feed(event("DTSTART:20270201", "SUMMARY:Clôture"))
+
+
+@pytest.mark.parametrize(
+    "saved",
+    [ACCENTED.encode("utf-16"), ACCENTED.encode().replace(b"\xc3", b"\xc3\r\n ")],
+    ids=["UTF-16", "folded inside a character"],
+)
+def test_a_file_that_kubectl_stores_as_binary_data_is_read(saved: bytes) -> None:
+    source = config_map("changes", feed()) | {"binaryData": {"saved.ics": b64encode(saved).decode()}}
+    spec = {"configMaps": [{"name": "changes"}], "filter": {"summaries": ["clôture"]}}
+    assert inactive(documents(spec, source)) == "02-01T00:00/02-02T00:00"
