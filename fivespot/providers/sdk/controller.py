@@ -16,6 +16,7 @@ from .context import Poller
 from .definition import PURE_WORKERS, Provider
 from .dependencies import Dependencies
 from .reconciler import ProviderReconciler
+from .worker_quota import WorkerQuota
 
 __all__ = ["build_controller", "build_optional_controller"]
 
@@ -26,6 +27,8 @@ CLOCK_INTERVAL: Final = 15.0
 """Seconds between two checks of the wall clock."""
 CLOCK_STEP: Final = 0.25
 """Change of the wall clock, in seconds, from which on it is noticed."""
+_WORKERS_PER_NAMESPACE: Final = 4
+"""The limit for providers whose decisions pause, and may hold a worker for seconds."""
 
 _log = structlog.get_logger("fivespot.provider")
 
@@ -83,6 +86,7 @@ class _ProviderController(Controller):
         self._loaded: ProviderReconciler[Any] | None = None
         self._dependencies: Dependencies | None = None
         self._poller: Poller | None = None
+        self._quota: WorkerQuota | None = None
         self._has_poller = asyncio.Event()
         self._reconciling = 0
         self.at_start(self._begin_term)
@@ -96,6 +100,8 @@ class _ProviderController(Controller):
         """Return the reconciler, which the first call makes."""
         if self._loaded is None:
             provider, context = self._load(), self._manager_context
+            if provider.pauses:
+                self._quota = WorkerQuota(_WORKERS_PER_NAMESPACE, self.enqueue)
             if provider.poller is not None:
                 self._poller = provider.poller(context, self.enqueue)
                 self._has_poller.set()
@@ -109,14 +115,17 @@ class _ProviderController(Controller):
     async def reconcile(self, key: Key) -> Result:
         self._reconciling += 1
         try:
-            return await self.reconciler().reconcile(key)
+            reconcile = self.reconciler().reconcile
+            return await (reconcile(key) if self._quota is None else self._quota.run(key, reconcile))
         finally:
             self._reconciling -= 1
 
     @property
     def first_pass_done(self) -> bool:
         """Whether machines can go by the verdicts, which also takes the runs that other kinds' first passes cause."""
-        if self._dependencies is not None and (self._reconciling or len(self.queue) or self._dependencies.loading):
+        if (self._dependencies or self._quota) and (self._reconciling or len(self.queue)):
+            return False
+        if self._dependencies is not None and self._dependencies.loading:
             return False
         return super().first_pass_done
 
