@@ -57,6 +57,6 @@ class Recording:
         position = bisect_right(self._instants, at)
         taken = self._instants[position - 1]
         if at - taken >= self._step:
-            return Sample(None, at), min(at + self._step, self._instants[position])
+            return Sample(None, at, recorded=True), min(at + self._step, self._instants[position])
         value = self._values[taken]
-        return NOT_A_NUMBER if math.isnan(value) else Sample(value, taken), taken + self._step
+        return NOT_A_NUMBER if math.isnan(value) else Sample(value, taken, recorded=True), taken + self._step

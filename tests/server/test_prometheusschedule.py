@@ -85,7 +85,7 @@ def test_the_verdict_follows_the_value_and_is_held_while_there_is_none(
         assert not [record for record in manager.logs() if "exception" in record]
         assert manager.stop() == 0
     recording = Recording(prometheus.get("/api/v1/query_range?query=time()&start=60&end=180&step=60") or b"")
-    assert recording.read(recording.start)[0] == (60, recording.start)
+    assert recording.read(recording.start)[0][:2] == (60, recording.start)
 
 
 @pytest.mark.long

@@ -81,6 +81,7 @@ reasons:
   BaseCycle: The bases form a cycle, or a chain of more than 8.
   BaseInactive: The base is inactive.
   BaseUnresolved: The base gives no verdict.
+  BetweenThresholds: The value is between the thresholds, and there is no earlier verdict to keep.
   BelowThreshold: The value makes the schedule inactive.
   CalendarExhausted: The exchange's data has ended, so there is no verdict.
   CompositeCycle: The references form a cycle, or a chain of more than 8.

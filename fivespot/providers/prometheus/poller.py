@@ -16,7 +16,7 @@ from fivespot.runtime import Clock, Key, ManagerContext, Offload
 from fivespot.runtime.telemetry.logs import traceback_text
 
 from .client import PrometheusClient, QueryClient
-from .query import QUERY_FAILED, Failure, Poll, Query, Reading, Sample
+from .query import JITTER, QUERY_FAILED, Failure, Poll, Query, Reading, Sample
 
 __all__ = ["ENDPOINT_NOT_FOUND", "QUERY_LIMIT_EXCEEDED", "QueryPoller"]
 
@@ -31,7 +31,6 @@ _TURN_SECONDS: Final = 45
 """The limit of a query together with the wait for its turn, so that no old value passes for a current one."""
 _RETRY_SECONDS: Final = 60.0
 """The longest wait after a failed query, so that a short outage does not hold a verdict for a long interval."""
-_JITTER: Final = 0.1
 
 _log = structlog.get_logger("fivespot.provider")
 
@@ -135,7 +134,7 @@ class QueryPoller:
         if isinstance(shared.reading, Sample):
             # The schedules that had the query so far may have been content with one reading a day.
             age = (self._context.clock.now() - shared.reading.at).total_seconds()
-            if age > poll.interval * (1 + _JITTER) + _TURN_SECONDS:
+            if age > poll.interval * (1 + JITTER) + _TURN_SECONDS:
                 return None
         return shared.reading
 
@@ -180,7 +179,7 @@ class QueryPoller:
             for key in shared.intervals:
                 self._changed(key)
             longest = _RETRY_SECONDS if isinstance(reading, Failure) and reading.reason == QUERY_FAILED else math.inf
-            jitter = self._context.rng.uniform(1 - _JITTER, 1 + _JITTER)
+            jitter = self._context.rng.uniform(1 - JITTER, 1 + JITTER)
             with contextlib.suppress(TimeoutError):
                 while shared.intervals:
                     # A schedule that joins may have a shorter interval.

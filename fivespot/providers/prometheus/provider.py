@@ -16,7 +16,7 @@ from fivespot.providers.sdk.status import stored_instant
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime.objects import Key, rfc3339
 
-from .query import QUERY_FAILED, QUERY_NO_DATA, Failure, Poll, Query, Reading, Sample
+from .query import JITTER, QUERY_FAILED, QUERY_NO_DATA, Failure, Poll, Query, Reading, Sample
 from .spec import PrometheusScheduleSpec, PrometheusScheduleStatus
 
 if TYPE_CHECKING:
@@ -28,6 +28,10 @@ KIND: Final = "PrometheusSchedule"
 
 _RETRY: Final = 60.0
 """Seconds until a schedule without a verdict is decided again, unless a response arrives before."""
+_CONFIRMATION: Final = timedelta(minutes=1)
+"""The shortest time between two writes that only confirm a pending change."""
+_RESTART: Final = timedelta(minutes=1)
+"""The delay of a reading that does not interrupt ``for``: enough for a slow query or a change of leader."""
 _EMPTY: Final = Failure(QUERY_NO_DATA, "the result is empty; set spec.onEmpty if that is expected")
 
 
@@ -42,14 +46,14 @@ class Thresholds(NamedTuple):
     wait: timedelta
     digest: str
 
-    def wanted(self, value: float | None, active: bool) -> bool:
-        """Return the verdict that a value calls for, given the current one."""
+    def wanted(self, value: float | None, active: bool | None) -> bool | None:
+        """Return the verdict that a value calls for; None if that depends on the current one, which is unknown."""
         spec = self.spec
         if value is None:
             return spec.on_empty == "Active"
-        if active and spec.deactivate_below is not None:
-            return value >= spec.deactivate_below
-        return value > spec.activate_above
+        if value > spec.activate_above:
+            return True
+        return active if spec.deactivate_below is not None and value >= spec.deactivate_below else False
 
 
 def prepare(spec: PrometheusScheduleSpec) -> Thresholds:
@@ -65,29 +69,50 @@ def prepare(spec: PrometheusScheduleSpec) -> Thresholds:
 def decide(rule: Thresholds, at: datetime, context: Context) -> Verdict:
     """Return the verdict by the latest reading. Only a reading changes it, never the clock alone.
 
-    :raises NoVerdict: there is no value.
+    A schedule without a status may be new, or restored while its machines run. It gives its first verdict when that is
+    the same in both cases.
+
+    :raises NoVerdict: there is no value, or the values do not settle the first verdict yet.
     """
     stored = section(context.status, "threshold")
     sample = _sample(rule, context.latest(rule.poll), stored)
-    before = stored.get("active", context.active) is True
-    wanted = rule.wanted(sample.value, before)
-    since = stored_instant(stored, "pendingSince") if stored.get("ruleHash") == rule.digest else None
-    # A start in the future comes from a clock that was wrong.
-    since = min(since or sample.at, sample.at).replace(microsecond=0)
-    active = wanted if sample.at - since >= rule.wait else before
-    state: dict[str, Any] = {"active": active, "ruleHash": rule.digest}
+    active = stored["active"] if isinstance(stored.get("active"), bool) else context.active
+    wanted = rule.wanted(sample.value, active)
+    since, confirmed = _pending_times(rule, stored, wanted, sample)
+    if sample.at - since >= rule.wait:
+        active = wanted
+    state: dict[str, Any] = {"ruleHash": rule.digest} | ({} if active is None else {"active": active})
+    reason, message = _describe(rule.spec, sample.value, active, wanted)
     if active is not wanted:
-        state["pendingSince"] = rfc3339(since)
+        state["pending"] = {"active": wanted, "since": rfc3339(since), "lastSeenTime": rfc3339(confirmed)}
+        reason = "PendingActivation" if wanted else "PendingDeactivation"
+        message += f"; {'active' if wanted else 'inactive'} if that lasts until {rfc3339(since + rule.wait)}"
     # The value is recorded with changes only, or every response would cost a write.
     if {**stored, "value": None} == {**state, "value": None}:
         state = dict(stored)
     elif sample.value is not None:
         state["value"] = f"{sample.value:.15g}"
-    reason, message = _describe(rule.spec, sample.value, active, wanted)
-    if active is not wanted:
-        reason = "PendingActivation" if wanted else "PendingDeactivation"
-        message += f"; {'active' if wanted else 'inactive'} if that lasts until {rfc3339(since + rule.wait)}"
+    if active is None:
+        message = f"waiting for the first verdict: {message}"
+        raise NoVerdict(reason, message, ready="Unknown", retry=_RETRY, status={"threshold": state})
     return Verdict(active, None, reason, message, foreseen=False, status={"threshold": state})
+
+
+def _pending_times(
+    rule: Thresholds, stored: Mapping[str, Any], wanted: bool | None, sample: Sample
+) -> tuple[datetime, datetime]:
+    """Return since when the readings have called for a verdict without a gap, and the latest time to record for it."""
+    pending, now = section(stored, "pending"), sample.at.replace(microsecond=0)
+    since, confirmed = stored_instant(pending, "since"), stored_instant(pending, "lastSeenTime")
+    if not (since and confirmed) or pending.get("active") is not wanted or stored.get("ruleHash") != rule.digest:
+        return now, now
+    period = max(_CONFIRMATION, rule.wait / 10)
+    longest = period + timedelta(seconds=rule.poll.interval * (1 + JITTER)) + _RESTART
+    if now - confirmed > longest and not sample.recorded:
+        # No manager was watching, so the value may have crossed back in between.
+        return now, now
+    # Times in the future come from a clock that was wrong.
+    return min(since, now), confirmed if timedelta(0) <= now - confirmed < period else now
 
 
 def _sample(rule: Thresholds, reading: Reading | None, stored: Mapping[str, Any]) -> Sample:
@@ -98,16 +123,21 @@ def _sample(rule: Thresholds, reading: Reading | None, stored: Mapping[str, Any]
         return reading
     failure = reading if isinstance(reading, Failure) else _EMPTY
     # Nobody knows whether the value stayed beyond the threshold, so `for` starts over.
-    state = {name: value for name, value in stored.items() if name != "pendingSince"}
+    state = {name: value for name, value in stored.items() if name != "pending"}
     raise NoVerdict(failure.reason, failure.message, retry=_RETRY, status={"threshold": state or None})
 
 
-def _describe(spec: PrometheusScheduleSpec, value: float | None, active: bool, wanted: bool) -> tuple[str, str]:
+def _describe(
+    spec: PrometheusScheduleSpec, value: float | None, active: bool | None, wanted: bool | None
+) -> tuple[str, str]:
     """Return a reason and a message that stay the same while the value moves on one side of the deciding threshold."""
     if value is None:
         return f"EmptyIs{spec.on_empty}", "the result is empty"
+    if wanted is None:
+        band = f"{spec.deactivate_below:.15g} and {spec.activate_above:.15g}"
+        return "BetweenThresholds", f"the value is between {band}; machines stay as they are until it leaves that range"
     reason = "AboveThreshold" if wanted else "BelowThreshold"
-    if active and spec.deactivate_below is not None:
+    if (not wanted if active is None else active) and spec.deactivate_below is not None:
         return reason, f"the value is {'not ' if wanted else ''}below {spec.deactivate_below:.15g}"
     return reason, f"the value is {'' if wanted else 'not '}above {spec.activate_above:.15g}"
 

@@ -12,6 +12,7 @@ import msgspec
 from fivespot.contract.provider import clean
 
 __all__ = [
+    "JITTER",
     "LARGEST_RESPONSE",
     "NOT_A_NUMBER",
     "QUERY_AMBIGUOUS",
@@ -32,6 +33,8 @@ QUERY_NO_DATA: Final = "QueryNoData"
 QUERY_AMBIGUOUS: Final = "QueryAmbiguous"
 """Reasons of a Ready that is False."""
 
+JITTER: Final = 0.1
+"""The share by which an interval varies, in either direction."""
 QUERY_SECONDS: Final = 10
 LARGEST_RESPONSE: Final = 65_536
 """Bytes. A response with one series has a few hundred."""
@@ -66,10 +69,12 @@ class Sample(NamedTuple):
     """The value of an expression; None for an empty result.
 
     :param at: the time of the response on our clock.
+    :param recorded: whether it is replayed from a range query, whose step stands in for the interval.
     """
 
     value: float | None
     at: datetime
+    recorded: bool = False
 
 
 class Failure(NamedTuple):

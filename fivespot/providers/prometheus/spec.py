@@ -54,17 +54,28 @@ class PrometheusScheduleSpec(ApiModel):
     beyond that threshold."""
 
 
+class PendingChange(ApiModel):
+    """A change that waits for spec.for to pass."""
+
+    active: bool
+    """The verdict that the value calls for."""
+    since: Timestamp
+    """Time from which spec.for counts."""
+    last_seen_time: Timestamp
+    """A recent time at which the value still called for it. After a long gap, spec.for starts over."""
+
+
 class ThresholdState(ApiModel):
     """The state of the thresholds, before overrides."""
 
-    active: bool
-    """The verdict by the query."""
+    active: bool | None = None
+    """The verdict by the query; absent until the first one."""
     value: Annotated[str, Field(max_length=32)] | None = None
     """The value at the last change of this state. The current one is the metric fivespot_prometheus_value."""
-    pending_since: Timestamp | None = None
-    """Time since which the value has called for the other verdict; spec.for counts from it."""
+    pending: PendingChange | None = None
+    """The change that is waiting, if any."""
     rule_hash: Annotated[str, Field(max_length=8)] | None = None
-    """Identifies the query and thresholds that pendingSince applies to."""
+    """Identifies the query and thresholds that pending applies to."""
 
 
 class PrometheusScheduleStatus(ScheduleStatus):

@@ -213,6 +213,11 @@ def test_recorded_values_give_the_expected_changes(tmp_path: Path, spec: Json, v
     assert changes(timeline(tmp_path, [busy(**spec)], *samples(tmp_path, values))) == expected
 
 
+def test_a_step_longer_than_the_interval_is_no_outage(tmp_path: Path) -> None:
+    hourly = samples(tmp_path, "0 0 11 11 0 0", 3600)
+    assert changes(timeline(tmp_path, [busy(**{"for": "5m"})], *hourly)) == "off 03:00 05:00"
+
+
 def test_a_query_counts_only_within_the_hours_that_it_is_combined_with(tmp_path: Path) -> None:
     hourly = samples(tmp_path, "0 0 0 0 0 0 0 11 11 0 11 - - - - - - - - - 11", 3600)
     found = timeline(tmp_path, [DAY, busy(), composite("it", all=[DAY, busy()])], *hourly)

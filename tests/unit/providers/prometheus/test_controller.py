@@ -17,7 +17,8 @@ from support.scripted_prometheus import DEFAULT, ScriptedPrometheus
 pytestmark = pytest.mark.contract("C5")
 
 ABOVE, BELOW = (True, "True", "AboveThreshold"), (False, "True", "BelowThreshold")
-PENDING = (False, "True", "PendingActivation")
+BETWEEN = (False, "Unknown", "BetweenThresholds")
+PENDING = (False, "Unknown", "PendingActivation")
 
 
 @pytest.fixture
@@ -31,17 +32,50 @@ def busy(name: str = "it", query: str = "jobs", wait: str = "0s", **more: Any) -
     return body(PROMETHEUS, name, {"query": query, "activateAbove": 10, "deactivateBelow": 5, "for": wait, **more})
 
 
-async def test_the_wait_and_the_band_survive_restarts_without_a_write(
-    schedules: Schedules, prometheus: ScriptedPrometheus
-) -> None:
+async def test_the_wait_and_the_band_survive_restarts(schedules: Schedules, prometheus: ScriptedPrometheus) -> None:
     it = busy(wait="10m")
     await schedules.create(it)
     for seconds, value, state in ((400, 20, PENDING), (150, 30, PENDING), (90, 40, ABOVE), (900, 7, ABOVE)):
         prometheus.values["jobs"] = value
         async with schedules.manager(prometheus.provider()):
             assert await schedules.state(it, seconds) == state
-    assert len(schedules.writes) == 2
+    assert len(schedules.writes) <= 11, "the start of the wait, a confirmation for each tenth, and its end"
     assert (await schedules.status(it))["threshold"]["value"] == "40"
+
+
+async def test_a_schedule_without_status_gives_no_verdict_that_depends_on_the_lost_one(
+    schedules: Schedules, prometheus: ScriptedPrometheus
+) -> None:
+    await schedules.create(it := busy(wait="5m"))
+    low = (False, "Unknown", "PendingDeactivation")
+    async with schedules.manager(prometheus.provider()):
+        for value, state in ((7, BETWEEN), (7, BETWEEN), (20, PENDING), (0, low), (0, BELOW), (7, BELOW)):
+            prometheus.values["jobs"] = value
+            assert await schedules.state(it, 240) == state
+
+
+async def test_an_override_settles_the_first_verdict(schedules: Schedules, prometheus: ScriptedPrometheus) -> None:
+    prometheus.values["jobs"] = 7
+    await schedules.create(it := busy(overrides=[{"name": "start", "active": True, "until": "2026-01-05T00:01:00Z"}]))
+    async with schedules.manager(prometheus.provider()):
+        assert await schedules.state(it, 120) == ABOVE
+
+
+async def test_an_outage_of_the_manager_restarts_the_wait(schedules: Schedules, prometheus: ScriptedPrometheus) -> None:
+    await schedules.create(it := busy(wait="5m"))
+    leaving = (True, "True", "PendingDeactivation")
+    async with schedules.manager(prometheus.provider()):
+        assert await schedules.state(it, 340) == ABOVE
+        prometheus.values["jobs"] = 0
+        assert await schedules.state(it, 60) == leaving
+    await asyncio.sleep(300)
+    async with schedules.manager(prometheus.provider()):
+        assert await schedules.state(it, 290) == leaving
+        assert await schedules.state(it, 50) == BELOW
+    schedules.writes.clear()
+    async with schedules.manager(prometheus.provider()):
+        assert await schedules.state(it, 200) == BELOW
+    assert schedules.writes == []
 
 
 async def test_a_new_threshold_restarts_the_wait_and_a_new_interval_does_not(
@@ -97,7 +131,7 @@ async def test_schedules_share_a_query_at_their_shortest_interval_until_the_last
         assert prometheus.asked == {"jobs": 1}
         prometheus.values["jobs"] = 7
         await schedules.create(often := busy(interval="10s"))
-        assert await schedules.state(often, 100) == BELOW, "the reading of ten minutes ago must not activate it"
+        assert await schedules.state(often, 100) == BETWEEN, "the reading of ten minutes ago must not activate it"
         assert 11 <= prometheus.asked.pop("jobs") <= 13
         for each in rare:
             await schedules.delete(each)
