@@ -243,24 +243,38 @@ spec:
                 type: object
                 properties:
                   active:
-                    description: The verdict by the query.
+                    description: The verdict by the query; absent until the first one.
                     type: boolean
                   value:
                     description: The value at the last change of this state. The current one is the metric fivespot_prometheus_value.
                     type: string
                     maxLength: 32
-                  pendingSince:
-                    description: Time since which the value has called for the other verdict; spec.for counts from
-                      it.
-                    type: string
-                    format: date-time
-                    maxLength: 64
+                  pending:
+                    description: The change that is waiting, if any.
+                    type: object
+                    properties:
+                      active:
+                        description: The verdict that the value calls for.
+                        type: boolean
+                      since:
+                        description: Time from which spec.for counts.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      lastSeenTime:
+                        description: A recent time at which the value still called for it. After a long gap, spec.for
+                          starts over.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                    required:
+                    - active
+                    - since
+                    - lastSeenTime
                   ruleHash:
-                    description: Identifies the query and thresholds that pendingSince applies to.
+                    description: Identifies the query and thresholds that pending applies to.
                     type: string
                     maxLength: 8
-                required:
-                - active
               overrides:
                 description: The state of each override.
                 type: array
