@@ -59,7 +59,12 @@ class ReferenceGraph:
                 why = f"the references lead to more than {MOST_SCHEDULES} schedules in all; use fewer"
                 raise NoVerdict(TOO_MANY_SCHEDULES, why, retry=_RETRY)
             below, longer = self.edges.setdefault(target, self._read(target)), (*path, target)
-            self._heights[target] = 1 + max((self._visit(each, longer) for each in below), default=0)
+            # In a dense graph most references lead to a schedule that is known to fit.
+            room, known = LONGEST_CHAIN - len(path), self._heights.get
+            heights = [
+                height if 0 < (height := known(each, 0)) <= room else self._visit(each, longer) for each in below
+            ]
+            self._heights[target] = 1 + max(heights, default=0)
         return self._heights[target]
 
     def _read(self, target: Target) -> list[Target]:

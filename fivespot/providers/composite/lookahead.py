@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+from collections import deque
 from collections.abc import Callable, Mapping
 from datetime import datetime
 from functools import cache, lru_cache
@@ -12,7 +14,7 @@ import msgspec
 from fivespot.contract import Reference
 from fivespot.providers.references import Target, section
 from fivespot.providers.registry import shipped_provider
-from fivespot.providers.sdk import Context, Verdict
+from fivespot.providers.sdk import Context, NoVerdict, Verdict
 from fivespot.providers.sdk.decider import Decider, PreparedSpec
 from fivespot.providers.sdk.override_spec import read_records
 from fivespot.providers.settings import ProviderSettings
@@ -20,10 +22,16 @@ from fivespot.providers.settings import ProviderSettings
 from .composition import Composition
 from .outlook import NEVER, UNKNOWN, Outlook, StateSpan, constant, overridden
 
-__all__ = ["Lookahead", "Specs"]
+__all__ = ["MEMBER_LATE", "Lookahead", "Specs"]
+
+MEMBER_LATE: Final = "MemberLate"
+"""The reason of a decision that is put off. It never lasts long enough to be reported."""
 
 _SECONDS: Final = 0.5
 """The time after which no further calendar is asked: a small spec can be expensive too."""
+_SLICE_SECONDS: Final = 0.02
+"""The time after which an interruptible look-ahead gives way to other work."""
+_KEPT_SPANS: Final = 64
 _LARGEST_SPEC: Final = 16_384
 """Bytes of a spec whose future is computed. Of a larger one, only the change that it announces is known."""
 _BUDGET: Final = 65_536
@@ -35,25 +43,28 @@ _PAUSE: Final = 2_048
 
 
 class Specs:
-    """Prepares specs of shipped kinds as their providers do, and keeps the most recently used."""
+    """Prepares specs of shipped kinds as their providers do, and keeps the most recently used with their spans."""
 
     def __init__(self, settings: ProviderSettings | None = None) -> None:
         self.decider = cache(lambda kind: Decider(shipped_provider(kind, settings)))
         self.prepared = lru_cache(maxsize=128)(self._prepare)
 
-    def _prepare(self, kind: str, spec: bytes) -> PreparedSpec:
-        return self.decider(kind).prepare("", 0, msgspec.json.decode(spec))
+    def _prepare(self, kind: str, spec: bytes) -> tuple[PreparedSpec, deque[tuple[datetime, StateSpan]]]:
+        return self.decider(kind).prepare("", 0, msgspec.json.decode(spec)), deque(maxlen=_KEPT_SPANS)
 
 
 class Lookahead:
     """The look-ahead of one decision.
 
     :ivar timed_out: whether something is unknown for lack of time, which may be different in the next decision.
+    :ivar interruptible: while set, outlooks raise :class:`NoVerdict` instead of stalling the event loop. The decision
+        is retried at once, and finds the spans that this one computed.
     """
 
     def __init__(self, specs: Specs, now: datetime, monotonic: Callable[[], float]) -> None:
         self.now = now
         self.timed_out = False
+        self.interruptible = False
         self._specs = specs
         self._monotonic = monotonic
         self._budget = _BUDGET
@@ -91,7 +102,7 @@ class Lookahead:
         self, target: Target, spec: bytes, status: Mapping[str, Any], below: Mapping[Reference, Outlook]
     ) -> Outlook | None:
         """Return the outlook of a schedule without its overrides; None if its spec is invalid."""
-        prepared = self._specs.prepared(target.kind, spec)
+        prepared, spans = self._specs.prepared(target.kind, spec)
         if prepared.failure is not None:
             return None
         if isinstance(prepared.rule, Composition):
@@ -103,6 +114,12 @@ class Lookahead:
         context = Context(target.namespace, target.name)
 
         def outlook(at: datetime) -> StateSpan:
+            # A copy, because forecasts run in a thread beside the controller.
+            for start, span in tuple(spans):
+                if start <= at < span.until:
+                    return span
+            if self.interruptible and self._seconds > _SLICE_SECONDS:
+                raise NoVerdict(MEMBER_LATE, "looking ahead takes another turn", patience=math.inf, retry=0.0)
             if self._seconds > _SECONDS:
                 self.timed_out = True
                 return UNKNOWN
@@ -112,7 +129,9 @@ class Lookahead:
             if not isinstance(verdict, Verdict):
                 return UNKNOWN
             until = verdict.until or (None if verdict.foreseen else verdict.again)
-            return StateSpan(verdict.active, min(until or NEVER, NEVER))
+            span = StateSpan(verdict.active, min(until or NEVER, NEVER))
+            spans.append((at, span))
+            return span
 
         return outlook
 

@@ -15,7 +15,7 @@ from fivespot.providers.references import Target, section
 from fivespot.providers.sdk import NoVerdict, Resolved
 from fivespot.runtime.objects import parse_rfc3339
 
-from .lookahead import Lookahead
+from .lookahead import MEMBER_LATE, Lookahead
 from .outlook import NEVER, Outlook, StateSpan, announced, constant
 
 __all__ = ["LATE_SECONDS", "Member", "Members", "wait_for"]
@@ -41,7 +41,7 @@ _LATE: Final = Member(constant(None), late=True)
 
 def wait_for(late: Target) -> NoVerdict:
     """Return the exception that leaves the status alone until a late member is written or the wait is over."""
-    return NoVerdict("MemberLate", f"{late} is about to change", patience=2 * LATE_SECONDS, retry=2.0)
+    return NoVerdict(MEMBER_LATE, f"{late} is about to change", patience=2 * LATE_SECONDS, retry=2.0)
 
 
 class Members:

@@ -13,10 +13,10 @@ from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.references import Target, no_verdict
 from fivespot.providers.sdk import SCHEDULES, Context, NoVerdict, Provider, Resolved, Verdict
 from fivespot.providers.settings import ProviderSettings
-from fivespot.runtime.objects import rfc3339
+from fivespot.runtime.objects import Key, rfc3339
 
 from .composition import Clause, CompositeEvaluation, Composition
-from .lookahead import Lookahead, Specs
+from .lookahead import MEMBER_LATE, Lookahead, Specs
 from .members import LATE_SECONDS, Members, wait_for
 from .outlook import NEVER, Outlook, verdict_at
 from .spec import CompositeScheduleSpec, CompositeScheduleStatus, prepare
@@ -29,6 +29,12 @@ MEMBER_UNRESOLVED: Final = "MemberUnresolved"
 COMPOSITE_CYCLE: Final = "CompositeCycle"
 """Reasons of a Ready that is not True."""
 
+_INTERRUPTIBLE_SECONDS: Final = 1.0
+"""The time for which a verdict may be put off so that its look-ahead runs in slices."""
+_RETRIED_SECONDS: Final = 10.0
+"""The time for which a look-ahead that ran out of time is retried before a lead time ends for lack of it."""
+_LARGE_GRAPH: Final = 16
+"""The number of schedules beyond which a composite that waits is woken by its own members only."""
 _NAMED: Final = 3
 """Members that a message names in one list."""
 
@@ -44,27 +50,34 @@ def decide(rule: Composition, at: datetime, context: Context, *, specs: Specs) -
         context.reader, Target(namespace, KIND, context.name), targets.values(), cycle=COMPOSITE_CYCLE
     )
     lookahead = Lookahead(specs, at, context.monotonic)
+    lookahead.interruptible = context.undecided_for < _INTERRUPTIBLE_SECONDS
     members = Members(graph, lookahead, wait=context.undecided_for < LATE_SECONDS)
     outlooks = {reference: members.get(target).outlook for reference, target in targets.items()}
     evaluation = rule.evaluate(outlooks, context.status, at)
     state, until = evaluation.outlook(at)
     late = next((target for target in targets.values() if members.get(target).late), None)
     if late is not None and state in (None, context.active):
+        if len(graph.edges) > _LARGE_GRAPH:
+            # Otherwise each write on the way up has every level above it decided again.
+            context.reader.wake_only_for(Key(namespace, target.name) for target in targets.values())
         raise wait_for(late)
     if state is None:
         _require_members(rule, outlooks, at, context)
-        if lookahead.timed_out and context.active and not context.undecided_for:
+        if lookahead.timed_out and context.active and context.undecided_for < _RETRIED_SECONDS:
             # The process may have been held up, which must not end a lead time.
-            raise NoVerdict(MEMBER_UNRESOLVED, "looking ahead took too long", patience=LATE_SECONDS, retry=2.0)
+            raise NoVerdict(MEMBER_LATE, "looking ahead took too long", patience=LATE_SECONDS, retry=2.0)
     # With all members resolved, only the future can be unknown: lead time begins once an opening is certain.
     verdict = verdict_at(evaluation.outlook, at) or Verdict(False, again=until if until < NEVER else None)
+    status = _status(rule, evaluation, at)
+    # Overrides ask the outlook after the decision has returned.
+    lookahead.interruptible = False
     return replace(
         verdict,
         reason=_reason(rule, evaluation, verdict.active, at),
         message=_message(rule, outlooks, at),
         again=at + timedelta(seconds=LATE_SECONDS) if late is not None or lookahead.timed_out else verdict.again,
         foreseen=False,
-        status=_status(rule, evaluation, at),
+        status=status,
         rule=partial(verdict_at, evaluation.outlook),
     )
 

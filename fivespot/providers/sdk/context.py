@@ -87,6 +87,9 @@ class DependencyReader(Protocol):
 
     def latest(self, request: Any, /) -> Any: ...
 
+    def wake_only_for(self, keys: Iterable[Key], /) -> None:
+        """Ignore changes of all other objects until the next decision, for which the caller has to set a time."""
+
 
 class NoDependencies:
     """A reader without objects: for providers that declare none, and as the base of readers in tests."""
@@ -102,6 +105,9 @@ class NoDependencies:
 
     def latest(self, request: Any, /) -> Any:
         raise ValueError("nothing is polled: declare the provider's poller")
+
+    def wake_only_for(self, keys: Iterable[Key], /) -> None:
+        """Do nothing, since nothing is watched."""
 
 
 @dataclass(frozen=True, slots=True)

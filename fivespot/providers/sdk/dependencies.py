@@ -47,10 +47,16 @@ class DependencyIndex:
         self._current: dict[Key, set[Dependency]] = {}
         self._dependents: dict[Dependency, set[Key]] = {}
         self._kinds: dict[GroupKind, int] = {}
+        self._awaited: dict[Key, frozenset[Key]] = {}
 
     def begin(self, dependent: Key) -> None:
         """Begin a decision."""
         self._current[dependent] = set()
+        self._awaited.pop(dependent, None)
+
+    def narrow(self, dependent: Key, keys: Iterable[Key]) -> None:
+        """Count only the dependencies with these keys until the next decision. The kinds of all stay in use."""
+        self._awaited[dependent] = frozenset(keys)
 
     def add(self, dependent: Key, dependency: Dependency) -> None:
         """Record a read of the current decision."""
@@ -70,12 +76,14 @@ class DependencyIndex:
     def forget(self, dependent: Key) -> None:
         """Drop all of an object that is gone."""
         self._current.pop(dependent, None)
+        self._awaited.pop(dependent, None)
         for dependency in tuple(self._dependencies.get(dependent, ())):
             self._drop(dependent, dependency)
 
     def dependents(self, dependency: Dependency) -> Iterable[Key]:
         """The objects whose decision read it."""
-        return tuple(self._dependents.get(dependency, ()))
+        found, awaited = self._dependents.get(dependency, ()), self._awaited
+        return tuple(each for each in found if each not in awaited or dependency.key in awaited[each])
 
     def dependents_of_kind(self, group_kind: GroupKind) -> Iterable[Key]:
         """The objects whose decision read any object of that kind."""
@@ -202,6 +210,10 @@ class Dependencies:
         """The latest answer of the poller."""
         return NoDependencies().latest(request) if self._poller is None else self._poller.latest(dependent, request)
 
+    def wake_only_for(self, dependent: Key, keys: Iterable[Key]) -> None:
+        """Ignore changes of all other objects until the next decision."""
+        self._index.narrow(dependent, keys)
+
     def _informer(self, resource: Resource, namespace: str) -> Informer | None:
         """Return the informer to read from; None where no object can exist.
 
@@ -305,3 +317,6 @@ class _RecordingReader:
 
     def latest(self, request: Any, /) -> Any:
         return self._dependencies.latest(self._dependent, request)
+
+    def wake_only_for(self, keys: Iterable[Key], /) -> None:
+        self._dependencies.wake_only_for(self._dependent, keys)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 from datetime import UTC, datetime, timedelta
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -13,6 +14,7 @@ from fivespot.providers.composite.composition import Clause, Composition
 from fivespot.providers.composite.lookahead import Lookahead, Specs
 from fivespot.providers.composite.outlook import NEVER, Outlook, StateSpan, announced, constant, verdict_at
 from fivespot.providers.references import Target
+from fivespot.providers.sdk import NoVerdict
 from support.schedule_kinds import HOURS, daily
 
 START, HOUR = datetime(2026, 1, 5, tzinfo=UTC), timedelta(hours=1)
@@ -78,3 +80,17 @@ def test_no_further_calendar_is_asked_once_the_time_is_up() -> None:
     outlook = lookahead.outlook(Target("default", HOURS, "day"), daily("day", "08:00", "18:00"), {})
     assert [outlook(START + n * HOUR).state for n in (0, 8, 18)] == [False, True, None]
     assert lookahead.timed_out
+
+
+def test_an_interrupted_look_ahead_continues_in_the_next_decision() -> None:
+    specs = Specs()
+
+    def states() -> list[bool | None]:
+        lookahead = Lookahead(specs, START, itertools.count(0.0, 0.015).__next__)
+        lookahead.interruptible = True
+        outlook = lookahead.outlook(Target("default", HOURS, "day"), daily("day", "08:00", "18:00"), {})
+        return [outlook(START + n * HOUR).state for n in (0, 8, 18, 32)]
+
+    with pytest.raises(NoVerdict, match="another turn"):
+        states()
+    assert states() == [False, True, False, True]

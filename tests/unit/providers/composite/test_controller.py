@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
+from unittest.mock import Mock
 
 import pytest
 
@@ -102,6 +103,21 @@ async def test_a_flip_passes_eight_levels_with_one_write_each_and_a_ninth_is_ref
         await schedules.edit(ON, enabled=False)
         assert await schedules.state(levels[8][0]) == NOT_MET
         assert len(schedules.writes) == 17
+
+
+async def test_a_large_composite_that_waits_is_not_decided_for_each_write_far_below(
+    schedules: Schedules, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bottom = [composite(f"c{n}", all=[ON]) for n in range(16)]
+    middle = composite("middle", any=bottom)
+    await schedules.create(ON, *bottom, middle, it := composite("it", all=[middle]))
+    async with schedules.manager():
+        assert await schedules.state(it) == MET
+        monkeypatch.setattr("fivespot.providers.composite.provider.ReferenceGraph", graph := Mock(wraps=ReferenceGraph))
+        schedules.delays = {f"c{n}": 0.05 * n for n in range(16)}
+        await schedules.edit(ON, enabled=False)
+        assert await schedules.state(it) == NOT_MET
+    assert [call.args[1].name for call in graph.call_args_list].count("it") <= 4
 
 
 async def test_references_to_more_than_128_schedules_are_refused(schedules: Schedules) -> None:
