@@ -165,13 +165,53 @@ calendar-feeds:
     DTEND;VALUE=DATE:20270503
     END:VEVENT
     END:VCALENDAR
+  - |
+    BEGIN:VCALENDAR
+    BEGIN:VTIMEZONE
+    TZID:Ours
+    BEGIN:STANDARD
+    DTSTART:19700101T000000
+    TZOFFSETFROM:+0200
+    TZOFFSETTO:+0100
+    END:STANDARD
+    END:VTIMEZONE
+    BEGIN:VEVENT
+    UID:a
+    DTSTART;TZID=Ours:20270305T180000
+    DURATION:PT2H
+    RRULE:FREQ=WEEKLY
+    RDATE:20270401T160000Z
+    END:VEVENT
+    BEGIN:VEVENT
+    UID:a
+    RECURRENCE-ID;RANGE=THISANDFUTURE:20270312T170000Z
+    DTSTART:20270313T170000Z
+    END:VEVENT
+    END:VCALENDAR
+    BEGIN:VCALENDAR
+    METHOD:CANCEL
+    BEGIN:VEVENT
+    UID:a
+    SEQUENCE:2
+    RECURRENCE-ID:20270319T170000Z
+    END:VEVENT
+    END:VCALENDAR
 CompositeSchedule:
   - {all: [{kind: ManualSchedule, name: a}], not: [{kind: ManualSchedule, name: b}], leadTime: 15m}
+  - {atLeast: 1, of: [{kind: Tide, name: a}, {kind: Tide, name: b}], lagTime: 1h, overrides: *overrides}
 MirroredSchedule:
   - {source: {namespace: calendars, kind: ManualSchedule, name: a}}
 PrometheusSchedule:
   - {query: 'sum(jobs{pool="linux"})', activateAbove: 20, deactivateBelow: 5, for: 1m, interval: 1m}
+  - {query: 'jobs{pool="linux"}', activateAbove: 20, for: 5m, maxAge: 2m, onEmpty: Inactive, overrides: *overrides}
+schedule-state:
+  - threshold:
+      active: false
+      ruleHash: "39fc9dcf"  # of the last PrometheusSchedule above
+      pending: {active: true, since: "2027-03-01T07:58:00Z", lastSeenTime: "2027-03-01T07:59:30Z"}
+    result: {active: false, closingTime: "2027-03-01T07:30:00Z", openingTime: "2027-03-01T09:00:00Z"}
 prometheus-responses:
+  - {status: success, data: {resultType: scalar, result: [1803888000, "+Inf"]}}
   - {status: success, warnings: [], data: {resultType: vector, result: [{metric: {a: b}, value: [1803888000, "1.5"]}]}}
 ManualSchedule:
   - {enabled: true, overrides: *overrides}

@@ -16,12 +16,13 @@ import yaml
 from fivespot import schedule
 from fivespot.api.yaml_documents import load_documents
 from fivespot.cli.override.instants import read_duration, read_until
-from fivespot.contract import Resolved, cut_provider, read_provider
+from fivespot.contract import Display, Reference, Resolved, cut_provider, read_provider
 from fivespot.controllers.scheduledmachine.spec import read_spec
 from fivespot.controllers.scheduledmachine.stored_status import read_stored_status
-from fivespot.providers.prometheus.query import Query, Sample, read_response
+from fivespot.providers.prometheus.query import Poll, Query, Sample, parameters, read_response
 from fivespot.providers.registry import SHIPPED, shipped_provider
 from fivespot.providers.sdk import Context, Verdict
+from fivespot.providers.sdk.context import Index, NoDependencies
 from fivespot.providers.sdk.decider import Decider
 from fivespot.providers.sdk.override_spec import read_records, write_records
 from fivespot.providers.sdk.overrides import Override, apply_overrides
@@ -29,7 +30,7 @@ from fivespot.providers.sdk.status import DECISION_FAILED, INVALID_SPEC
 from fivespot.runtime.client.kubeconfig import load_kubeconfig
 from fivespot.runtime.errors import ConfigError, ProtocolError
 from fivespot.runtime.manager.lease import claim, read_lease
-from fivespot.runtime.objects import UNDECODABLE, Object
+from fivespot.runtime.objects import UNDECODABLE, Key, Object, Resource
 
 from . import wire_targets
 from .wire_targets import NOW, reference_json
@@ -37,9 +38,6 @@ from .wire_targets import NOW, reference_json
 __all__ = ["CORPUS", "TARGETS", "Reader"]
 
 Reader = Callable[[bytes], bool | Coroutine[None, None, bool]]
-
-_DEPENDENT: Final = frozenset({"CompositeSchedule", "MirroredSchedule", "PrometheusSchedule"})
-"""Kinds that cannot decide from their spec alone; their specs are only read."""
 
 CORPUS: Final[Mapping[str, list[bytes]]] = {
     name: [
@@ -114,15 +112,33 @@ def scheduled_machines(data: bytes) -> bool:
     return not spec.problems
 
 
-def schedule_spec(kind: str, data: bytes) -> bool:
+class _Surroundings(NoDependencies):
+    """Every other schedule is granted and opens in an hour, and every query has a value."""
+
+    def schedule(self, namespace: str, reference: Reference, field: str, /) -> Resolved:
+        return Resolved(False, Display(), NOW + timedelta(hours=1))
+
+    def get(self, resource: Resource, key: Key, /) -> None:
+        return None
+
+    def find(self, index: Index, namespace: str, value: str, /) -> list[dict[str, Any]]:
+        return [{"spec": {"to": [{"kind": kind} for kind in SHIPPED]}}]
+
+    def latest(self, request: Poll, /) -> Sample:
+        parameters(request.query)
+        return Sample(30.0, NOW)
+
+
+def schedule_spec(kind: str, data: bytes, status: Mapping[str, Any] | None = None) -> bool:
     """A spec is refused as invalid or can be decided; it never raises in the provider."""
-    decider, context = _decider(kind), Context("team", "hours")
+    decider, context = (
+        _decider(kind),
+        Context("team", "hours", active=False, reader=_Surroundings(), status=status or {}),
+    )
     prepared = decider.prepare("uid", 1, _decoded(data))
     if prepared.failure:
         assert prepared.failure.reason == INVALID_SPEC, prepared.failure.message
         return False
-    if kind in _DEPENDENT:
-        return True
     verdict = decider.decide_now(prepared, NOW, context)
     if isinstance(verdict, Verdict):
         rule = decider.rule(prepared, verdict, NOW, context)
@@ -130,6 +146,16 @@ def schedule_spec(kind: str, data: bytes) -> bool:
     else:
         assert verdict.reason != DECISION_FAILED, verdict.message
     return isinstance(verdict, Verdict)
+
+
+def schedule_state(data: bytes) -> bool:
+    """Whatever state a status holds, the kinds that keep one give a verdict."""
+    status = _decoded(data)
+    if not isinstance(status, dict):
+        return False
+    for kind in ("PrometheusSchedule", "CompositeSchedule"):
+        assert schedule_spec(kind, CORPUS[kind][-1], status), "no verdict"
+    return True
 
 
 def calendar_feeds(data: bytes) -> bool:
@@ -199,6 +225,7 @@ TARGETS: Final[Mapping[str, Reader]] = {
     "leases": leases,
     "scheduled-machines": scheduled_machines,
     **{kind: partial(schedule_spec, kind) for kind in SHIPPED},
+    "schedule-state": schedule_state,
     "calendar-feeds": calendar_feeds,
     "prometheus-responses": prometheus_responses,
     "grammars": grammars,
