@@ -110,7 +110,9 @@ class Schedules:
                 with suppress(ConflictError):
                     await self.cluster.install(definition(obj["kind"]))
             if key_of(obj).namespace not in self._namespaces:
-                self._namespaces.add(await self.cluster.namespace(key_of(obj).namespace))
+                self._namespaces.add(key_of(obj).namespace)
+                with suppress(ConflictError):
+                    await self.cluster.namespace(key_of(obj).namespace)
             await self.cluster.client.create(shipped_resource(obj["kind"]), obj)
 
     async def edit(self, obj: Json, **spec: Any) -> None:

@@ -91,10 +91,15 @@ class _EffectWriter:
             return Effect(
                 False, f"{label} is {_state(base.active)} by {base.message or base.reason}: overrides have no effect"
             )
-        if not self._differs():
+        if not (self._differs() or self._pins(base)):
             return Effect(False, self._no_change(base))
         verb = "stays" if self._before[0].active is self._override.active else "becomes"
         return Effect(True, f"{label} {verb} {state} {self._until()}")
+
+    def _pins(self, base: Verdict | None) -> bool:
+        """Whether the override keeps a state that the schedule could leave at any time, as one on a query can."""
+        decides = _decider(self._after[0].outcome) == self._override.name
+        return decides and base is not None and not base.foreseen and self._override.until != "nextTransition"
 
     def _differs(self) -> bool:
         # Beyond the last step of a simulation that was cut off nothing is known.
@@ -138,13 +143,15 @@ class _EffectWriter:
             return f"override {decider} of {label} started later and decides, so this override changes nothing"
         by = f"override {decider}" if _decider(self._before[0].outcome) else "its own schedule"
         end = self._record.end
+        if end is None and base is not None and not base.foreseen:
+            return f"{label} is {state} by {by} already, so this override changes nothing; --for or --until keeps it so"
         if end is None:
             return f"{label} is {state} by {by} already and does not change by itself, so this override changes nothing"
         change = next((step.at for step in self._before if step.active is not self._override.active), None)
         until = f" until {self._show(change)}" if change is not None else ""
         ends = "this override would end then too" if change == end else f"this override would end at {self._show(end)}"
-        longer = "--for or --until sets a later end" if change is not None else "it would change nothing"
-        return f"{label} is {state} by {by} already{until}, and {ends}: nothing changes; {longer}"
+        longer = "; --for or --until sets a later end" if change is not None else ""
+        return f"{label} is {state} by {by} already{until}, and {ends}: nothing changes{longer}"
 
     def _takeover(self) -> tuple[datetime, str] | None:
         """The override that decides differently before this one ends, and from when."""

@@ -24,6 +24,8 @@ from fivespot.schedule.market.exchange import Exchange
 __all__ = ["LiveSchedule", "list_schedules", "read_schedule", "verdict_at"]
 
 _OVERRIDDEN: Final = "InForce"
+_DERIVED: Final = ("CompositeSchedule", "MirroredSchedule")
+"""Kinds that may change before the time that they announce, because a switch or a query below them does."""
 _WITHOUT_DATA: Final = (ProviderReason.CALENDAR_EXHAUSTED, ProviderReason.FEED_UNREADABLE)
 
 
@@ -145,7 +147,7 @@ class LiveSchedule:
             change = parse_rfc3339(until) if isinstance(until, str) else None
         except ValueError:
             change = None
-        verdict = Verdict(active, change, foreseen=change is not None)
+        verdict = Verdict(active, change, foreseen=change is not None and self.resource.kind not in _DERIVED)
 
         def rule(at: datetime) -> Verdict:
             return verdict if change is None or at < change else Verdict(not active, foreseen=False)

@@ -45,7 +45,8 @@ async def read_live(session: Session, name: str) -> FetchedSchedule:
         first = summarize_machine(obj).schedule
         obj = _required(await find_schedule(session, first), name, first.label)
     summary = summarize_schedule(first.kind, obj)
-    reported = f"its status says: {summary.state}" + (f" until {rfc3339(summary.next)}" if summary.next else "")
+    until = f" until {rfc3339(summary.next)}" if summary.next else ""
+    reported = f"the status of {first.label} says: {summary.state}{until}"
     try:
         objects = await _with_dependencies(session, first, obj)
     except ForbiddenError as error:

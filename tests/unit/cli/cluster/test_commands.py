@@ -198,7 +198,7 @@ def test_a_live_timeline_reads_grants_and_feeds_in_the_namespace_of_the_source(t
 def test_a_future_that_cannot_be_computed_is_answered_with_the_status(terminal: Terminal) -> None:
     terminal.create(THIRD_PARTY, "ebb", {})
     terminal.patch(THIRD_PARTY, "ebb", status={"active": True, "nextTransitionTime": "2026-01-06T00:00:00Z"})
-    assert terminal.refusal("timeline tide/ebb").endswith("its status says: active until 2026-01-06T00:00:00Z")
+    assert terminal.refusal("timeline tide/ebb").endswith("Tide/ebb says: active until 2026-01-06T00:00:00Z")
 
 
 def test_the_board_picks_up_a_kind_that_is_installed_later(terminal: Terminal) -> None:
