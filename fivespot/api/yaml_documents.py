@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import re
 from collections.abc import Hashable
 from itertools import chain
@@ -11,7 +12,7 @@ import yaml
 
 from fivespot.runtime.errors import ConfigError
 
-__all__ = ["load_documents"]
+__all__ = ["decode_text", "load_documents"]
 
 _INT: Final = "tag:yaml.org,2002:int"
 _FLOAT: Final = "tag:yaml.org,2002:float"
@@ -76,6 +77,14 @@ _Loader.add_implicit_resolver(
     ),
     list("-+0123456789."),
 )
+
+
+def decode_text(raw: bytes) -> str:
+    """Decode a file as UTF-8, or as UTF-16 if it has that byte order mark, like the output of Windows PowerShell.
+
+    :raises UnicodeDecodeError: it is neither.
+    """
+    return raw.decode("utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
 
 
 def load_documents(text: str, source: str) -> list[Any]:

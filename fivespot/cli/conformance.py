@@ -283,8 +283,10 @@ def _total(given: dict[str, Any]) -> float:
 
 
 def _read(path: Path) -> str:
+    from fivespot.api.yaml_documents import decode_text  # noqa: PLC0415 - --help needs no YAML parser
+
     try:
-        return path.read_text(encoding="utf-8")
+        return decode_text(path.read_bytes())
     except OSError as error:
         raise ConfigError(f"{path}: {error.strerror or error}") from error
     except UnicodeDecodeError as error:

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from fivespot.api.yaml_documents import load_documents
+from fivespot.api.yaml_documents import decode_text, load_documents
 from fivespot.runtime import ConfigError
 
 __all__ = ["STDIN", "read_objects"]
@@ -26,7 +26,7 @@ def read_objects(paths: Iterable[str]) -> list[dict[str, Any]]:
     for path in paths:
         shown = "standard input" if path == STDIN else path
         try:
-            text = sys.stdin.read() if path == STDIN else Path(path).read_text(encoding="utf-8-sig")
+            text = sys.stdin.read() if path == STDIN else decode_text(Path(path).read_bytes())
             for number, document in enumerate(load_documents(text, shown), 1):
                 found += _objects(document, f"{shown}: document {number}")
         except OSError as error:

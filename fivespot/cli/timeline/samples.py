@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
+from fivespot.api.yaml_documents import decode_text
 from fivespot.forecast.samples import Recording
 from fivespot.runtime import ConfigError
 
@@ -22,7 +23,7 @@ def read_samples(texts: Sequence[str]) -> dict[str, Recording]:
         if not (name and path):
             raise ConfigError(f"--samples {text}: write NAME=FILE, with the name of a PrometheusSchedule")
         try:
-            found[name] = Recording(Path(path).read_bytes())
+            found[name] = Recording(decode_text(Path(path).read_bytes()).encode())
         except OSError as error:
             raise ConfigError(f"--samples {path}: {error.strerror or error}") from None
         except ValueError as error:

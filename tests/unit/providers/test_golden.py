@@ -218,6 +218,14 @@ def test_a_step_longer_than_the_interval_is_no_outage(tmp_path: Path) -> None:
     assert changes(timeline(tmp_path, [busy(**{"for": "5m"})], *hourly)) == "off 03:00 05:00"
 
 
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_specs_and_samples_are_read_as_windows_saves_them(tmp_path: Path, encoding: str) -> None:
+    arguments = ("-f", str(write(tmp_path / "busy.yaml", busy())), *samples(tmp_path, "0 11"), "-o", "json")
+    for path in tmp_path.iterdir():
+        path.write_text(path.read_text(), encoding, newline="\r\n")
+    assert changes(json.loads(run(*arguments).output)) == "off 00:01"
+
+
 def test_a_query_counts_only_within_the_hours_that_it_is_combined_with(tmp_path: Path) -> None:
     hourly = samples(tmp_path, "0 0 0 0 0 0 0 11 11 0 11 - - - - - - - - - 11", 3600)
     found = timeline(tmp_path, [DAY, busy(), composite("it", all=[DAY, busy()])], *hourly)
