@@ -42,11 +42,13 @@ class HorizonReached(ConfigError):
     """The calendar data of the schedule, or of one that it depends on, has ended.
 
     :ivar reason: the reason and message of its ``Ready=False``.
+    :ivar horizon: the end of the data.
     """
 
-    def __init__(self, name: str, at: datetime, reason: str) -> None:
+    def __init__(self, name: str, at: datetime, reason: str, horizon: datetime) -> None:
         super().__init__(f"{name}: no verdict at {rfc3339(at)}: {reason}")
         self.reason = reason
+        self.horizon = horizon
 
 
 class DecisionFailed(FivespotError):

@@ -219,7 +219,7 @@ class _Simulated:
         if verdict is None:
             assert isinstance(found, DecisionFailure)
             if spec.almanac is not None and spec.almanac.horizon is not None and at >= spec.almanac.horizon:
-                raise HorizonReached(str(schedule), at, f"{found.reason}: {found.message}")
+                raise HorizonReached(str(schedule), at, f"{found.reason}: {found.message}", spec.almanac.horizon)
             if not others.may_recover:
                 raise ConfigError(f"{schedule}: no verdict at {rfc3339(at)}: {found.reason}: {found.message}")
             message = f"no verdict at {rfc3339(at)}, so the last one is held: {found.message}"
@@ -268,7 +268,7 @@ class _OtherSchedules(NoDependencies):
             forecast = self._simulation.forecast(found)
             active, until = forecast.active_at(self._at), forecast.next_decision(self._at)
             if forecast.horizon is not None and forecast.horizon <= self._at:
-                raise HorizonReached(str(found), self._at, forecast.horizon_reason)
+                raise HorizonReached(str(found), self._at, forecast.horizon_reason, forecast.horizon)
         except (ConfigError, DecisionFailed) as error:
             self.problem = error
             return Unresolved("BaseUnresolved", str(error))

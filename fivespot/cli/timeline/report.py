@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Any
 
 from fivespot.cli.timeline.text import Marks, render
-from fivespot.forecast.forecast import Forecast, Period
+from fivespot.forecast.forecast import Forecast, HorizonReached, Period
 from fivespot.forecast.margins import margins, without_margins
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, overridden_times, without_overrides
 from fivespot.forecast.samples import Recording
@@ -46,6 +46,16 @@ class TimelineInputs:
         )
 
 
+def _simulation(inputs: TimelineInputs, schedule: Schedule, start: datetime) -> Simulation:
+    """Simulate from the start, or from the last second with a verdict if calendar data ends before it."""
+    simulation = inputs.simulate(inputs.schedules, start)
+    try:
+        simulation.forecast(schedule)
+    except HorizonReached as reached:
+        return _simulation(inputs, schedule, reached.horizon - timedelta(seconds=1))
+    return simulation
+
+
 class TimelineReport:
     """One schedule over a period.
 
@@ -56,10 +66,12 @@ class TimelineReport:
         def variant(schedules: Sequence[Schedule] | None) -> Forecast | None:
             if schedules is None:
                 return None
-            return inputs.simulate(schedules, period.start).forecast(schedules[inputs.schedules.index(schedule)])
+            return inputs.simulate(schedules, self._forecast.start).forecast(
+                schedules[inputs.schedules.index(schedule)]
+            )
 
         self._schedule, self._period, self._zone = schedule, period, zone
-        self._simulation = inputs.simulate(inputs.schedules, period.start)
+        self._simulation = _simulation(inputs, schedule, period.start)
         self._forecast = self._simulation.forecast(schedule)
         self._forecast.changes(period.end)
         self._core = variant(without_margins(inputs.schedules))
@@ -97,15 +109,16 @@ class TimelineReport:
         schedule, forecast, period = self._schedule, self._forecast, self._period
         # With a fraction of a second where there is one: overrides may have it.
         instant = partial(rfc3339, fraction=True)
+        changes = [each for each in forecast.changes(period.end) if each.at > period.start]
         found: dict[str, object] = {
             "kind": schedule.kind,
             "namespace": schedule.namespace,
             "name": schedule.name,
-            "initialActive": forecast.initial,
-            "transitions": [{"at": instant(each.at), "active": each.active} for each in forecast.changes(period.end)],
+            "initialActive": forecast.active_at(period.start),
+            "transitions": [{"at": instant(each.at), "active": each.active} for each in changes],
         }
-        if (horizon := forecast.covered(period).end) < period.end:
-            found["horizon"] = {"at": rfc3339(horizon), "message": forecast.horizon_reason}
+        if forecast.horizon is not None and forecast.horizon < period.end:
+            found["horizon"] = {"at": rfc3339(forecast.horizon), "message": forecast.horizon_reason}
         if self._core is not None:
             spans = margins(forecast.intervals(period), self._core.intervals(period))
             found["leadAndLag"] = [{"start": instant(start), "end": instant(end)} for start, end in spans]

@@ -81,10 +81,10 @@ def render(
         f"{moment(zone, period.start)} to {moment(zone, asked.end)}, {zone.name}",
         "",
         click.style(f"{'':<{_DATE_WIDTH}}{'0':<6}{'6':<6}{'12':<6}18", dim=True),
-        *_table(days, marks),
-        *([_beyond(zone, period.end)] if period != asked else ()),
+        *(_table(days, marks) if whole else ()),
+        *([_beyond(zone, forecast.horizon or period.end)] if period != asked else ()),
         "",
-        _summary(spent, whole, len(intervals)),
+        *([_summary(spent, whole, len(intervals))] if whole else ()),
         *_margin_lines(total(margins(intervals, inner)), marks),
         *_override_lines(overridden, marks),
         *_edges(forecast, period, zone),
@@ -217,7 +217,8 @@ def _override_lines(overridden: OverriddenTimes, marks: Marks) -> Iterator[str]:
 def _edges(forecast: Forecast, period: Period, zone: Zone) -> Iterator[str]:
     first, last = forecast.initial, forecast.active_at(period.end)
     why = f" ({forecast.reason})" if forecast.reason else ""
-    yield f"At the start: {_state(first)}{why}."
+    if period.start < period.end:
+        yield f"At the start: {_state(first)}{why}."
     following = forecast.next_change(period.end)
     if following is not None:
         yield f"After the period: {_state(following.active)} from {moment(zone, following.at)}."
