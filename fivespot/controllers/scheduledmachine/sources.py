@@ -109,7 +109,7 @@ _named_decoder = msgspec.json.Decoder(_Named)
 
 def _children(obj: Object) -> _Refs:
     """The references to children in status, as bytes, which are compared without being decoded."""
-    return obj.decode_as(_named_decoder, truncate=True).status or _Refs()
+    return obj.decode_as(_named_decoder).status or _Refs()
 
 
 def own_spec_changed(change: Change) -> bool:
@@ -185,14 +185,14 @@ _phase_decoder = msgspec.json.Decoder(_Phase)
 
 def phase_of(obj: Object) -> str:
     """Return the phase that a ScheduledMachine reports, Pending before its first report."""
-    status = obj.decode_as(_phase_decoder, truncate=True).status
+    status = obj.decode_as(_phase_decoder).status
     return (status.phase if status is not None else "") or "Pending"
 
 
 def settled_since(obj: Object) -> str | None:
     """Return the time from which a ScheduledMachine has been down on purpose, by its status; None where it is not."""
     try:
-        status = obj.decode_as(_settled_decoder, truncate=True).status
+        status = obj.decode_as(_settled_decoder).status
     except ProtocolError:
         return None
     if status is None or status.phase not in (Phase.INACTIVE, Phase.DISABLED):

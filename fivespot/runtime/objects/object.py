@@ -149,7 +149,7 @@ class Object(msgspec.Struct, gc=False, eq=False):
     def decode(self, *, truncate: bool = False) -> dict[str, Any]:
         """Decode the object into a new dict that the caller owns.
 
-        :param truncate: if it is nested too deeply, read lists and objects below 128 levels as None instead of raising.
+        :param truncate: if it is nested too deeply, read lists and objects below 128 levels as empty.
             Do not write such a result back.
         :raises ProtocolError: it is nested too deeply, or holds what Python cannot represent.
         """

@@ -11,7 +11,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 from functools import lru_cache
-from itertools import accumulate
+from itertools import accumulate, compress, repeat
+from operator import le
 from typing import Any, Final, TypeVar
 
 import msgspec
@@ -49,7 +50,7 @@ _VERSION_DIGITS: Final = 20
 def decode(decoder: msgspec.json.Decoder[T], raw: Json, *, truncate: bool = False) -> T:
     """Decode JSON. A Struct is decoded also if a member that it does not have is what cannot be decoded.
 
-    :param truncate: if it is nested too deeply, read lists and objects below :data:`TRUNCATED_DEPTH` as null.
+    :param truncate: if it is nested too deeply, read lists and objects below :data:`TRUNCATED_DEPTH` as empty.
     :raises ProtocolError: it is no JSON, is nested too deeply, or has another shape than the decoder's type says.
     """
     try:
@@ -200,8 +201,8 @@ _NEXT_BRACKET = re.compile(rb'[^"\[\]{}]*+(?:' + _STRING + rb'[^"\[\]{}]*+)*+([\
 _OPENING: Final = frozenset(b"[{")
 _BEFORE_BLOCKS: Final = 64
 _BLOCK = re.compile(rb'(?:[^"]{1,16}+|' + _STRING + rb"){1,32}+", re.DOTALL)
-_STEPS: Final = bytes.maketrans(b"[{]}", b"\x01\x01\xff\xff")
-_NO_BRACKETS: Final = bytes(set(range(256)) - set(b"[{]}"))
+_STEPS: Final = bytes(1 if byte in b"[{" else 0xFF if byte in b"]}" else 0 for byte in range(256))
+"""The change of depth for each byte, as a signed byte."""
 _name_decoder = msgspec.json.Decoder(str)
 
 
@@ -275,39 +276,36 @@ def _value_end(text: bytes, at: int) -> int:
 
 
 def _nested_end(text: bytes, at: int) -> int:
-    end = _reach(text, at, 0)
-    if end is None:
-        raise ProtocolError(f"the value that begins at byte {at} never ends")
-    return end
-
-
-def _reach(text: bytes, at: int, target: int) -> int | None:
-    """Return the position after the first bracket that brings the depth, counted from ``at``, to ``target``."""
-    depth = seen = 0
+    depth, seen, start = 0, 0, at
     while match := _NEXT_BRACKET.match(text, at):
         at = match.end()
         depth += 1 if text[at - 1] in _OPENING else -1
-        if depth == target:
+        if not depth:
             return at
         seen += 1
-        # A megabyte of brackets must not cost a turn of this loop each: blocks that miss the target are skipped.
+        # A megabyte of brackets must not cost a turn of this loop each: blocks before the last one are skipped.
         while seen == _BEFORE_BLOCKS and (block := _BLOCK.match(text, at)):
-            steps = _STRING_AT.sub(b"", block[0]).translate(_STEPS, _NO_BRACKETS)
-            depths = list(accumulate(memoryview(steps).cast("b"), initial=depth))
-            if target in depths:
+            depths = list(_depths(_STRING_AT.sub(b"", block[0])))
+            if -depth in depths:
                 break
-            at, depth = block.end(), depths[-1]
-    return None
+            at, depth = block.end(), depth + (depths[-1] if depths else 0)
+    raise ProtocolError(f"the value that begins at byte {start} never ends")
+
+
+def _depths(text: bytes) -> Iterator[int]:
+    """Return the depth after each byte of a text whose strings are blanked or removed."""
+    return accumulate(memoryview(text.translate(_STEPS)).cast("b"))
 
 
 # One object is read several times in a row: by its indexes, then by its reconciler.
 @lru_cache(maxsize=1)
 def _truncated(text: bytes) -> bytes:
-    parts, at, levels = [], 0, TRUNCATED_DEPTH + 1
-    while (opened := _reach(text, at, levels)) is not None:
-        parts.append(text[at : opened - 1])
-        at, levels = _nested_end(text, opened - 1), 1
-    return b"null".join([*parts, text[at:]])
+    """Empty the lists and objects below :data:`TRUNCATED_DEPTH`, with no loop in Python, whatever their number."""
+    parts = text.replace(b"\\\\", b"  ").replace(b'\\"', b"  ").split(b'"')
+    parts[1::2] = map(bytes, map(len, parts[1::2]))
+    kept = bytes(map(le, _depths(b'"'.join(parts)), repeat(TRUNCATED_DEPTH)))
+    # The first byte that is too deep is an opening bracket, which stays with its closing one.
+    return bytes(compress(text, kept.replace(b"\1\0", b"\1\1")))
 
 
 def _skip_space(text: bytes, at: int) -> int:

@@ -174,6 +174,6 @@ def test_truncation_keeps_everything_beside_the_deep_values(deep: bytes) -> None
     body = Object.parse(raw).decode(truncate=True)
     assert (body["wide"], body["last"], body["a"]) == (wide, 1, body["b"])
     value, levels = body["a"], 1
-    while value is not None:
+    while value:
         value, levels = value["a"] if isinstance(value, dict) else value[-1], levels + 1
     assert levels == 128
