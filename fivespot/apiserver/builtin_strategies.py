@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
+from .field_errors import forbidden_field, invalid_value, required_value
 from .kinds import Strategy
 from .names import qualified_problem, value_problem
 from .schema.cel_library import parse_quantity
@@ -33,18 +34,6 @@ _KEY_WORDS: Final = (
     "a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or 'KEY_NAME',  or "
     "'key-name', regex used for validation is '[-._a-zA-Z0-9]+')"
 )
-
-
-def _invalid(field: str, value: Any, words: str) -> FieldCause:
-    return FieldCause(field, "FieldValueInvalid", f"Invalid value: {format_value(value)}: {words}")
-
-
-def _forbidden(field: str, words: str) -> FieldCause:
-    return FieldCause(field, "FieldValueForbidden", f"Forbidden: {words}")
-
-
-def _required(field: str, words: str = "") -> FieldCause:
-    return FieldCause(field, "FieldValueRequired", f"Required value: {words}" if words else "Required value")
 
 
 _SIZE_LIMIT: Final = 1024 * 1024
@@ -85,11 +74,11 @@ def _taint_problems(taints: list[Object]) -> list[FieldCause]:
         path = f"metadata.taints[{number}]"
         key, value, effect = (taint.get(name, "") for name in ("key", "value", "effect"))
         if problem := qualified_problem(key):
-            causes.append(_invalid(f"{path}.key", key, problem))
+            causes.append(invalid_value(f"{path}.key", key, problem))
         if problem := value_problem(value):
-            causes.append(_invalid(f"{path}.value", value, problem))
+            causes.append(invalid_value(f"{path}.value", value, problem))
         if not effect:
-            causes.append(_required(f"{path}.effect"))
+            causes.append(required_value(f"{path}.effect"))
         elif effect not in _EFFECTS:
             listed = ", ".join(f'"{each}"' for each in _EFFECTS)
             words = f"Unsupported value: {format_value(effect)}: supported values: {listed}"
@@ -141,13 +130,13 @@ class DataStrategy(Strategy):
 
     def validate(self, new: Object, old: Object | None) -> list[FieldCause]:
         causes = [
-            _invalid(f"{part}[{key}]", key, problem)
+            invalid_value(f"{part}[{key}]", key, problem)
             for part in ("data", "binaryData")
             for key in new.get(part, {})
             if (problem := _key_problem(key))
         ]
         causes += [
-            _invalid(f"data[{key}]", key, "duplicate of key present in binaryData")
+            invalid_value(f"data[{key}]", key, "duplicate of key present in binaryData")
             for key in new.get("data", {})
             if key in new.get("binaryData", {})
         ]
@@ -155,9 +144,11 @@ class DataStrategy(Strategy):
         if old is not None and old.get("immutable"):
             words = "field is immutable when `immutable` is set"
             if not new.get("immutable"):
-                causes.append(_forbidden("immutable", words))
+                causes.append(forbidden_field("immutable", words))
             causes += [
-                _forbidden(part, words) for part in ("data", "binaryData") if new.get(part, {}) != old.get(part, {})
+                forbidden_field(part, words)
+                for part in ("data", "binaryData")
+                if new.get(part, {}) != old.get(part, {})
             ]
         return causes
 
@@ -181,7 +172,7 @@ class SecretStrategy(DataStrategy):
     def validate(self, new: Object, old: Object | None) -> list[FieldCause]:
         causes = [*super().validate(new, old), *self._type_problems(new)]
         if old is not None and new.get("type") != old.get("type"):
-            causes.append(_invalid("type", new.get("type"), "field is immutable"))
+            causes.append(invalid_value("type", new.get("type"), "field is immutable"))
         return causes
 
     def _size_problems(self, new: Object) -> list[FieldCause]:
@@ -195,18 +186,18 @@ class SecretStrategy(DataStrategy):
         if kind == "kubernetes.io/service-account-token":
             annotation = "kubernetes.io/service-account.name"
             if not new["metadata"].get("annotations", {}).get(annotation):
-                causes.append(_required(f"metadata.annotations[{annotation}]"))
+                causes.append(required_value(f"metadata.annotations[{annotation}]"))
         elif kind == "kubernetes.io/basic-auth":
             if not {"username", "password"} & set(data):
-                causes += [_required(f"data[{key}]") for key in ("username", "password")]
+                causes += [required_value(f"data[{key}]") for key in ("username", "password")]
         else:
-            causes += [_required(f"data[{key}]") for key in _SECRET_KEYS.get(kind, ()) if key not in data]
+            causes += [required_value(f"data[{key}]") for key in _SECRET_KEYS.get(kind, ()) if key not in data]
         key = _SECRET_DOCUMENTS.get(kind, "")
         if key in data:
             try:
                 json.loads(base64.b64decode(data[key]))
             except ValueError as error:
-                causes.append(_invalid(f"data[{key}]", "<secret contents redacted>", str(error)))
+                causes.append(invalid_value(f"data[{key}]", "<secret contents redacted>", str(error)))
         return causes
 
     def fields(self, body: Object) -> Mapping[str, str]:
@@ -227,9 +218,9 @@ class LeaseStrategy(Strategy):
         causes = []
         duration, transitions = spec.get("leaseDurationSeconds"), spec.get("leaseTransitions")
         if duration is not None and duration <= 0:
-            causes.append(_invalid("spec.leaseDurationSeconds", duration, "must be greater than 0"))
+            causes.append(invalid_value("spec.leaseDurationSeconds", duration, "must be greater than 0"))
         if transitions is not None and transitions < 0:
-            causes.append(_invalid("spec.leaseTransitions", transitions, "must be greater than or equal to 0"))
+            causes.append(invalid_value("spec.leaseTransitions", transitions, "must be greater than or equal to 0"))
         return causes
 
 
@@ -250,7 +241,7 @@ class NodeStrategy(StatusStrategy):
         for part in ("capacity", "allocatable"):
             for name, value in new.get("status", {}).get(part, {}).items():
                 if parse_quantity(str(value)) < 0:
-                    causes.append(_invalid(f"status.{part}.{name}", value, "must be greater than or equal to 0"))
+                    causes.append(invalid_value(f"status.{part}.{name}", value, "must be greater than or equal to 0"))
         return causes
 
     def fields(self, body: Object) -> Mapping[str, str]:
@@ -289,10 +280,10 @@ class PodStrategy(StatusStrategy):
 
     def validate(self, new: Object, old: Object | None) -> list[FieldCause]:
         containers = new.get("spec", {}).get("containers") or []
-        causes = [] if containers else [_required("spec.containers")]
+        causes = [] if containers else [required_value("spec.containers")]
         for number, container in enumerate(containers):
             path = f"spec.containers[{number}]"
-            causes += [_required(f"{path}.{name}") for name in ("name", "image") if not container.get(name)]
+            causes += [required_value(f"{path}.{name}") for name in ("name", "image") if not container.get(name)]
         return causes
 
     def fields(self, body: Object) -> Mapping[str, str]:
@@ -317,9 +308,9 @@ class DisruptionBudgetStrategy(StatusStrategy):
         spec = new.get("spec", {})
         causes = []
         if spec.get("minAvailable") is not None and spec.get("maxUnavailable") is not None:
-            causes.append(_invalid("spec", spec, "minAvailable and maxUnavailable cannot be both set"))
+            causes.append(invalid_value("spec", spec, "minAvailable and maxUnavailable cannot be both set"))
         causes += [
-            _invalid(f"spec.{name}", spec[name], problem)
+            invalid_value(f"spec.{name}", spec[name], problem)
             for name in ("minAvailable", "maxUnavailable")
             if (problem := _amount_problem(spec.get(name)))
         ]
@@ -329,9 +320,9 @@ class DisruptionBudgetStrategy(StatusStrategy):
             causes.append(FieldCause("spec.unhealthyPodEvictionPolicy", "FieldValueNotSupported", words))
         for key, value in (spec.get("selector") or {}).get("matchLabels", {}).items():
             if problem := qualified_problem(key):
-                causes.append(_invalid("spec.selector.matchLabels", key, problem))
+                causes.append(invalid_value("spec.selector.matchLabels", key, problem))
             if problem := value_problem(value):
-                causes.append(_invalid("spec.selector.matchLabels", value, problem))
+                causes.append(invalid_value("spec.selector.matchLabels", value, problem))
         return causes
 
 

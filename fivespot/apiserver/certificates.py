@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from .builtin_strategies import StatusStrategy
+from .field_errors import invalid_value, required_value, unsupported_value
 from .names import subdomain_problem
 from .schema.validation import format_value
 from .status import FieldCause
@@ -25,20 +26,6 @@ _USAGES: Final = (
 _LASTING: Final = ("Approved", "Denied", "Failed")
 _SHORTEST_SECONDS: Final = 600
 _BLOCK: Final = re.compile(rb"-----BEGIN CERTIFICATE( REQUEST)?-----\s")
-
-
-def _invalid(field: str, value: Any, words: str) -> FieldCause:
-    return FieldCause(field, "FieldValueInvalid", f"Invalid value: {format_value(value)}: {words}")
-
-
-def _required(field: str) -> FieldCause:
-    return FieldCause(field, "FieldValueRequired", "Required value")
-
-
-def _unsupported(field: str, value: Any, allowed: tuple[str, ...]) -> FieldCause:
-    listed = ", ".join(f'"{each}"' for each in allowed)
-    words = f"Unsupported value: {format_value(value)}: supported values: {listed}"
-    return FieldCause(field, "FieldValueNotSupported", words)
 
 
 def _conditions(body: Object) -> dict[str, Object]:
@@ -77,14 +64,14 @@ class SigningRequestStrategy(StatusStrategy):
         for number, each in enumerate(conditions):
             path = f"status.conditions[{number}]"
             if not each.get("type"):
-                causes.append(_required(f"{path}.type"))
+                causes.append(required_value(f"{path}.type"))
             if not each.get("status"):
-                causes.append(_required(f"{path}.status"))
+                causes.append(required_value(f"{path}.status"))
             elif each.get("type") in _LASTING and each["status"] != "True":
-                causes.append(_unsupported(f"{path}.status", each["status"], ("True",)))
+                causes.append(unsupported_value(f"{path}.status", each["status"], ("True",)))
         if {"Approved", "Denied"} <= set(found):
             words = "Approved and Denied conditions are mutually exclusive"
-            causes.append(_invalid("status.conditions", "Denied", words))
+            causes.append(invalid_value("status.conditions", "Denied", words))
         causes += [
             FieldCause(
                 "status.conditions",
@@ -97,7 +84,7 @@ class SigningRequestStrategy(StatusStrategy):
         certificate = new.get("status", {}).get("certificate")
         if certificate and not _BLOCK.match(base64.b64decode(certificate).lstrip()):
             words = "must contain at least one CERTIFICATE PEM block"
-            causes.append(_invalid("status.certificate", "<certificate data>", words))
+            causes.append(invalid_value("status.certificate", "<certificate data>", words))
         return causes
 
 
@@ -106,27 +93,27 @@ def _spec_problems(spec: Object) -> list[FieldCause]:
     request = spec.get("request")
     block = _BLOCK.search(base64.b64decode(request or ""))
     if block is None or not block.group(1):
-        causes.append(_invalid("spec.request", request or None, "PEM block type must be CERTIFICATE REQUEST"))
+        causes.append(invalid_value("spec.request", request or None, "PEM block type must be CERTIFICATE REQUEST"))
     usages = spec.get("usages") or []
     if not usages:
-        causes.append(_required("spec.usages"))
+        causes.append(required_value("spec.usages"))
     for number, usage in enumerate(usages):
         if usage not in _USAGES:
-            causes.append(_unsupported(f"spec.usages[{number}]", usage, _USAGES))
+            causes.append(unsupported_value(f"spec.usages[{number}]", usage, _USAGES))
         if usage in usages[:number]:
             words = f"Duplicate value: {format_value(usage)}"
             causes.append(FieldCause(f"spec.usages[{number}]", "FieldValueDuplicate", words))
     signer = spec.get("signerName", "")
     domain, _, path = signer.partition("/")
     if not signer:
-        causes.append(_required("spec.signerName"))
+        causes.append(required_value("spec.signerName"))
     elif not path:
         words = "must be a fully qualified domain and path of the form 'example.com/signer-name'"
-        causes.append(_invalid("spec.signerName", signer, words))
+        causes.append(invalid_value("spec.signerName", signer, words))
     elif problem := subdomain_problem(domain):
-        causes.append(_invalid("spec.signerName", signer, f"validating label {format_value(domain)}: {problem}"))
+        causes.append(invalid_value("spec.signerName", signer, f"validating label {format_value(domain)}: {problem}"))
     lifetime = spec.get("expirationSeconds")
     if lifetime is not None and lifetime < _SHORTEST_SECONDS:
         words = f"may not specify a duration less than {_SHORTEST_SECONDS} seconds (10m0s)"
-        causes.append(_invalid("spec.expirationSeconds", lifetime, words))
+        causes.append(invalid_value("spec.expirationSeconds", lifetime, words))
     return causes

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any, Final
 
+from .field_errors import invalid_value, required_value, unsupported_value
 from .names import label1035_problem, subdomain_problem
 from .schema import ROOT, schema_problems
 from .schema.validation import format_value
@@ -35,64 +36,50 @@ def definition_problems(new: Object, old: Object | None) -> list[FieldCause]:
     causes += _version_problems(spec)
     causes += _conversion_problems(spec.get("conversion") or {})
     if spec.get("preserveUnknownFields"):
-        causes.append(_invalid("spec.preserveUnknownFields", True, "must be false"))
+        causes.append(invalid_value("spec.preserveUnknownFields", True, "must be false"))
     if not new.get("status", {}).get("storedVersions"):
-        causes.append(_invalid("status.storedVersions", None, "must have at least one stored version"))
+        causes.append(invalid_value("status.storedVersions", None, "must have at least one stored version"))
     if old is not None:
         causes += [
-            _invalid(f"spec.{name}", spec.get(name), "field is immutable")
+            invalid_value(f"spec.{name}", spec.get(name), "field is immutable")
             for name in ("group", "scope")
             if spec.get(name) != old.get("spec", {}).get(name)
         ]
     return causes
 
 
-def _required(field: str, words: str = "") -> FieldCause:
-    return FieldCause(field, "FieldValueRequired", f"Required value: {words}" if words else "Required value")
-
-
-def _invalid(field: str, value: Any, words: str) -> FieldCause:
-    return FieldCause(field, "FieldValueInvalid", f"Invalid value: {format_value(value)}: {words}")
-
-
-def _unsupported(field: str, value: Any, supported: Sequence[str]) -> FieldCause:
-    listed = ", ".join(f'"{each}"' for each in supported)
-    words = f"Unsupported value: {format_value(value)}: supported values: {listed}"
-    return FieldCause(field, "FieldValueNotSupported", words)
-
-
 def _names_problems(new: Object, spec: Object) -> list[FieldCause]:
     causes = []
     names, group, name = spec.get("names", {}), spec.get("group", ""), new["metadata"].get("name", "")
     if name != f"{names.get('plural', '')}.{group}":
-        causes.append(_invalid("metadata.name", name, 'must be spec.names.plural+"."+spec.group'))
+        causes.append(invalid_value("metadata.name", name, 'must be spec.names.plural+"."+spec.group'))
     if not group:
-        causes.append(_required("spec.group"))
+        causes.append(required_value("spec.group"))
     elif problem := subdomain_problem(group):
-        causes.append(_invalid("spec.group", group, problem))
+        causes.append(invalid_value("spec.group", group, problem))
     elif "." not in group:
-        causes.append(_invalid("spec.group", group, "should be a domain with at least one dot"))
+        causes.append(invalid_value("spec.group", group, "should be a domain with at least one dot"))
     scope = spec.get("scope")
     if not scope:
-        causes.append(_required("spec.scope"))
+        causes.append(required_value("spec.scope"))
     elif scope not in {"Cluster", "Namespaced"}:
-        causes.append(_unsupported("spec.scope", scope, ("Cluster", "Namespaced")))
+        causes.append(unsupported_value("spec.scope", scope, ("Cluster", "Namespaced")))
     for each in ("plural", "singular", "kind", "listKind"):
         value = names.get(each)
         if not value:
-            causes.append(_required(f"spec.names.{each}"))
+            causes.append(required_value(f"spec.names.{each}"))
         elif each in {"kind", "listKind"}:
             if problem := label1035_problem(value.lower()):
                 words = f"may have mixed case, but should otherwise match: {problem}"
-                causes.append(_invalid(f"spec.names.{each}", value, words))
+                causes.append(invalid_value(f"spec.names.{each}", value, words))
         elif problem := label1035_problem(value):
-            causes.append(_invalid(f"spec.names.{each}", value, problem))
+            causes.append(invalid_value(f"spec.names.{each}", value, problem))
     if names.get("kind") and names.get("kind") == names.get("listKind"):
-        causes.append(_invalid("spec.names.listKind", names["listKind"], "kind and listKind may not be the same"))
+        causes.append(invalid_value("spec.names.listKind", names["listKind"], "kind and listKind may not be the same"))
     for part in ("shortNames", "categories"):
         for number, word in enumerate(names.get(part) or ()):
             if problem := label1035_problem(word):
-                causes.append(_invalid(f"spec.names.{part}[{number}]", word, problem))
+                causes.append(invalid_value(f"spec.names.{part}[{number}]", word, problem))
     return causes
 
 
@@ -100,18 +87,18 @@ def _conversion_problems(conversion: Object) -> list[FieldCause]:
     strategy, webhook = conversion.get("strategy"), conversion.get("webhook") or {}
     path = "spec.conversion"
     if not strategy:
-        return [_required(f"{path}.strategy")]
+        return [required_value(f"{path}.strategy")]
     if strategy not in {"None", "Webhook"}:
-        return [_unsupported(f"{path}.strategy", strategy, ("None", "Webhook"))]
+        return [unsupported_value(f"{path}.strategy", strategy, ("None", "Webhook"))]
     if strategy == "None":
         parts = (("clientConfig", "webhookClientConfig"), ("conversionReviewVersions", "conversionReviewVersions"))
         words = "Forbidden: should not be set when strategy is not set to Webhook"
         return [FieldCause(f"{path}.{name}", "FieldValueForbidden", words) for part, name in parts if webhook.get(part)]
     causes = []
     if not webhook.get("clientConfig"):
-        causes.append(_required(f"{path}.webhookClientConfig", "required when strategy is set to Webhook"))
+        causes.append(required_value(f"{path}.webhookClientConfig", "required when strategy is set to Webhook"))
     if not webhook.get("conversionReviewVersions"):
-        causes.append(_required(f"{path}.conversionReviewVersions"))
+        causes.append(required_value(f"{path}.conversionReviewVersions"))
     if not causes:
         words = 'Forbidden: the embedded API server converts with the strategy "None" only'
         causes.append(FieldCause(f"{path}.strategy", "FieldValueForbidden", words))
@@ -123,17 +110,17 @@ def _version_problems(spec: Object) -> list[FieldCause]:
     versions = spec.get("versions") or []
     if sum(each.get("storage") is True for each in versions) != 1:
         words = "must have exactly one version marked as storage version"
-        causes.append(_invalid("spec.versions", versions or None, words))
+        causes.append(invalid_value("spec.versions", versions or None, words))
     seen: set[str] = set()
     for number, each in enumerate(versions):
         path = f"spec.versions[{number}]"
         name = each.get("name", "")
         if problem := label1035_problem(name):
-            causes.append(_invalid(f"{path}.name", name, problem))
+            causes.append(invalid_value(f"{path}.name", name, problem))
             if number == 0 and name:
-                causes.append(_invalid("spec.version", name, problem))
+                causes.append(invalid_value("spec.version", name, problem))
         if name in seen:
-            causes.append(_invalid(path, name, "must be unique"))
+            causes.append(invalid_value(path, name, "must be unique"))
         seen.add(name)
         causes += _deprecation_problems(each, path)
     return causes + _parts_problems(versions)
@@ -153,7 +140,7 @@ def _parts_problems(versions: list[Object]) -> list[FieldCause]:
         path = f"spec.versions[{number}]"
         schema = (each.get("schema") or {}).get("openAPIV3Schema")
         if not isinstance(schema, dict):
-            causes.append(_required(f"{path}.schema.openAPIV3Schema"))
+            causes.append(required_value(f"{path}.schema.openAPIV3Schema"))
         elif not alike["schema"] or number == 0:
             causes += schema_problems(schema, ROOT if alike["schema"] else f"{path}.schema.openAPIV3Schema")
         for part, check in (
@@ -174,13 +161,15 @@ def _deprecation_problems(version: Object, path: str) -> list[FieldCause]:
     if words is None:
         return []
     if not version.get("deprecated"):
-        return [_invalid(field, words, "can only be set for deprecated versions")]
+        return [invalid_value(field, words, "can only be set for deprecated versions")]
     if not words:
-        return [_invalid(field, words, "must not be empty")]
+        return [invalid_value(field, words, "must not be empty")]
     if len(words) > _WARNING_LIMIT:
-        return [_invalid(field, words, f"must be {_WARNING_LIMIT} characters or less")]
+        return [invalid_value(field, words, f"must be {_WARNING_LIMIT} characters or less")]
     if not words.isprintable():
-        return [_invalid(field, words, "must only contain printable UTF-8 characters; non-printable character found")]
+        return [
+            invalid_value(field, words, "must only contain printable UTF-8 characters; non-printable character found")
+        ]
     return []
 
 
@@ -188,17 +177,19 @@ def _columns_problems(columns: list[Object], path: str) -> list[FieldCause]:
     causes = []
     for number, column in enumerate(columns):
         at = f"{path}[{number}]"
-        causes += [_required(f"{at}.{name}") for name in ("name", "type") if not column.get(name)]
+        causes += [required_value(f"{at}.{name}") for name in ("name", "type") if not column.get(name)]
         if column.get("type") and column["type"] not in _COLUMN_TYPES:
-            causes.append(_invalid(f"{at}.type", column["type"], f"must be one of {','.join(_COLUMN_TYPES)}"))
+            causes.append(invalid_value(f"{at}.type", column["type"], f"must be one of {','.join(_COLUMN_TYPES)}"))
         if column.get("format") and column["format"] not in _COLUMN_FORMATS:
-            causes.append(_invalid(f"{at}.format", column["format"], f"must be one of {','.join(_COLUMN_FORMATS)}"))
+            causes.append(
+                invalid_value(f"{at}.format", column["format"], f"must be one of {','.join(_COLUMN_FORMATS)}")
+            )
         steps = column.get("jsonPath")
         if not steps:
-            causes.append(_required(f"{at}.JSONPath"))
+            causes.append(required_value(f"{at}.JSONPath"))
         elif not steps.startswith("."):
             # Everything else is found out when a cell is printed.
-            causes.append(_invalid(f"{at}.JSONPath", steps, "must be a simple json path starting with ."))
+            causes.append(invalid_value(f"{at}.JSONPath", steps, "must be a simple json path starting with ."))
     return causes
 
 
@@ -215,9 +206,9 @@ def _subresources_problems(subresources: Object, path: str) -> list[FieldCause]:
         at, steps = f"{path}.scale.{name}", scale.get(name)
         if not steps:
             if name != "labelSelectorPath":
-                causes.append(_required(at))
+                causes.append(required_value(at))
         elif not steps.startswith(tuple(f"{root}." for root in roots)):
-            causes.append(_invalid(at, steps, f"should be a json path under {' or '.join(roots)}"))
+            causes.append(invalid_value(at, steps, f"should be a json path under {' or '.join(roots)}"))
     return causes
 
 
@@ -230,12 +221,12 @@ def _selectable_problems(fields: list[Object], schema: Object, path: str) -> lis
     for number, each in enumerate(fields):
         at, steps = f"{path}[{number}].jsonPath", each.get("jsonPath") or ""
         if not steps:
-            causes.append(_required(at))
+            causes.append(required_value(at))
         elif steps in seen:
             causes.append(FieldCause(at, "FieldValueDuplicate", f"Duplicate value: {format_value(steps)}"))
         elif not _is_selectable(steps, schema):
             words = "must refer to a field of type string, boolean or integer that is not in metadata"
-            causes.append(_invalid(at, steps, words))
+            causes.append(invalid_value(at, steps, words))
         seen.add(steps)
     return causes
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar, Final
 
+from .field_errors import invalid_value, required_value
 from .kinds import Strategy
 from .names import qualified_problem
-from .schema.validation import format_value
 from .status import FieldCause
 
 __all__ = ["EventStrategy", "NewEventStrategy", "from_core_event", "to_core_event"]
@@ -43,14 +43,6 @@ def from_core_event(body: Object) -> Object:
     return {_BACK.get(name, name): value for name, value in body.items()}
 
 
-def _invalid(field: str, words: str, value: Any = "") -> FieldCause:
-    return FieldCause(field, "FieldValueInvalid", f"Invalid value: {format_value(value)}: {words}")
-
-
-def _required(field: str) -> FieldCause:
-    return FieldCause(field, "FieldValueRequired", "Required value")
-
-
 class EventStrategy(Strategy):
     """The strategy of events in the core group."""
 
@@ -67,7 +59,7 @@ class EventStrategy(Strategy):
     def _problems(self, event: Object) -> list[FieldCause]:
         namespace = event["metadata"].get("namespace", "")
         about = event.get("involvedObject", {}).get("namespace", "")
-        mismatch = [_invalid("involvedObject.namespace", "does not match event.namespace", about)]
+        mismatch = [invalid_value("involvedObject.namespace", about, "does not match event.namespace")]
         if event.get("eventTime") is None:
             return mismatch if (about or "default") != namespace else []
         causes = mismatch if not about and namespace not in {"default", "kube-system"} else []
@@ -75,13 +67,13 @@ class EventStrategy(Strategy):
             value = event.get(name, "")
             field = self.reporter if name == "reportingComponent" else name
             if not value:
-                causes.append(_required(field))
+                causes.append(required_value(field))
             elif name != "reportingComponent" and len(value.encode()) > _TEXT_LIMIT:
-                causes.append(_invalid(field, f"can have at most {_TEXT_LIMIT} characters"))
+                causes.append(invalid_value(field, "", f"can have at most {_TEXT_LIMIT} characters"))
         if problem := qualified_problem(event.get("reportingComponent", "")):
-            causes.append(_invalid(self.reporter, problem, event.get("reportingComponent", "")))
+            causes.append(invalid_value(self.reporter, event.get("reportingComponent", ""), problem))
         if len(event.get("message", "").encode()) > _NOTE_LIMIT:
-            causes.append(_invalid("message", f"can have at most {_NOTE_LIMIT} characters"))
+            causes.append(invalid_value("message", "", f"can have at most {_NOTE_LIMIT} characters"))
         return causes
 
     def fields(self, body: Object) -> Mapping[str, str]:
@@ -115,7 +107,7 @@ class NewEventStrategy(EventStrategy):
         if event.get("series") != before.get("series"):
             causes += self._series_problems(event)
         return causes + [
-            _invalid(_BACK[name] if name == "reportingComponent" else name, "field is immutable", event.get(name))
+            invalid_value(_BACK[name] if name == "reportingComponent" else name, event.get(name), "field is immutable")
             for name in _IMMUTABLE
             if (event.get(name) or None) != (before.get(name) or None)
         ]
@@ -124,14 +116,14 @@ class NewEventStrategy(EventStrategy):
     def _create_problems(cls, event: Object) -> list[FieldCause]:
         causes = cls._series_problems(event)
         if event.get("eventTime") is None:
-            causes.append(_required("eventTime"))
+            causes.append(required_value("eventTime"))
         if event.get("type", "") not in {"Normal", "Warning"}:
-            causes.append(_invalid("type", f"has invalid value: {event.get('type', '')}"))
+            causes.append(invalid_value("type", "", f"has invalid value: {event.get('type', '')}"))
         for name in ("firstTimestamp", "lastTimestamp", "count"):
             if event.get(name):
-                causes.append(_invalid(name, "needs to be unset"))
+                causes.append(invalid_value(name, "", "needs to be unset"))
         if any((event.get("source") or {}).values()):
-            causes.append(_invalid("source", "needs to be unset"))
+            causes.append(invalid_value("source", "", "needs to be unset"))
         return causes
 
     @staticmethod
@@ -140,7 +132,7 @@ class NewEventStrategy(EventStrategy):
         causes = []
         if series is not None:
             if series.get("count", 0) < 2:
-                causes.append(_invalid("series.count", "should be at least 2"))
+                causes.append(invalid_value("series.count", "", "should be at least 2"))
             if series.get("lastObservedTime") is None:
-                causes.append(_required("series.lastObservedTime"))
+                causes.append(required_value("series.lastObservedTime"))
         return causes

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
+from .field_errors import invalid_value
 from .names import is_path_segment, label_problem, qualified_problem, subdomain_problem, value_problem
 from .schema import compile_schema, prune, validate
 from .schema.validation import format_value
@@ -193,18 +194,18 @@ def metadata_problems(
     causes: list[FieldCause] = []
     generated = metadata.get("generateName", "")
     if generated and (problem := problem_of(generated.rstrip("-.") or "-")):
-        causes.append(_invalid("metadata.generateName", generated, problem))
+        causes.append(invalid_value("metadata.generateName", generated, problem))
     name = metadata.get("name", "")
     if not name:
         words = "Required value: name or generateName is required"
         causes.append(FieldCause("metadata.name", "FieldValueRequired", words))
     elif problem := problem_of(name):
-        causes.append(_invalid("metadata.name", name, problem))
+        causes.append(invalid_value("metadata.name", name, problem))
     namespace = metadata.get("namespace")
     if namespaced and not namespace:
         causes.append(FieldCause("metadata.namespace", "FieldValueRequired", "Required value"))
     elif path_names and namespace and (problem := label_problem(namespace)):
-        causes.append(_invalid("metadata.namespace", namespace, problem))
+        causes.append(invalid_value("metadata.namespace", namespace, problem))
     causes += _words_problems(metadata)
     causes += _owner_problems(metadata, embedded=path_names)
     causes += _finalizer_problems(metadata, core=core)
@@ -216,21 +217,17 @@ def custom_name_problem(name: str) -> str:
     return is_path_segment(name) or subdomain_problem(name)
 
 
-def _invalid(field: str, value: Any, words: str) -> FieldCause:
-    return FieldCause(field, "FieldValueInvalid", f"Invalid value: {format_value(value)}: {words}")
-
-
 def _words_problems(metadata: Mapping[str, Any]) -> list[FieldCause]:
     causes = []
     for key, value in metadata.get("labels", {}).items():
         if problem := qualified_problem(key):
-            causes.append(_invalid("metadata.labels", key, problem))
+            causes.append(invalid_value("metadata.labels", key, problem))
         if problem := value_problem(value):
-            causes.append(_invalid("metadata.labels", value, problem))
+            causes.append(invalid_value("metadata.labels", value, problem))
     total = 0
     for key, value in metadata.get("annotations", {}).items():
         if problem := qualified_problem(key.lower()):
-            causes.append(_invalid("metadata.annotations", key, problem))
+            causes.append(invalid_value("metadata.annotations", key, problem))
         total += len(key) + len(value)
     if total > _ANNOTATIONS_LIMIT:
         words = f"Too long: may not be more than {_ANNOTATIONS_LIMIT} bytes"
@@ -249,7 +246,7 @@ def _owner_problems(metadata: Mapping[str, Any], *, embedded: bool) -> list[Fiel
             causes.append(FieldCause(f"{path}.apiVersion", "FieldValueRequired", words))
         elif version.count("/") > 1 and not embedded:
             words = "must be <group>/<version> or <version>"
-            causes.append(_invalid(f"{path}.apiVersion", version, words))
+            causes.append(invalid_value(f"{path}.apiVersion", version, words))
         for name in ("kind", "name", "uid"):
             if not owner.get(name):
                 words = "Required value: must not be empty"
@@ -261,7 +258,7 @@ def _owner_problems(metadata: Mapping[str, Any], *, embedded: bool) -> list[Fiel
                     'Only one reference can have Controller set to true. Found "true" in references for '
                     f"{controller} and {name}"
                 )
-                causes.append(_invalid("metadata.ownerReferences", metadata["ownerReferences"], words))
+                causes.append(invalid_value("metadata.ownerReferences", metadata["ownerReferences"], words))
             else:
                 controller = name
     return causes
@@ -272,13 +269,13 @@ def _finalizer_problems(metadata: Mapping[str, Any], *, core: bool) -> list[Fiel
     finalizers = metadata.get("finalizers", ())
     for number, finalizer in enumerate(finalizers):
         if problem := qualified_problem(finalizer):
-            causes.append(_invalid("metadata.finalizers", finalizer, problem))
+            causes.append(invalid_value("metadata.finalizers", finalizer, problem))
         elif core and "/" not in finalizer and finalizer not in _STANDARD_FINALIZERS:
             words = "name is neither a standard finalizer name nor is it fully qualified"
-            causes.append(_invalid(f"metadata.finalizers[{number}]", finalizer, words))
+            causes.append(invalid_value(f"metadata.finalizers[{number}]", finalizer, words))
     if "orphan" in finalizers and "foregroundDeletion" in finalizers:
         words = "finalizer orphan and foregroundDeletion cannot be both set"
-        causes.append(_invalid("metadata.finalizers", finalizers, words))
+        causes.append(invalid_value("metadata.finalizers", finalizers, words))
     return causes
 
 
@@ -308,7 +305,7 @@ def update_problems(new: Mapping[str, Any], old: Mapping[str, Any]) -> list[Fiel
             )
             causes.append(FieldCause("metadata.finalizers", "FieldValueForbidden", words))
     causes += [
-        _invalid(f"metadata.{name}", new.get(name), "field is immutable")
+        invalid_value(f"metadata.{name}", new.get(name), "field is immutable")
         for name in _IMMUTABLE
         if new.get(name) != old.get(name)
     ]

@@ -7,6 +7,7 @@ import re
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from .field_errors import forbidden_field
 from .messages import ApiRequest
 from .status import FieldCause, bad_request, invalid_options
 
@@ -125,10 +126,6 @@ def _given(request: ApiRequest, name: str) -> bool:
     return any(key == name for key, _ in request.query)
 
 
-def _forbidden(field: str, words: str) -> FieldCause:
-    return FieldCause(field, "FieldValueForbidden", f"Forbidden: {words}")
-
-
 def _match_problem(match: str) -> FieldCause | None:
     if match in {"", "Exact", "NotOlderThan"}:
         return None
@@ -140,15 +137,15 @@ def _list_problems(options: ListOptions) -> list[FieldCause | None]:
     match, field = options.match, "resourceVersionMatch"
     problems: list[FieldCause | None] = []
     if options.initial_events is not None:
-        problems.append(_forbidden("sendInitialEvents", "sendInitialEvents is forbidden for list"))
+        problems.append(forbidden_field("sendInitialEvents", "sendInitialEvents is forbidden for list"))
     if match:
         if not options.version:
-            problems.append(_forbidden(field, f"{field} is forbidden unless resourceVersion is provided"))
+            problems.append(forbidden_field(field, f"{field} is forbidden unless resourceVersion is provided"))
         if options.token:
-            problems.append(_forbidden(field, f"{field} is forbidden when continue is provided"))
+            problems.append(forbidden_field(field, f"{field} is forbidden when continue is provided"))
         problems.append(_match_problem(match))
         if match == "Exact" and options.version == "0":
-            problems.append(_forbidden(field, f'{field} "exact" is forbidden for resourceVersion "0"'))
+            problems.append(forbidden_field(field, f'{field} "exact" is forbidden for resourceVersion "0"'))
     return problems
 
 
@@ -156,14 +153,16 @@ def _watch_problem(options: ListOptions) -> FieldCause | None:
     match, field = options.match, "resourceVersionMatch"
     if options.initial_events is None:
         return (
-            _forbidden(field, f"{field} is forbidden for watch unless sendInitialEvents is provided") if match else None
+            forbidden_field(field, f"{field} is forbidden for watch unless sendInitialEvents is provided")
+            if match
+            else None
         )
     if match != "NotOlderThan":
         if match:
             return _match_problem(match) or FieldCause(
                 field, "FieldValueNotSupported", f'Unsupported value: "{match}": supported values: "NotOlderThan"'
             )
-        return _forbidden(field, f"sendInitialEvents requires setting {field} to NotOlderThan")
+        return forbidden_field(field, f"sendInitialEvents requires setting {field} to NotOlderThan")
     return None
 
 
@@ -179,7 +178,7 @@ def write_options(request: ApiRequest, kind: str, *, apply: bool = False) -> Wri
     manager = request.parameter("fieldManager")
     force = request.parameter("force")
     if kind == "PatchOptions" and not apply and force:
-        causes.append(_forbidden("force", "may not be specified for non-apply patch"))
+        causes.append(forbidden_field("force", "may not be specified for non-apply patch"))
     if apply and not manager:
         causes.append(FieldCause("fieldManager", "FieldValueRequired", "Required value: is required for apply patch"))
     if len(manager.encode()) > _MANAGER_LIMIT:

@@ -6,6 +6,7 @@ import ipaddress
 from typing import Any, Final
 
 from .builtin_strategies import StatusStrategy
+from .field_errors import invalid_value, required_value, unsupported_value
 from .names import label_problem, subdomain_problem
 from .schema.validation import format_value
 from .status import FieldCause
@@ -21,20 +22,6 @@ _PORTS: Final = 2_768
 _NETWORK: Final = ipaddress.IPv4Network("10.0.0.0/16")
 _PORT_WORDS: Final = "must be between 1 and 65535, inclusive"
 _ADDRESSED: Final = ("clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy", "internalTrafficPolicy")
-
-
-def _invalid(field: str, value: Any, words: str) -> FieldCause:
-    return FieldCause(field, "FieldValueInvalid", f"Invalid value: {format_value(value)}: {words}")
-
-
-def _required(field: str) -> FieldCause:
-    return FieldCause(field, "FieldValueRequired", "Required value")
-
-
-def _unsupported(field: str, value: Any, allowed: tuple[str, ...]) -> FieldCause:
-    listed = ", ".join(f'"{each}"' for each in allowed)
-    words = f"Unsupported value: {format_value(value)}: supported values: {listed}"
-    return FieldCause(field, "FieldValueNotSupported", words)
 
 
 class ServiceStrategy(StatusStrategy):
@@ -116,18 +103,18 @@ class ServiceStrategy(StatusStrategy):
         causes = []
         ports = spec.get("ports") or []
         if not ports and spec["type"] != "ExternalName" and spec.get("clusterIP") != "None":
-            causes.append(_required("spec.ports"))
+            causes.append(required_value("spec.ports"))
         causes += _port_problems(ports)
         if spec["type"] not in _TYPES:
-            causes.append(_unsupported("spec.type", spec["type"], _TYPES))
+            causes.append(unsupported_value("spec.type", spec["type"], _TYPES))
         if spec["type"] == "ExternalName":
             name = spec.get("externalName", "")
             if not name:
-                causes.append(_required("spec.externalName"))
+                causes.append(required_value("spec.externalName"))
             elif problem := subdomain_problem(name.removesuffix(".")):
-                causes.append(_invalid("spec.externalName", name, problem))
+                causes.append(invalid_value("spec.externalName", name, problem))
         if spec["sessionAffinity"] not in {"None", "ClientIP"}:
-            causes.append(_unsupported("spec.sessionAffinity", spec["sessionAffinity"], ("ClientIP", "None")))
+            causes.append(unsupported_value("spec.sessionAffinity", spec["sessionAffinity"], ("ClientIP", "None")))
         causes += _address_problems(spec, old)
         return causes
 
@@ -143,19 +130,19 @@ def _port_problems(ports: list[Object]) -> list[FieldCause]:
     for number, port in enumerate(ports):
         path, name, value = f"spec.ports[{number}]", port.get("name", ""), port.get("port", 0)
         if not name and len(ports) > 1:
-            causes.append(_required(f"{path}.name"))
+            causes.append(required_value(f"{path}.name"))
         elif name and (problem := label_problem(name)):
-            causes.append(_invalid(f"{path}.name", name, problem))
+            causes.append(invalid_value(f"{path}.name", name, problem))
         elif name in names and name:
             words = f"Duplicate value: {format_value(name)}"
             causes.append(FieldCause(f"{path}.name", "FieldValueDuplicate", words))
         names.add(name)
         if not 1 <= value <= 65_535:
-            causes.append(_invalid(f"{path}.port", value, _PORT_WORDS))
+            causes.append(invalid_value(f"{path}.port", value, _PORT_WORDS))
         if port["protocol"] not in _PROTOCOLS:
-            causes.append(_unsupported(f"{path}.protocol", port["protocol"], _PROTOCOLS))
+            causes.append(unsupported_value(f"{path}.protocol", port["protocol"], _PROTOCOLS))
         if isinstance(port["targetPort"], int) and not 1 <= port["targetPort"] <= 65_535:
-            causes.append(_invalid(f"{path}.targetPort", port["targetPort"], _PORT_WORDS))
+            causes.append(invalid_value(f"{path}.targetPort", port["targetPort"], _PORT_WORDS))
         if (port["protocol"], value) in used:
             shown = {"protocol": port["protocol"], "port": value}
             words = f"Duplicate value: {format_value(shown)}"
@@ -171,9 +158,9 @@ def _address_problems(spec: Object, old: Object | None) -> list[FieldCause]:
             ipaddress.ip_address(address)
         except ValueError:
             words = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
-            return [_invalid("spec.clusterIPs[0]", address, words)]
+            return [invalid_value("spec.clusterIPs[0]", address, words)]
     before = old["spec"] if old is not None else {}
     kept = "ExternalName" not in {spec["type"], before.get("type", "ExternalName")}
     if kept and before.get("clusterIP") and before["clusterIP"] != address:
-        return [_invalid("spec.clusterIPs[0]", [address], "may not change once set")]
+        return [invalid_value("spec.clusterIPs[0]", [address], "may not change once set")]
     return []

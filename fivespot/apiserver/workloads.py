@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from .builtin_strategies import StatusStrategy
+from .field_errors import invalid_value, required_value, unsupported_value
 from .names import label_problem, qualified_problem, value_problem
-from .schema.validation import format_value
 from .status import FieldCause
 
 __all__ = [
@@ -23,20 +23,6 @@ Object = dict[str, Any]
 
 _NOT_NEGATIVE: Final = "must be greater than or equal to 0"
 _OPERATORS: Final = ("In", "NotIn", "Exists", "DoesNotExist")
-
-
-def _invalid(field: str, value: Any, words: str) -> FieldCause:
-    return FieldCause(field, "FieldValueInvalid", f"Invalid value: {format_value(value)}: {words}")
-
-
-def _required(field: str) -> FieldCause:
-    return FieldCause(field, "FieldValueRequired", "Required value")
-
-
-def _unsupported(field: str, value: Any, allowed: tuple[str, ...]) -> FieldCause:
-    listed = ", ".join(f'"{each}"' for each in allowed)
-    words = f"Unsupported value: {format_value(value)}: supported values: {listed}"
-    return FieldCause(field, "FieldValueNotSupported", words)
 
 
 def template_defaults(template: Object) -> None:
@@ -98,9 +84,9 @@ def selector_problems(selector: Object, path: str) -> list[FieldCause]:
     causes = []
     for key, value in (selector.get("matchLabels") or {}).items():
         if problem := qualified_problem(key):
-            causes.append(_invalid(f"{path}.matchLabels", key, problem))
+            causes.append(invalid_value(f"{path}.matchLabels", key, problem))
         if problem := value_problem(value):
-            causes.append(_invalid(f"{path}.matchLabels", value, problem))
+            causes.append(invalid_value(f"{path}.matchLabels", value, problem))
     for number, each in enumerate(selector.get("matchExpressions") or ()):
         at, operator, values = f"{path}.matchExpressions[{number}]", each.get("operator", ""), each.get("values")
         if operator in {"In", "NotIn"} and not values:
@@ -110,9 +96,9 @@ def selector_problems(selector: Object, path: str) -> list[FieldCause]:
             words = "Forbidden: may not be specified when `operator` is 'Exists' or 'DoesNotExist'"
             causes.append(FieldCause(f"{at}.values", "FieldValueForbidden", words))
         elif operator not in _OPERATORS:
-            causes.append(_invalid(f"{at}.operator", operator, "not a valid selector operator"))
+            causes.append(invalid_value(f"{at}.operator", operator, "not a valid selector operator"))
         if problem := qualified_problem(each.get("key", "")):
-            causes.append(_invalid(f"{at}.key", each.get("key", ""), problem))
+            causes.append(invalid_value(f"{at}.key", each.get("key", ""), problem))
     return causes
 
 
@@ -123,21 +109,21 @@ def _template_problems(template: Object, selector: Any, path: str) -> list[Field
     valid = bool(selector) and not selector_problems(selector, "")
     if selector is None or (valid and not selector_matches(selector, labels or {})):
         words = "`selector` does not match template `labels`"
-        causes.append(_invalid(f"{path}.metadata.labels", labels or None, words))
+        causes.append(invalid_value(f"{path}.metadata.labels", labels or None, words))
     spec = template.get("spec") or {}
     if not spec.get("containers"):
-        causes.append(_required(f"{path}.spec.containers"))
+        causes.append(required_value(f"{path}.spec.containers"))
     for number, container in enumerate(spec.get("containers") or ()):
         at = f"{path}.spec.containers[{number}]"
         name = container.get("name", "")
         if not name:
-            causes.append(_required(f"{at}.name"))
+            causes.append(required_value(f"{at}.name"))
         elif problem := label_problem(name):
-            causes.append(_invalid(f"{at}.name", name, problem))
+            causes.append(invalid_value(f"{at}.name", name, problem))
         if not container.get("image"):
-            causes.append(_required(f"{at}.image"))
+            causes.append(required_value(f"{at}.image"))
     if spec.get("restartPolicy") != "Always":
-        causes.append(_unsupported(f"{path}.spec.restartPolicy", spec.get("restartPolicy"), ("Always",)))
+        causes.append(unsupported_value(f"{path}.spec.restartPolicy", spec.get("restartPolicy"), ("Always",)))
     return causes
 
 
@@ -162,22 +148,22 @@ class ReplicaSetStrategy(StatusStrategy):
         spec, selector = new["spec"], new["spec"].get("selector")
         causes = []
         if spec["replicas"] < 0:
-            causes.append(_invalid("spec.replicas", spec["replicas"], _NOT_NEGATIVE))
+            causes.append(invalid_value("spec.replicas", spec["replicas"], _NOT_NEGATIVE))
         if selector is None:
-            causes.append(_required("spec.selector"))
+            causes.append(required_value("spec.selector"))
         elif not selector:
-            causes.append(_invalid("spec.selector", selector, f"empty selector is invalid for {self.word}"))
+            causes.append(invalid_value("spec.selector", selector, f"empty selector is invalid for {self.word}"))
         elif problems := selector_problems(selector, "spec.selector"):
-            causes += [*problems, _invalid("spec.selector", selector, "invalid label selector")]
+            causes += [*problems, invalid_value("spec.selector", selector, "invalid label selector")]
         causes += _template_problems(spec["template"], selector, "spec.template")
         causes += self._more_problems(spec)
         if old is not None and old["spec"].get("selector") != selector:
-            causes.append(_invalid("spec.selector", selector, "field is immutable"))
+            causes.append(invalid_value("spec.selector", selector, "field is immutable"))
         return causes
 
     def _more_problems(self, spec: Object) -> list[FieldCause]:
         ready = spec.get("minReadySeconds", 0)
-        return [_invalid("spec.minReadySeconds", ready, _NOT_NEGATIVE)] if ready < 0 else []
+        return [invalid_value("spec.minReadySeconds", ready, _NOT_NEGATIVE)] if ready < 0 else []
 
 
 class DeploymentStrategy(ReplicaSetStrategy):
@@ -210,19 +196,21 @@ class DeploymentStrategy(ReplicaSetStrategy):
         causes = []
         if strategy["type"] not in {"Recreate", "RollingUpdate"}:
             shown = {"Type": strategy["type"], "RollingUpdate": rolling}
-            causes.append(_unsupported("spec.strategy", shown, ("Recreate", "RollingUpdate")))
+            causes.append(unsupported_value("spec.strategy", shown, ("Recreate", "RollingUpdate")))
         elif strategy["type"] == "Recreate" and rolling is not None:
             words = "Forbidden: may not be specified when strategy `type` is 'Recreate'"
             causes.append(FieldCause("spec.strategy.rollingUpdate", "FieldValueForbidden", words))
         elif rolling is not None and all(rolling.get(name) in {0, "0%"} for name in ("maxSurge", "maxUnavailable")):
             field = "spec.strategy.rollingUpdate.maxUnavailable"
-            causes.append(_invalid(field, rolling["maxUnavailable"], "may not be 0 when `maxSurge` is 0"))
+            causes.append(invalid_value(field, rolling["maxUnavailable"], "may not be 0 when `maxSurge` is 0"))
         causes += super()._more_problems(spec)
         limit, deadline = spec["revisionHistoryLimit"], spec["progressDeadlineSeconds"]
         if limit < 0:
-            causes.append(_invalid("spec.revisionHistoryLimit", limit, _NOT_NEGATIVE))
+            causes.append(invalid_value("spec.revisionHistoryLimit", limit, _NOT_NEGATIVE))
         if deadline < 0:
-            causes.append(_invalid("spec.progressDeadlineSeconds", deadline, _NOT_NEGATIVE))
+            causes.append(invalid_value("spec.progressDeadlineSeconds", deadline, _NOT_NEGATIVE))
         elif deadline <= spec.get("minReadySeconds", 0):
-            causes.append(_invalid("spec.progressDeadlineSeconds", deadline, "must be greater than minReadySeconds"))
+            causes.append(
+                invalid_value("spec.progressDeadlineSeconds", deadline, "must be greater than minReadySeconds")
+            )
         return causes
