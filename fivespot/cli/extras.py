@@ -20,7 +20,9 @@ def require_modules(*modules: str, extra: str = "testing", alternative: str = ""
     if missing:
         names = ", ".join(module.replace("_", "-") for module in missing)
         verb = "is" if len(missing) == 1 else "are"
-        raise ConfigError(f"{names} {verb} not installed; pip install 'fivespot[{extra}]'{alternative}")
+        # Not by the package's name: it is not published, so an index could answer with somebody else's.
+        advice = f"run pip install '.[{extra}]' in a checkout of fivespot"
+        raise ConfigError(f"{names} {verb} not installed; {advice}{alternative}")
 
 
 def _is_installed(module: str) -> bool:

@@ -47,3 +47,9 @@ def test_the_metadata_has_only_links_that_work_outside_of_the_repository(
     ours = [link.removeprefix(f"{SOURCE}/").partition("#")[0] for link in links if link.startswith(SOURCE)]
     assert bool(ours) == bool(metadata.urls) == bool(source)
     assert all((ROOT / path).exists() for path in ours)
+
+
+def test_no_message_template_or_page_asks_an_index_for_the_unpublished_name() -> None:
+    by_name = re.compile(rb"fivespot(\[\w+\]|[>=~]=)|pipx? install ['\"]?fivespot\b")
+    files = {"README.md", *tracked("fivespot"), *tracked("docs"), *tracked("examples")}
+    assert not [name for name in files if by_name.search((ROOT / name).read_bytes())]

@@ -81,7 +81,7 @@ def _environment(own: str, more: tuple[tuple[str, str], ...] = ()) -> Any:
     try:
         cel = import_module("cel_expr_python.cel")
     except ModuleNotFoundError as error:
-        raise CelError("rules need the library cel-expr-python: pip install 'fivespot[testing]'") from error
+        raise CelError("rules need the library cel-expr-python: pip install cel-expr-python") from error
     kinds = cel.Type
     if own in _TYPES:
         this = getattr(kinds, _TYPES[own])

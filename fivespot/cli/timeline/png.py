@@ -80,7 +80,7 @@ def draw(
         from matplotlib.backends.backend_agg import FigureCanvasAgg  # noqa: PLC0415
         from matplotlib.figure import Figure  # noqa: PLC0415
     except ImportError as error:
-        raise ConfigError("--png: matplotlib is not installed; pip install 'fivespot[plot]'") from error
+        raise ConfigError("--png: matplotlib is not installed; pip install matplotlib") from error
 
     intervals, covered = forecast.intervals(period), forecast.covered(period)
     unknown = [Interval(covered.end, period.end, None)] if covered != period else []

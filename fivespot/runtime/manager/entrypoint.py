@@ -256,7 +256,7 @@ def loop_factory(event_loop: EventLoop) -> Callable[[], asyncio.AbstractEventLoo
     except ImportError as error:
         if event_loop == "auto":
             return asyncio.new_event_loop
-        raise ConfigError("event loop uvloop: uvloop is not installed; pip install 'fivespot[uvloop]'") from error
+        raise ConfigError("event loop uvloop: uvloop is not installed; pip install uvloop") from error
     return factory
 
 

@@ -110,7 +110,7 @@ class ServingCertificate:
             made = subprocess.run(command, check=True, capture_output=True, timeout=_SECONDS).stdout
         except (OSError, subprocess.SubprocessError) as error:
             raise ConfigError(
-                f"{self._tls_flag}: cannot generate a certificate; install 'fivespot[tls]', or name a directory with "
+                f"{self._tls_flag}: cannot generate a certificate; pip install cryptography, or name a directory with "
                 f"{_CERTIFICATE} and {_KEY} ({self._directory_flag})"
             ) from error
         # OpenSSL reads certificates from files only; this one is readable to nobody else.

@@ -90,7 +90,7 @@ def tracer_from(environ: Mapping[str, str]) -> Tracer:
     except ModuleNotFoundError as error:
         if (error.name or "").partition(".")[0] != "opentelemetry":
             raise
-        _log.warning("no traces: opentelemetry-api is not installed", asked_by=asked, extra="fivespot[otel]")
+        _log.warning("no traces: opentelemetry-api is not installed", asked_by=asked, extra="otel")
         return NULL_TRACER
     if not otel.is_exported():
         _log.warning("no traces: nothing exports them, start with opentelemetry-instrument", asked_by=asked)

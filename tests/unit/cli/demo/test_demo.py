@@ -27,6 +27,8 @@ WITHOUT = "import sys; sys.modules[{!r}] = None; from fivespot.cli import main; 
 SECONDS = 60.0
 """A machine that others keep busy takes its time; what takes longer hangs."""
 
+INSTALL = "run pip install '.[demo]' in a checkout of fivespot"
+
 
 def environment(folder: Path) -> dict[str, str]:
     return {
@@ -221,7 +223,7 @@ def test_an_unusable_port_is_reported_in_one_line(tmp_path: Path) -> None:
 def test_all_missing_libraries_are_named_at_once(tmp_path: Path) -> None:
     code = "import sys; sys.modules['jsonpatch'] = sys.modules['cel_expr_python'] = None; "
     told = refused(tmp_path, sys.executable, "-c", f"{code}from fivespot.cli import main; main()", "demo", "--headless")
-    assert told == "fivespot: cel-expr-python, jsonpatch are not installed; pip install 'fivespot[demo]'\n"
+    assert told == f"fivespot: cel-expr-python, jsonpatch are not installed; {INSTALL}\n"
 
 
 def test_lines_need_no_drawing_library(tmp_path: Path) -> None:
@@ -235,4 +237,4 @@ def test_lines_need_no_drawing_library(tmp_path: Path) -> None:
 @pytest.mark.parametrize("library", ["jsonpatch", "cel_expr_python"])
 def test_a_library_that_is_missing_is_named(tmp_path: Path, library: str) -> None:
     told = refused(tmp_path, sys.executable, "-c", WITHOUT.format(library), "demo", "--headless")
-    assert told == f"fivespot: {library.replace('_', '-')} is not installed; pip install 'fivespot[demo]'\n"
+    assert told == f"fivespot: {library.replace('_', '-')} is not installed; {INSTALL}\n"

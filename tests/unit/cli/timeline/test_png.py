@@ -78,7 +78,7 @@ def test_too_many_days_are_refused_with_what_to_do() -> None:
 
 def test_without_matplotlib_the_error_names_the_extra(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "matplotlib", None)
-    with pytest.raises(ConfigError, match=r"--png: matplotlib is not installed; pip install 'fivespot\[plot\]'"):
+    with pytest.raises(ConfigError, match=r"--png: matplotlib is not installed; pip install matplotlib"):
         picture(OFFICE, "2027-01-01", "+1d")
 
 

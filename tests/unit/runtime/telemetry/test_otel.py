@@ -321,7 +321,7 @@ def test_without_the_library_a_line_names_what_is_missing(
     monkeypatch.setitem(sys.modules, "opentelemetry", None)
     assert tracer_from(ASKING[0]) is NULL_TRACER
     assert [(line["event"], line["extra"]) for line in logged] == [
-        ("no traces: opentelemetry-api is not installed", "fivespot[otel]")
+        ("no traces: opentelemetry-api is not installed", "otel")
     ]
 
 
