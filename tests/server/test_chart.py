@@ -182,6 +182,13 @@ def test_the_quota_counts_every_kind() -> None:
         ({"namespaces": ["a"], "metrics": {"secure": True}}, "metrics.secure: .* cluster-wide"),
         ({"namespaces": ["a"], "ui": {"enabled": True}}, "ui.enabled: .* cluster-wide"),
         ({"namespaces": ["a"], "calendarNamespaces": ["b"]}, "calendarNamespaces: b is not watched"),
+        ({"providers": ["manualschedule"], "calendarNamespaces": ["b"]}, "calendarNamespaces: .* does not run"),
+        (
+            {"providers": ["manualschedule"], "prometheus": {"endpoints": {"a": {"url": "http://a"}}}},
+            "prometheus.endpoints: .* does not run",
+        ),
+        ({**layout_values("provider"), "limits": {"shortestGrace": "5m"}}, "limits: has no effect"),
+        ({"admissionPolicies": {"install": False, "extraAccounts": ["a:b"]}}, "extraAccounts: .* installs no policies"),
         ({"admissionPolicies": {"permittedKeys": None}}, "permittedKeys"),
         ({"layout": "provider"}, "provider.object and provider.plural"),
         ({"rbac": {"enumerated": "roles.yaml"}}, "--set-file"),

@@ -23,9 +23,21 @@
     {{- fail (printf "calendarNamespaces: %s is not watched; add it to `namespaces`" .) }}
   {{- end }}
 {{- end }}
+{{- $running := eq .layout "provider" | ternary list (include "fivespot.providers" $ | fromJsonArray) }}
+{{- if and .calendarNamespaces (not (has "changefreezeschedule" $running)) }}
+  {{- fail "calendarNamespaces: this release does not run changefreezeschedule; set it in a release whose `providers` include that kind" }}
+{{- end }}
+{{- if and .prometheus.endpoints (not (has "prometheusschedule" $running)) }}
+  {{- fail "prometheus.endpoints: this release does not run prometheusschedule; set it in a release whose `providers` include that kind" }}
+{{- end }}
 {{- range $name, $endpoint := .prometheus.endpoints }}
   {{- if and .credentialsSecret (hasPrefix "http:" .url) }}
     {{- fail (printf "prometheus.endpoints.%s.url: credentials are only sent over TLS; use an https URL" $name) }}
+  {{- end }}
+{{- end }}
+{{- range $name, $value := omit .admissionPolicies "install" "required" }}
+  {{- if and $value (or (not $.Values.admissionPolicies.install) (eq $.Values.layout "provider")) }}
+    {{- fail (printf "admissionPolicies.%s: this release installs no policies; set it in the one that does" $name) }}
   {{- end }}
 {{- end }}
 {{- if eq .layout "provider" }}
@@ -34,6 +46,12 @@
   {{- end }}
   {{- if eq .namePrefix "5spot" }}
     {{- fail "namePrefix: 5spot belongs to the main installation; use the name of your provider" }}
+  {{- end }}
+  {{- $ignored := dict "providers" .providers "ui.enabled" .ui.enabled "exchangeData" .exchangeData "rbac.enumerated" .rbac.enumerated }}
+  {{- range $name, $value := set $ignored "limits" (values .limits | compact) }}
+    {{- if $value }}
+      {{- fail (printf "%s: has no effect with `layout: provider`; set it in the main installation" $name) }}
+    {{- end }}
   {{- end }}
 {{- else if .provider.object }}
   {{- fail "provider.object: a provider of your own needs a release with `layout: provider`" }}
