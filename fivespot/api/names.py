@@ -57,8 +57,9 @@ ANNOTATION_PAUSED: Final = "cluster.x-k8s.io/paused"
 
 ADMISSION_POLICY: Final = "scheduledmachine-validation"
 """The name of the ValidatingAdmissionPolicy for users' writes, and of its binding."""
-ADMISSION_POLICIES: Final = (ADMISSION_POLICY, "scheduledmachine-controller")
-"""The policy for users' writes, and the one that restricts the manager's ServiceAccount."""
+CONTROLLER_POLICY: Final = "scheduledmachine-controller"
+"""The name of the policy that restricts the manager's ServiceAccount, and of its binding."""
+ADMISSION_POLICIES: Final = (ADMISSION_POLICY, CONTROLLER_POLICY)
 
 LABEL_CALENDAR: Final = f"{GROUP}/calendar"
 """Set to "true" on the ConfigMaps that ChangeFreezeSchedules may read."""

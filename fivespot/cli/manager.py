@@ -119,7 +119,7 @@ def _log_format() -> Literal["json", "text"]:
 @click.option(
     "--require-admission-policy",
     is_flag=True,
-    help="Create nothing until the ValidatingAdmissionPolicy is bound.",
+    help="Create nothing until both admission policies are in force.",
 )
 @click.option(
     "--force-finalizer-on-timeout",

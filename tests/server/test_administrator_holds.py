@@ -72,6 +72,21 @@ def test_a_binding_that_is_deleted_shows_and_holds_back_the_next_creation(
         assert scenario.machine()["metadata"].get("deletionTimestamp") is None, "what exists stays"
 
 
+@pytest.mark.long
+def test_nothing_is_created_while_the_controller_policy_names_another_account(
+    plane: ControlPlane, scenario: Scenario
+) -> None:
+    policies = "---\n".join(path.read_text() for path in (MANIFESTS / "admission").iterdir())
+    plane.kubectl("apply", "--server-side", "-f-", stdin=policies.replace(MANAGER_USER, f"{MANAGER_USER}-2"))
+    with ManagerProcess(plane, "--require-admission-policy"):
+        scenario.create()
+        unnamed = f"does not name the manager, {MANAGER_USER} "
+        eventually(lambda: unnamed in scenario.status.get("message", ""), 30, what="the status names the account")
+        assert plane.api.list(*MACHINES, scenario.namespace) == []
+        plane.kubectl("apply", "--server-side", "-f-", stdin=policies)
+        scenario.wait_made(30)
+
+
 def test_an_annotation_on_the_lease_stops_everything_but_the_kill_switch(
     plane: ControlPlane, scenario: Scenario
 ) -> None:

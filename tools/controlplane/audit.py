@@ -28,6 +28,8 @@ POLICY: dict[str, Any] = {
         # Leave out the server's own requests and the readiness polls.
         {"level": "None", "users": ["system:apiserver"]},
         {"level": "None", "nonResourceURLs": ["/healthz*", "/livez*", "/readyz*"]},
+        # A client that asks for its own name stores nothing, and would be counted among the writes.
+        {"level": "None", "resources": [{"group": "authentication.k8s.io", "resources": ["selfsubjectreviews"]}]},
         # The start of a write is logged too; see AuditLog.
         {"level": "Metadata", "verbs": sorted(WRITES)},
         {"level": "Metadata", "omitStages": [RECEIVED]},

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -20,6 +19,8 @@ from fivespot.cli.timeline.period import read_zone
 from fivespot.contract import clean
 from fivespot.controllers.scheduledmachine.pause import TEXT_BYTES, Pause, read_pause
 from fivespot.runtime import ApiError, ConfigError, ConflictError, Key, Object, TransportError, merge_patch
+from fivespot.runtime.client.identity import user_name
+from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import UnknownZone, Zone, load_zone
 
@@ -147,13 +148,10 @@ async def _select(session: Session, targets: Sequence[str]) -> list[Object]:
 
 
 async def _user_name(session: Session) -> str:
-    """Ask the server who the user is, as ``kubectl auth whoami`` does."""
-    review = json.dumps({"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}).encode()
     try:
-        answer = await session.client.raw("POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", body=review)
-    except ApiError:
+        return clean(await user_name(session.client), TEXT_BYTES)
+    except (ApiError, ProtocolError):
         return "an unknown user"
-    return clean(text_at(json.loads(answer), "status", "userInfo", "username"), TEXT_BYTES)
 
 
 async def _end(session: Session, machine: Object, terms: HoldTerms, now: datetime) -> datetime | None:

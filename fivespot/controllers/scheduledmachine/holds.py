@@ -41,7 +41,7 @@ class CreationHold:
 class Holds:
     """The stop and the wait for the admission policy, for all machines of the process.
 
-    :param require_policy: hold back every creation until the admission policy is known to be bound.
+    :param require_policy: hold back every creation until the admission policies are known to be in force.
     :ivar stopped: the reason for which nothing is created or deleted; "" where nothing is stopped.
     :ivar set_by: who set the stop and when, as far as the Lease tells; "" otherwise.
     :ivar unbound: problems of the admission policies by name, "" for one that is in force; empty until they were read.
@@ -89,10 +89,12 @@ class Holds:
 
     @property
     def creation(self) -> CreationHold | None:
-        """The hold on all creations while the admission policy is missing, or None."""
+        """The hold on all creations while an admission policy is not in force, or None."""
         if not self._require_policy:
             return None
-        problem = self.unbound.get(names.ADMISSION_POLICY, "it is not known yet whether the admission policy is bound")
+        problem = "it is not known yet whether the admission policy is bound"
+        if self.unbound:
+            problem = next(filter(None, self.unbound.values()), "")
         if not problem:
             return None
         message = f"{problem}; nothing is created until it is in force (--require-admission-policy)"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -10,12 +11,13 @@ import structlog
 
 from fivespot.api import names
 from fivespot.runtime import ApiError, Client, ForbiddenError, Key, NotFoundError, Resource, TransportError
+from fivespot.runtime.client.identity import user_name
 from fivespot.runtime.clock import Clock
 from fivespot.runtime.errors import NotServedError, ProtocolError
 
 from .holds import Holds
 
-__all__ = ["PolicyCheck", "unbound_reason"]
+__all__ = ["PolicyCheck", "named_users", "unbound_reason", "unnamed_reason"]
 
 POLICIES: Final = Resource(
     "admissionregistration.k8s.io", "v1", "validatingadmissionpolicies", "ValidatingAdmissionPolicy", namespaced=False
@@ -33,6 +35,8 @@ _WHILE_UNBOUND: Final = 5.0
 _REMINDER: Final = 3600.0
 """Seconds after which an unchanged problem is logged again."""
 _NARROWING: Final = ("namespaceSelector", "objectSelector", "resourceRules", "excludeResourceRules")
+_USER_LIST: Final = re.compile(r"""request\.userInfo\.username\s+in\s*\[((?:'[^'\\]*'|"[^"\\]*"|[\s,])*)\]""")
+_QUOTED: Final = re.compile(r"""(['"])(.*?)\1""")
 
 _log = structlog.get_logger("fivespot.scheduledmachine")
 
@@ -64,6 +68,27 @@ def unbound_reason(
     return ""
 
 
+def named_users(policy: Mapping[str, Any] | None) -> set[str] | None:
+    """Return the users to whom a policy is limited.
+
+    Only the shipped form of match condition, a list of names, is understood. None means that there is no such list:
+    the policy applies to everybody, or its author selects users in another way.
+    """
+    conditions = _mapping(_mapping(policy).get("spec")).get("matchConditions")
+    for condition in conditions if isinstance(conditions, list) else ():
+        if found := _USER_LIST.fullmatch(str(_mapping(condition).get("expression")).strip()):
+            return {user for _, user in _QUOTED.findall(found[1])}
+    return None
+
+
+def unnamed_reason(policy: Mapping[str, Any] | None, user: str) -> str:
+    """Return the reason why the controller policy does not restrict the manager's user; "" if it does."""
+    users = named_users(policy)
+    if users is None or user in users:
+        return ""
+    return f"ValidatingAdmissionPolicy {names.CONTROLLER_POLICY} does not name the manager, {user} (matchConditions)"
+
+
 class PolicyCheck:
     """A runnable that keeps :class:`Holds` informed about the admission policies.
 
@@ -75,6 +100,7 @@ class PolicyCheck:
         self._clock = clock
         self._holds = holds
         self._whole_cluster = whole_cluster
+        self._user = ""
         self._logged: Mapping[str, str] = {}
         self._logged_at = 0.0
 
@@ -89,6 +115,9 @@ class PolicyCheck:
     async def _problem(self, name: str) -> str:
         try:
             policy, binding = await self._find(POLICIES, name), await self._find(BINDINGS, name)
+            problem = unbound_reason(name, policy, binding, whole_cluster=self._whole_cluster)
+            if not problem and name == names.CONTROLLER_POLICY:
+                problem = await self._account_problem(policy)
         except ForbiddenError:
             return f"whether ValidatingAdmissionPolicy {name} is bound cannot be read: grant get on it and its binding"
         except NotServedError:
@@ -97,7 +126,19 @@ class PolicyCheck:
             # Keep the last known state during a brief API server outage.
             known = self._holds.unbound.get(name)
             return known if known is not None else f"whether ValidatingAdmissionPolicy {name} is bound: {error}"
-        return unbound_reason(name, policy, binding, whole_cluster=self._whole_cluster)
+        return problem
+
+    async def _account_problem(self, policy: Mapping[str, Any] | None) -> str:
+        if named_users(policy) is None:
+            return ""
+        try:
+            self._user = self._user or await user_name(self._client)
+        except ForbiddenError:
+            return (
+                f"cannot tell whether ValidatingAdmissionPolicy {names.CONTROLLER_POLICY} names the manager: "
+                "grant create on selfsubjectreviews"
+            )
+        return unnamed_reason(policy, self._user)
 
     async def _find(self, resource: Resource, name: str) -> Mapping[str, Any] | None:
         try:

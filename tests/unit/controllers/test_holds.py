@@ -200,10 +200,10 @@ def test_creations_wait_for_the_policy_only_where_it_is_required() -> None:
     )
     assert holds.policy_note() == "it does not exist"
     holds.policies_observed({names.ADMISSION_POLICY: "", "scheduledmachine-controller": "is gone"})
-    after: CreationHold | None = holds.creation
-    assert (after, holds.policy_note()) == (None, "is gone")
-    assert changes == [False, True]
+    assert holds.creation.message.startswith("is gone; nothing is created")
     assert list(holds.bound_readings()) == [((names.ADMISSION_POLICY,), 1.0), (("scheduledmachine-controller",), 0.0)]
+    holds.policies_observed(dict.fromkeys(names.ADMISSION_POLICIES, ""))
+    assert changes == [False, False, True]
 
 
 def test_a_plan_with_a_hold_has_no_step() -> None:

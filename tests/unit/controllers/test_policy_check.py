@@ -8,13 +8,15 @@ from typing import Any
 
 import pytest
 import structlog
+import yaml
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine.holds import Holds
-from fivespot.controllers.scheduledmachine.policy_check import PolicyCheck, unbound_reason
+from fivespot.controllers.scheduledmachine.policy_check import PolicyCheck, named_users, unbound_reason
 from fivespot.runtime import ForbiddenError, Key, NotFoundError, Object, Resource, TransportError
 from fivespot.runtime.clock import LoopClock
 from fivespot.testing.cluster import START
+from harness import MANAGER_USER, MANIFESTS
 
 NAME = names.ADMISSION_POLICY
 Json = dict[str, Any]
@@ -56,6 +58,20 @@ def test_the_binding_of_a_manager_of_some_namespaces_may_be_limited_to_them() ->
     assert unbound_reason(NAME, policy(), limited, whole_cluster=False) == ""
 
 
+@pytest.mark.parametrize(
+    ("expression", "users"),
+    [
+        ("request.userInfo.username in ['a:b',\n \"c\"]\n", {"a:b", "c"}),
+        ("request.userInfo.username in []", set()),
+        ("request.userInfo.username in ['a'] || 'ops' in ['ops']", None),
+        ("request.userInfo.username.startsWith('system:')", None),
+        (None, None),
+    ],
+)
+def test_only_a_plain_list_of_names_is_taken_as_the_users_of_a_policy(expression: str, users: set[str] | None) -> None:
+    assert named_users(policy(matchConditions=[7, {"expression": expression}])) == users
+
+
 class Server:
     """Answers reads of policies and bindings."""
 
@@ -63,11 +79,18 @@ class Server:
         self.objects: dict[str, Json] = {}
         self.error: Exception | None = None
         self.reads = 0
+        self.reviews: list[Json | Exception] = []
 
     def install(self) -> None:
         for name in names.ADMISSION_POLICIES:
             self.objects[f"ValidatingAdmissionPolicy {name}"] = policy()
             self.objects[f"ValidatingAdmissionPolicyBinding {name}"] = binding(policyName=name)
+
+    async def raw(self, method: str, path: str, *, body: bytes) -> bytes:
+        answer = self.reviews.pop(0)
+        if isinstance(answer, Exception):
+            raise answer
+        return json.dumps({"status": {"userInfo": answer}}).encode()
 
     async def get(self, resource: Resource, key: Key) -> Object:
         self.reads += 1
@@ -146,4 +169,27 @@ async def test_until_the_first_answer_nothing_counts_as_bound(server: Server) ->
     await asyncio.sleep(1)
     assert held(holds)
     assert "connection refused" in holds.policy_note()
+    running.cancel()
+
+
+@pytest.mark.usefixtures("fivespot_cluster")
+async def test_nothing_is_created_until_the_controller_policy_names_the_manager(server: Server) -> None:
+    holds, user = Holds(require_policy=True), MANAGER_USER[:-1]
+    shipped = (MANIFESTS / "admission" / "controller-policy.yaml").read_text()
+
+    def apply(text: str) -> None:
+        server.objects[f"ValidatingAdmissionPolicy {names.CONTROLLER_POLICY}"] = {"spec": yaml.safe_load(text)["spec"]}
+
+    server.install()
+    apply(shipped)
+    server.reviews = [{}, ForbiddenError(403, "Forbidden", "no", request="post"), {"username": user}]
+    running = asyncio.create_task(check(server, holds).run())
+    await asyncio.sleep(1)
+    for words in ("names no user", "grant create on selfsubjectreviews", f"does not name the manager, {user} "):
+        assert held(holds)
+        assert words in holds.policy_note()
+        await asyncio.sleep(5)
+    apply(shipped.replace(MANAGER_USER, user))
+    await asyncio.sleep(5)
+    assert not held(holds)
     running.cancel()

@@ -1,0 +1,29 @@
+"""The identity of a client, as the API server sees it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from fivespot.runtime.errors import ProtocolError
+
+if TYPE_CHECKING:
+    from .client import Client
+
+__all__ = ["SELF_REVIEWS", "user_name"]
+
+SELF_REVIEWS: Final = "/apis/authentication.k8s.io/v1/selfsubjectreviews"
+_REVIEW: Final = b'{"apiVersion":"authentication.k8s.io/v1","kind":"SelfSubjectReview"}'
+
+
+async def user_name(client: Client) -> str:
+    """Ask the server who the client is, as ``kubectl auth whoami`` does. By default every user may ask.
+
+    :raises ProtocolError: the answer names no user.
+    """
+    answer = await client.raw("POST", SELF_REVIEWS, body=_REVIEW)
+    try:
+        return msgspec.convert(msgspec.json.decode(answer)["status"]["userInfo"]["username"], str)
+    except (ValueError, KeyError, TypeError, RecursionError, msgspec.MsgspecError) as error:
+        raise ProtocolError("the answer to a SelfSubjectReview names no user") from error
