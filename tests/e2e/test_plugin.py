@@ -68,6 +68,27 @@ def test_doctor_accepts_the_shipped_definitions_roles_and_policies(environment: 
     assert found == {"crds": [], "rights": [], "policies": []}
 
 
+def test_doctor_trusts_a_labelled_deployment_only_if_an_administrator_named_its_account(
+    environment: Environment, tmp_path: Path, request: pytest.FixtureRequest
+) -> None:
+    alice, namespace = user(environment, tmp_path), environment.namespace("bait", cluster=None)
+    checks, label = "-n default --check versions --check manager --check policies", "app.kubernetes.io/name=fivespot"
+    cleanup = f"kubectl -n {namespace} delete --ignore-not-found deployment/bait clusterrolebinding/{namespace}"
+    request.addfinalizer(lambda: run(cleanup, alice))
+    run(f"kubectl -n {namespace} create deployment bait --replicas=0 --image=fivespot:0.0.1 -- manager", alice)
+    run(f"kubectl -n {namespace} label deployment bait {label}", alice)
+    found = findings(f"{checks} --check rights", alice)
+    assert "UnknownManager" in found.pop("manager")
+    assert found == {"versions": [], "rights": [], "policies": []}
+
+    grant = f"--clusterrole=5spot-runtime --serviceaccount={namespace}:default"
+    run(f"kubectl create clusterrolebinding {namespace} {grant}", alice)
+    run(f"kubectl label clusterrolebinding {namespace} {label}", alice)
+    found = findings(checks, alice)
+    assert set(found.pop("manager")) == {"ManagerDown"}
+    assert found == {"versions": ["VersionSkew"], "policies": ["PolicyNotInForce"]}
+
+
 @pytest.mark.long
 @pytest.mark.timeout(900)
 def test_the_pages_show_what_the_plugin_prints(own_environment: Callable[..., Environment], tmp_path: Path) -> None:

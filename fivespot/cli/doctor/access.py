@@ -6,18 +6,18 @@ import json
 import shlex
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.summaries import value_at
 from fivespot.cli.console import count
 from fivespot.cli.options import MACHINE_CONTROLLER
-from fivespot.controllers.scheduledmachine.policy_check import BINDINGS, POLICIES, unbound_reason
+from fivespot.controllers.scheduledmachine.policy_check import BINDINGS, POLICIES, unbound_reason, unnamed_reason
 from fivespot.runtime import CRDS, Client, ConfigError, ForbiddenError, Key, Resource
 
 from .findings import CheckResult
-from .installation import DeployedManager, Installation, custom_kinds
+from .installation import DeployedManager, Installation, custom_kinds, user_of
 
 __all__ = ["check_policies", "check_rights"]
 
@@ -79,7 +79,7 @@ def _of_machine_controller(namespace: str, in_use: list[Resource]) -> Iterator[_
     yield _Right(f"machines.{names.CLUSTER_API_GROUP}", (*_CHILD, "patch"), namespace)
     yield _Right(f"clusters.{names.CLUSTER_API_GROUP}", _WATCH, namespace)
     for resource in (POLICIES, BINDINGS):
-        yield _Right(resource.qualified, ("get",), name=names.ADMISSION_POLICY)
+        yield from (_Right(resource.qualified, ("get",), name=name) for name in names.ADMISSION_POLICIES)
     for resource in in_use:
         yield _Right(resource.qualified, _WATCH if resource.group == names.PROVIDER_GROUP else _CHILD, namespace)
 
@@ -93,15 +93,11 @@ async def _kinds_in_use(installation: Installation, namespace: str) -> list[Reso
     return []
 
 
-def _user(account: Key) -> str:
-    return f"system:serviceaccount:{account.namespace}:{account.name}"
-
-
 async def _allowed(client: Client, account: Key, right: _Right, verb: str) -> bool:
     plural, _, group = right.resource.partition(".")
     where = {"namespace": right.namespace, "subresource": right.subresource, "name": right.name}
     spec = {
-        "user": _user(account),
+        "user": user_of(account),
         "groups": ["system:serviceaccounts", f"system:serviceaccounts:{account.namespace}", "system:authenticated"],
         "resourceAttributes": {"verb": verb, "group": group, "resource": plural, **where},
     }
@@ -116,25 +112,21 @@ def _report(account: Key, right: _Right, denied: list[str], result: CheckResult)
     command = ["kubectl", "auth", "can-i", denied[0], "/".join(filter(None, (right.resource, right.name)))]
     command += [f"--subresource={right.subresource}"] if right.subresource else []
     command += ["-n", right.namespace] if right.namespace else ["-A"]
-    # A tenant can label any Deployment as a manager, in the hope that an administrator grants what is missing.
-    caution = "" if account.namespace == names.SYSTEM_NAMESPACE else "First make sure that you installed this manager. "
+    # A team that runs a manager of its own can widen its flags, in the hope that an administrator grants the rest.
+    caution = "" if account.namespace == names.SYSTEM_NAMESPACE else "First make sure that it should have this right. "
     result.error(
         "RightMissing",
         f"ServiceAccount {account} may not {', '.join(denied)} {resource}{where}",
         f"{caution}Apply the shipped roles again; other kinds need a ClusterRole labelled "
         f"{names.LABEL_AGGREGATE}=true. To verify:",
-        shlex.join([*command, f"--as={_user(account)}"]),
+        shlex.join([*command, f"--as={user_of(account)}"]),
     )
 
 
 async def check_policies(installation: Installation, result: CheckResult) -> None:
     """Check the admission policies by the manager's own rules."""
-
-    async def read(resource: Resource, name: str) -> dict[str, Any] | None:
-        obj = await installation.session.find(resource.group_kind, Key("", name))
-        return obj.decode() if obj is not None else None
-
-    whole_cluster = any(not manager.namespaces for manager in await installation.managers())
+    read, managers = installation.admission_object, await installation.managers()
+    whole_cluster = any(not manager.namespaces for manager in managers)
     for name in names.ADMISSION_POLICIES:
         policy, binding = await read(POLICIES, name), await read(BINDINGS, name)
         if problem := unbound_reason(name, policy, binding, whole_cluster=whole_cluster):
@@ -146,4 +138,12 @@ async def check_policies(installation: Installation, result: CheckResult) -> Non
             result.error(
                 "PolicyNotInForce", problem, f"{risk} Upgrade the Helm release, or in a checkout:", _APPLY_POLICIES
             )
+    policy = await read(POLICIES, names.CONTROLLER_POLICY)
+    for account in sorted({manager.account for manager in managers if MACHINE_CONTROLLER in manager.controllers}):
+        if problem := unnamed_reason(policy, user_of(account)):
+            advice = (
+                "A stolen token of that account can delete any Machine. Add it to the chart's "
+                "admissionPolicies.extraAccounts, or to the list in manifests/admission/controller-policy.yaml."
+            )
+            result.error("PolicyNotInForce", problem, advice)
     result.summary = f"{' and '.join(names.ADMISSION_POLICIES)} are in force"

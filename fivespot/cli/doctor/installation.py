@@ -8,20 +8,23 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from functools import partial
 from itertools import pairwise
-from typing import Final
+from typing import Any, Final
 
 from fivespot.api import names
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.summaries import items_at, text_at, value_at
 from fivespot.cli.options import CONTROLLERS, MACHINE_CONTROLLER
+from fivespot.controllers.scheduledmachine.policy_check import POLICIES, named_users
 from fivespot.controllers.scheduledmachine.sources import kinds_of
 from fivespot.runtime import ApiError, ForbiddenError, GroupKind, Key, Object, Resource, Selector
 from fivespot.settings import lease_name
 
-__all__ = ["DeployedManager", "Installation", "custom_kinds", "read_deployment"]
+__all__ = ["DeployedManager", "Installation", "custom_kinds", "read_deployment", "user_of"]
 
 _DEPLOYMENTS: Final = Resource("apps", "v1", "deployments", "Deployment")
+_CLUSTER_ROLE_BINDINGS: Final = GroupKind("rbac.authorization.k8s.io", "ClusterRoleBinding")
 _OURS: Final = Selector.labels({"app.kubernetes.io/name": "fivespot"})
 _RELEASE_TAG: Final = re.compile(r"(?:^|/)fivespot:v?(\d+\.\d+\.\d+)(?:@|$)")
 _DEFAULT_ACCOUNT: Final = Key(names.SYSTEM_NAMESPACE, "5spot-controller")
@@ -50,6 +53,11 @@ class DeployedManager:
         return Key(self.account.namespace, self.lease) if self.lease else None
 
 
+def user_of(account: Key) -> str:
+    """Return the user name of a ServiceAccount."""
+    return f"system:serviceaccount:{account.namespace}:{account.name}"
+
+
 def custom_kinds(machines: Iterable[Object]) -> set[GroupKind]:
     """Return the kinds that ScheduledMachines name, except those of Kubernetes itself.
 
@@ -61,7 +69,7 @@ def custom_kinds(machines: Iterable[Object]) -> set[GroupKind]:
 
 def read_deployment(obj: Object) -> DeployedManager | None:
     """Read the settings of a manager; None if the Deployment runs something else."""
-    body = obj.decode()
+    body = obj.decode(truncate=True)
     pod = value_at(body, "spec", "template", "spec")
     for container in items_at(pod, "containers"):
         line = [*items_at(container, "command"), *items_at(container, "args")]
@@ -121,12 +129,47 @@ class Installation:
             return text_at(await self.server_version(), "platform") == "embedded"
         return False
 
+    async def admission_object(self, resource: Resource, name: str) -> dict[str, Any] | None:
+        """Read an admission policy or its binding; None if it does not exist."""
+        obj = await self.session.find(resource.group_kind, Key("", name))
+        return obj.decode() if obj is not None else None
+
     async def managers(self) -> list[DeployedManager]:
         """Find the managers. If no Deployment is visible, one with the shipped settings is assumed."""
-        account = Key(*self.account.split("/")) if self.account else _DEFAULT_ACCOUNT
-        for namespace in dict.fromkeys((None, self.namespace, account.namespace)):
-            with suppress(ForbiddenError):
-                listed = map(read_deployment, await self.session.snapshot.list(_DEPLOYMENTS, namespace, selector=_OURS))
-                if found := [each for each in listed if each and (not self.account or each.account == account)]:
-                    return found
-        return [DeployedManager(account, namespaces=(self.namespace,) if self.namespace else ())]
+        unknown = set(await self.unknown_managers())
+        found = [manager for manager in await self._labelled() if manager not in unknown]
+        return found or [DeployedManager(self._account, namespaces=(self.namespace,) if self.namespace else ())]
+
+    async def unknown_managers(self) -> list[DeployedManager]:
+        """Find the Deployments that have only their label to show, which any tenant can set."""
+        elsewhere = [each for each in await self._labelled() if each.account.namespace != self._account.namespace]
+        installed = await self._installed_users() if elsewhere else set()
+        return [each for each in elsewhere if user_of(each.account) not in installed]
+
+    @property
+    def _account(self) -> Key:
+        return Key(*self.account.split("/")) if self.account else _DEFAULT_ACCOUNT
+
+    async def _labelled(self) -> list[DeployedManager]:
+        list_ours = partial(self.session.snapshot.list, _DEPLOYMENTS, selector=_OURS)
+        try:
+            deployments = await list_ours(None)
+        except ForbiddenError:
+            deployments = []
+            for namespace in sorted({self.namespace or self._account.namespace, self._account.namespace}):
+                with suppress(ForbiddenError):
+                    deployments += await list_ours(namespace)
+        managers = filter(None, map(read_deployment, deployments))
+        return [each for each in managers if not self.account or each.account == self._account]
+
+    async def _installed_users(self) -> set[str]:
+        """Collect the accounts that our cluster-scoped objects name. Only an administrator can write those."""
+        users: set[str] = set()
+        with suppress(ForbiddenError):
+            users.update(named_users(await self.admission_object(POLICIES, names.CONTROLLER_POLICY)) or ())
+        with suppress(ForbiddenError):
+            resource = await self.session.resource(_CLUSTER_ROLE_BINDINGS)
+            for binding in await self.session.snapshot.list(resource, selector=_OURS) if resource else ():
+                subjects = items_at(binding.decode(), "subjects")
+                users.update(user_of(Key(text_at(each, "namespace"), text_at(each, "name"))) for each in subjects)
+        return users

@@ -59,6 +59,14 @@ async def check_manager(installation: Installation, result: CheckResult) -> None
             problem = "an administrator has stopped all creation and deletion" + (stop and f": {clean(stop, 256)}")
             command = f"kubectl -n {key.namespace} annotate lease {key.name} {names.ANNOTATION_STOP}-"
             result.warning("Stopped", problem, "To resume:", command)
+    for manager in await installation.unknown_managers():
+        result.warning(
+            "UnknownManager",
+            f"Deployment {manager.account.namespace}/{manager.deployment} is labelled as a manager, but no "
+            "ClusterRoleBinding or admission policy of fivespot that you can read names its account",
+            "It was not checked, because any tenant can set the label. If you installed it:",
+            f"fivespot doctor --service-account {manager.account}",
+        )
     result.summary = "; ".join(running)
 
 
@@ -68,9 +76,7 @@ def _report_down(manager: DeployedManager, evidence: str, result: CheckResult) -
         command = f"kubectl -n {manager.account.namespace} describe pods -l app.kubernetes.io/name=fivespot"
         result.error("ManagerDown", f"no manager is leading: {evidence}", advice, command)
     else:
-        problem = (
-            f"no manager was found: you see no Deployment labelled app.kubernetes.io/name=fivespot, and {evidence}"
-        )
+        problem = f"no manager was found: you see no Deployment of an installation, and {evidence}"
         result.error("ManagerDown", problem, "Unless it runs outside the cluster, install it; see docs/install.md.")
 
 

@@ -9,6 +9,7 @@ from datetime import timedelta
 import pytest
 
 from fivespot.api import names
+from fivespot.cli.cluster.session import Session
 from fivespot.cli.doctor.installation import Installation, read_deployment
 from fivespot.runtime import CRDS, Key, Object, Resource, json_patch, merge_patch
 from fivespot.runtime.objects import rfc3339_micro
@@ -135,3 +136,31 @@ def test_a_built_in_kind_that_a_tenant_names_as_a_template_is_not_searched(termi
     terminal.add_machine("odd", bootstrapSpec={"apiVersion": LEASES.api_version, "kind": LEASES.kind, "spec": {}})
     terminal.create(LEASES, "bait", {}, labels={names.LABEL_MACHINE: "gone"})
     assert codes(terminal, "--check orphans") == []
+
+
+def test_a_schedule_that_may_not_do_what_was_meant_is_a_warning(terminal: Terminal) -> None:
+    terminal.create(SCHEDULES, "never", {"timezone": "Etc/GMT+5", "daysOfWeek": ["mon"], "hoursOfDay": ["9-17"]})
+    terminal.wait(5)
+    assert codes(terminal, "--check providers") == ["ScheduleWarning"]
+
+
+@pytest.mark.parametrize(
+    ("version", "expected"),
+    [("v1.30.14-eks-1", ["KubernetesTooOld"]), ("v1.9.0", ["KubernetesTooOld"]), ("v1.31.0+k0s", [])],
+)
+def test_kubernetes_versions_are_compared_as_numbers(
+    terminal: Terminal, monkeypatch: pytest.MonkeyPatch, version: str, expected: list[str]
+) -> None:
+    monkeypatch.setattr(Installation, "server_version", lambda _: asyncio.sleep(0, result={"gitVersion": version}))
+    assert codes(terminal, "--check versions") == expected
+
+
+def test_a_wrong_clock_of_this_computer_is_reported_with_its_direction(
+    terminal: Terminal, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(Installation, "is_embedded", lambda _: asyncio.sleep(0, result=False))
+    assert codes(terminal, "--check clock") == []
+    later = terminal.system.cluster.clock.now() + timedelta(minutes=5)
+    monkeypatch.setattr(Session, "now", lambda _: asyncio.sleep(0, result=later))
+    finding = terminal.json("doctor --check clock")["checks"][0]["findings"][0]
+    assert (finding["code"], "300 s behind" in finding["problem"]) == ("LocalClockSkew", True)

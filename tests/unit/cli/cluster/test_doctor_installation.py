@@ -1,0 +1,77 @@
+"""``fivespot doctor`` on clusters where fivespot or Cluster API is installed in part, and no manager runs."""
+
+from __future__ import annotations
+
+import asyncio
+from copy import deepcopy
+from datetime import timedelta
+from typing import Any
+
+from fivespot.api import names
+from fivespot.cli.cluster.session import Session
+from fivespot.cli.doctor.checks import run_checks
+from fivespot.providers.registry import REQUIRED, shipped_provider
+from fivespot.runtime import CRDS, Key, merge_patch
+from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.system import EmbeddedSystem
+from harness.providers import provider_crd
+from simulation.fleet import SWITCHES, add_machine
+
+
+async def codes(cluster: EmbeddedCluster, check: str, about: str = "") -> list[str]:
+    [result] = await run_checks(Session(cluster.connect()), [check], None, timedelta(minutes=30), lambda _: None)
+    return [finding.code for finding in result.findings if about in finding.problem]
+
+
+def switches() -> dict[str, Any]:
+    return deepcopy(shipped_provider(SWITCHES.kind).definition())
+
+
+async def test_an_empty_cluster_lacks_cluster_api_and_the_required_definitions(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    assert await codes(fivespot_cluster, "versions") == ["ClusterApiMissing"]
+    assert await codes(fivespot_cluster, "crds") == ["CrdMissing"] * len({names.KIND, *REQUIRED})
+
+
+async def test_machines_of_an_unknown_version_are_unsupported(fivespot_cluster: EmbeddedCluster) -> None:
+    definition = provider_crd("Machine")
+    definition["metadata"]["name"] = f"machines.{names.CLUSTER_API_GROUP}"
+    definition["spec"]["group"] = names.CLUSTER_API_GROUP
+    await fivespot_cluster.install(definition)
+    assert await codes(fivespot_cluster, "versions") == ["ClusterApiUnsupported"]
+
+
+async def test_a_cluster_scoped_kind_of_schedule_is_unusable(fivespot_cluster: EmbeddedCluster) -> None:
+    definition = provider_crd("Tide")
+    definition["spec"]["scope"] = "Cluster"
+    await fivespot_cluster.install(definition)
+    assert await codes(fivespot_cluster, "crds", "tides") == ["CrdUnusable"]
+
+
+async def test_a_definition_with_a_further_field_differs(fivespot_cluster: EmbeddedCluster) -> None:
+    definition = switches()
+    schema = definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
+    schema["properties"]["spec"]["properties"]["colour"] = {"type": "string"}
+    await fivespot_cluster.install(definition)
+    assert await codes(fivespot_cluster, "crds", SWITCHES.plural) == ["CrdDiffers"]
+
+
+async def test_an_old_version_is_outdated_and_still_stored_after_the_update(fivespot_cluster: EmbeddedCluster) -> None:
+    definition = switches()
+    [current] = definition["spec"]["versions"]
+    old = current | {"name": "v0"}
+    definition["spec"]["versions"] = [old]
+    await fivespot_cluster.install(definition)
+    assert await codes(fivespot_cluster, "crds", SWITCHES.plural) == ["CrdOutdated"]
+    update = merge_patch({"spec": {"versions": [current, old | {"storage": False}]}})
+    await fivespot_cluster.client.patch(CRDS, Key("", SWITCHES.qualified), update)
+    assert await codes(fivespot_cluster, "crds", SWITCHES.plural) == ["OldStoredVersion"]
+
+
+async def test_a_machine_without_a_status_counts_as_ignored_after_a_minute(fivespot_cluster: EmbeddedCluster) -> None:
+    async with EmbeddedSystem(fivespot_cluster) as system:
+        await add_machine(system, "web", "hours", namespace=await fivespot_cluster.namespace("unserved"))
+        assert await codes(fivespot_cluster, "machines") == []
+        await asyncio.sleep(62)
+        assert await codes(fivespot_cluster, "machines") == ["MachineIgnored"]
