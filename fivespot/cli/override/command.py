@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, Final
 
@@ -15,7 +14,7 @@ from fivespot.cli.cluster.flags import (
     complete_schedules,
     output_option,
 )
-from fivespot.cli.console import table
+from fivespot.cli.console import echo_json, table
 from fivespot.runtime import ConfigError
 
 if TYPE_CHECKING:
@@ -61,6 +60,7 @@ def override() -> None:
 )
 @click.option("--force", is_flag=True, help="Write it even if it changes nothing.")
 @click.option("--dry-run", is_flag=True, help="Show the effect and write nothing.")
+@output_option
 @cluster_options
 def set_override(
     schedule: str,
@@ -73,6 +73,7 @@ def set_override(
     name: str,
     force: bool,
     dry_run: bool,
+    output: str,
     cluster: ClusterFlags,
 ) -> None:
     """Add an override, or replace the one of its name.
@@ -92,7 +93,7 @@ def set_override(
         from fivespot.providers.sdk import Override  # noqa: PLC0415
 
         from .effect import predict  # noqa: PLC0415
-        from .entries import apply_entry, client_side_owner  # noqa: PLC0415
+        from .entries import apply_entry, client_side_owner, entry_of  # noqa: PLC0415
         from .instants import read_duration, read_until  # noqa: PLC0415
 
         now = await session.now()
@@ -102,11 +103,14 @@ def set_override(
         )
         entry = Override(name, active, now, end, reason)
         effect = predict(found, entry, now, zone)
+        facts = {"override": entry_of(entry), "effective": effect.changes}
         if not (effect.changes or force):
-            click.echo(f"{effect.sentence}. Not written; --force writes it all the same.")
+            message = f"{effect.sentence}. Not written; --force writes it all the same."
+            _report(output, found, message, **facts, written=False)
             return
         await apply_entry(session.client, found, entry, dry_run=dry_run)
-        click.echo(f"{effect.sentence}.{' Not written (dry run).' if dry_run else ''}")
+        message = f"{effect.sentence}.{' Not written (dry run).' if dry_run else ''}"
+        _report(output, found, message, **facts, written=not dry_run)
         if client_side_owner(found.body):
             click.echo(
                 f"warning: {found.label} comes from a manifest with overrides by client-side kubectl apply: "
@@ -121,12 +125,12 @@ def set_override(
 @click.argument("schedule", metavar="KIND/NAME", shell_complete=complete_schedules)
 @click.option("--name", "names", multiple=True, metavar="NAME", help="Entry to remove; may be given several times.")
 @click.option("--all", "everything", is_flag=True, help="Remove all entries, whoever made them.")
+@output_option
 @cluster_options
-def clear(schedule: str, *, names: tuple[str, ...], everything: bool, cluster: ClusterFlags) -> None:
+def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: str, cluster: ClusterFlags) -> None:
     """Remove overrides; by default those that this command made."""
 
     async def work(session: Session, found: LiveSchedule) -> None:
-
         from .effect import describe  # noqa: PLC0415
         from .entries import FIELD_MANAGER, owners, remove_entries  # noqa: PLC0415
 
@@ -137,14 +141,15 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, cluster: C
                 f"{found.label} has no override {', '.join(missing)}; it has: {', '.join(present) or 'none'}"
             )
         ours = [name for name in present if any(m.startswith(FIELD_MANAGER) for m in managers.get(name, ()))]
-        chosen = present if everything else list(names) or ours
+        chosen = present if everything else list(dict.fromkeys(names)) or ours
         if not chosen:
             others = f"; --all or --name removes: {', '.join(present)}" if present else ""
-            click.echo(f"{found.label} has no override made by this command{others}")
+            _report(output, found, f"{found.label} has no override made by this command{others}", removed=[])
             return
         left = await remove_entries(session.client, found, chosen)
         now = await session.now()
-        click.echo(f"Removed override {', '.join(chosen)}. {describe(left, left.overrides, now)}.")
+        message = f"Removed override {', '.join(chosen)}. {describe(left, left.overrides, now)}."
+        _report(output, found, message, removed=chosen)
         for name in chosen:
             foreign = [m for m in managers.get(name, ()) if not m.startswith(FIELD_MANAGER)]
             if foreign:
@@ -162,11 +167,18 @@ def list_overrides(schedule: str | None, *, all_namespaces: bool, output: str, c
     """List overrides with their state and end, of one schedule or of all."""
     rows = cluster.run(lambda session: _rows(session, schedule, all_namespaces=all_namespaces))
     if output == "json":
-        click.echo(json.dumps(rows, indent=2))
+        echo_json(rows)
     elif rows:
         click.echo(_table(rows), nl=False)
     else:
         click.echo("no overrides")
+
+
+def _report(output: str, found: LiveSchedule, message: str, **facts: object) -> None:
+    if output == "json":
+        echo_json({"namespace": found.key.namespace, "schedule": found.label, **facts, "message": message})
+    else:
+        click.echo(message)
 
 
 async def _rows(session: Session, schedule: str | None, *, all_namespaces: bool) -> list[dict[str, Any]]:
@@ -176,10 +188,13 @@ async def _rows(session: Session, schedule: str | None, *, all_namespaces: bool)
     from .schedule import list_schedules  # noqa: PLC0415
 
     kind, _, name = (schedule or "").partition("/")
+    namespace = "" if all_namespaces else session.namespace
+    if "/" in name:
+        namespace, (kind, _, name) = kind, name.partition("/")
     kinds = await session.schedule_kinds()
     rows = []
     for resource in [find_kind(kinds, kind)] if kind else [each.resource for each in kinds]:
-        for found in await list_schedules(session.client, resource, "" if all_namespaces else session.namespace):
+        for found in await list_schedules(session.client, resource, namespace):
             if name in ("", found.key.name):
                 managers = owners(found.body)
                 rows += [_row(found, entry, managers) for entry in found.entries]

@@ -229,3 +229,13 @@ def test_commands_flags_and_names_are_completed_for_kubectl(terminal: Terminal) 
     assert terminal.namespace in kubectl_completions(["tree", "-n", "team"])
     assert kubectl_completions(["why", "--kubeconfig", ""]) == [":0"]
     assert kubectl_completions(["nonsense", "x"]) == [":4"]
+
+
+def test_override_tells_a_script_what_it_wrote_and_removed(terminal: Terminal) -> None:
+    schedule = f"{terminal.namespace}/manualschedule/hours"
+    for flags, effective, written in (("--on", False, False), ("--off --dry-run", True, False), ("--off", True, True)):
+        result = terminal.json(f"override set {schedule} --for 1h {flags}")
+        assert (result["effective"], result["written"]) == (effective, written)
+        listed = terminal.json(f"override list {schedule}")
+        assert [row["until"] for row in listed] == [result["override"]["until"]] * written
+    assert [terminal.json(f"override clear {schedule}")["removed"] for _ in range(2)] == [["by-hand"], []]
