@@ -148,7 +148,8 @@ class _Announcement(msgspec.Struct, rename="camel"):
 
 
 class _Schedule(msgspec.Struct):
-    status: _Announcement
+    spec: msgspec.Raw = msgspec.Raw()
+    status: _Announcement = msgspec.field(default_factory=_Announcement)
 
 
 _machine: Final = msgspec.json.Decoder(_Machine)
@@ -238,27 +239,28 @@ def schedule_row(kind: str, obj: Object) -> ScheduleRow:
         reason=display.reason,
         message=message,
         since=seconds(display.last_transition_time),
-        next=seconds(_announcement(obj.raw).next_transition_time),
+        next=seconds(_read_schedule(obj.raw).status.next_transition_time),
     )
 
 
 def forecast_inputs(row: ScheduleRow, obj: Object) -> object:
     """Return a value that changes when a schedule's forecast may, and not with each of its transitions."""
-    status, head = _announcement(obj.raw), obj.head
-    overrides = hash(bytes(status.overrides))
-    return head.uid, head.generation, status.observed_generation, overrides, row.state == "unresolved"
+    body = _read_schedule(obj.raw)
+    # By content: after etcd is restored from a backup, a generation can come again with another spec.
+    content = hash((bytes(body.spec), bytes(body.status.overrides)))
+    return obj.head.uid, content, body.status.observed_generation, row.state == "unresolved"
 
 
-def _announcement(raw: bytes | msgspec.Raw) -> _Announcement:
+def _read_schedule(raw: bytes | msgspec.Raw) -> _Schedule:
     try:
-        return _schedule.decode(raw).status
+        return _schedule.decode(raw)
     except (msgspec.DecodeError, ValueError, RecursionError):
-        return _Announcement()
+        return _Schedule()
 
 
 def _keep_status(raw: bytes | msgspec.Raw) -> bytes:
     kept = msgspec.json.decode(cut_provider(raw))
-    kept["status"]["nextTransitionTime"] = text(_announcement(raw).next_transition_time)
+    kept["status"]["nextTransitionTime"] = text(_read_schedule(raw).status.next_transition_time)
     return msgspec.json.encode(kept)
 
 

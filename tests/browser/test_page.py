@@ -103,6 +103,55 @@ def test_the_timeline_shows_every_state_at_its_time(bank: Site, visit: Visit) ->
 
 
 @long
+def test_a_paused_machine_is_held_and_slow_drains_and_overdue_schedules_are_late(visit: Visit) -> None:
+    announced = {"active": True, "nextTransitionTime": "2026-11-25T16:30:00Z"}
+    with open_site(NOW) as site:
+        site.call(site.system.add_cluster, "default")
+        site.call(site.system.cluster.install, TIDE_DEFINITION)
+        site.call(site.client.create, TIDES, body(TIDES, "default/tide", {}, status=announced))
+        site.call(site.client.create, MANUAL, body(MANUAL, "default/switch", {"enabled": True}))
+        for each in (
+            machine("default/paused", MANUAL, "switch"),
+            machine("default/slow", MANUAL, "switch", {"deleteAfterSeconds": 9000}),
+            machine("default/tidal", TIDES, "tide"),
+        ):
+            site.call(site.client.create, SCHEDULED_MACHINES, each)
+        site.skip_to(november(25, 15, 40))
+        pause = {"metadata": {"annotations": {"cluster.x-k8s.io/paused": ""}}}
+        site.call(edit, site.client, SCHEDULED_MACHINES, "default/paused", pause)
+        site.call(edit, site.client, MANUAL, "default/switch", {"spec": {"enabled": False}})
+        site.skip_to(november(25, 16, 20))
+        page = visit(site.address())
+        for name, state in (("paused", "Held"), ("slow", "Draining"), ("tide", "Active"), ("tidal", "Up")):
+            expect(row(page, name)).to_contain_text(state)
+        site.skip_to(november(25, 16, 50))
+        for name, state in (("paused", "Held"), ("slow", "Late"), ("tide", "Overdue"), ("tidal", "Late")):
+            expect(row(page, name)).to_contain_text(state)
+        expect(page.locator("#summary")).to_contain_text("Still shutting down after")
+        expect_at(page, "paused", november(25, 16, 15), "Up, and held")
+
+
+@long
+def test_machines_become_late_when_the_controller_stops(visit: Visit) -> None:
+    with open_site(NOW, controllers=False) as site:
+        site.call(site.system.add_cluster, "default")
+        site.call(site.system.cluster.install, TIDE_DEFINITION)
+        site.call(site.client.create, TIDES, body(TIDES, "default/tide", {}, status={"active": True}))
+        with site.entered(site.system.manager()):
+            for name in ("leaving", "staying"):
+                site.call(site.client.create, SCHEDULED_MACHINES, machine(f"default/{name}", TIDES, "tide"))
+            site.skip_to(november(25, 15, 40))
+            site.call(edit, site.client, SCHEDULED_MACHINES, "default/leaving", {"spec": {"enabled": False}})
+            site.skip_to(november(25, 15, 50))
+        ebb = {"active": False, "lastTransitionTime": "2026-11-25T15:50:00Z"}
+        site.call(edit, site.client, TIDES, "default/tide", {"status": ebb})
+        site.skip_to(november(25, 16, 20))
+        summary = visit(site.address()).locator("#summary")
+        expect(summary).to_contain_text("Its grace period is over")
+        expect(summary).to_contain_text(re.compile("Still up .* after its schedule changed"))
+
+
+@long
 def test_nothing_is_promised_after_the_end_of_a_calendar(visit: Visit) -> None:
     horizon = horizon_of("XNYS")
     with open_site(horizon - timedelta(days=20)) as site:

@@ -72,11 +72,13 @@ def test_the_manager_shows_each_viewer_what_they_may_list(
     other = make_namespace(control_plane.api, "neighbour")
     request.addfinalizer(lambda: control_plane.api.delete("v1", "Namespace", other))
     control_plane.api.create(machine(f"{other}/web", MANUAL, "switch"))
-    tls = ssl.create_default_context()
-    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+    # The API server's certificate is valid for loopback, so the page can borrow it.
+    (tmp_path / "tls.crt").symlink_to(control_plane.credentials.cert_file)
+    (tmp_path / "tls.key").symlink_to(control_plane.credentials.key_file)
+    tls = ssl.create_default_context(cafile=control_plane.ca_file)
     viewer, stranger = (control_plane.service_account_token(tenant, name) for name in ("viewer", "stranger"))
     # A dry run, because the control plane may have a manager already.
-    flags = ("--ui", "--ui-port=0", "--dry-run", f"--namespaces={tenant},{other}")
+    flags = ("--ui", "--ui-port=0", f"--ui-cert-dir={tmp_path}", "--dry-run", f"--namespaces={tenant},{other}")
     with ManagerProcess(control_plane, *flags, kubeconfig=control_plane.kubeconfig(tmp_path / "config")) as manager:
         (port,) = eventually(lambda: [line["ui_port"] for line in manager.logs() if "ui_port" in line])
 

@@ -26,6 +26,7 @@ from fivespot.testing.faults import Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.ui import TokenViewers, WebUi
 from fivespot.ui.server import STREAMS_PER_VIEWER
+from simulation.disaster_day import Backup
 from support.ui_fleet import (
     HOURS,
     MANUAL,
@@ -185,6 +186,24 @@ async def test_an_outlook_follows_edits_of_the_schedule_that_it_is_based_on(clus
         assert hours() == 8
         await edit(cluster.client, HOURS, "ours/night", {"spec": weekdays("UTC", "00:00", "05:00")})
         await cluster.until(lambda: hours() == 5)
+
+
+async def test_an_outlook_follows_a_spec_whose_generation_comes_again_after_a_restore(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    cluster = fivespot_cluster
+    await cluster.install(shipped_provider(HOURS.kind).definition())
+    await cluster.client.create(HOURS, body(HOURS, "default/night", weekdays("UTC", "00:00", "08:00")))
+    backup = Backup(cluster.server.cluster.store)
+    await edit(cluster.client, HOURS, "default/night", {"spec": {"timezone": "Asia/Tokyo"}})
+    async with served(cluster, OWNER) as (page, _), reading(page) as reader:
+        name = f"default/{HOURS.kind}/night/outlook"
+        assert reader.rows[name]["zone"] == "Asia/Tokyo"
+        cluster.faults.add(Rule(Unavailable(), verbs=("list", "watch")))
+        backup.restore()
+        await edit(cluster.client, HOURS, "default/night", {"spec": {"timezone": "Europe/Paris"}})
+        cluster.faults.clear()
+        await cluster.until(lambda: reader.rows[name]["zone"] == "Europe/Paris", within=120)
 
 
 async def test_a_mirror_is_foreseen_only_while_it_is_granted(cluster: EmbeddedCluster) -> None:
