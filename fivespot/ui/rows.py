@@ -203,6 +203,12 @@ def _machine_state(status: Mapping[str, Any]) -> tuple[State, int | None]:
     scheduled, machine = _condition(status, ConditionType.SCHEDULED), _condition(status, ConditionType.MACHINE_READY)
     if phase == Phase.SHUTTING_DOWN and status.get("nextCleanup"):
         return "grace", None
+    if _condition(status, ConditionType.PAUSED).get("status") == "True":
+        # The phase says where the machine is to go, but nothing drains or starts it meanwhile.
+        if status.get("ready") is True:
+            return "up", None
+        if not status.get("machineRef"):
+            return "down", None
     if phase == Phase.SHUTTING_DOWN:
         return "draining", seconds(status.get("shutdownRequestedTime"))
     if status.get("ready") is True:

@@ -13,6 +13,7 @@ from playwright.sync_api import Error, expect
 
 from browser.pages import PHONE, Visit, expect_at, report, row, screenshot, violations
 from browser.site import Site, open_site
+from fivespot.api import names
 from fivespot.controllers.scheduledmachine.sources import SCHEDULED_MACHINES
 from support.ui_fleet import (
     MANUAL,
@@ -117,7 +118,7 @@ def test_a_paused_machine_is_held_and_slow_drains_and_overdue_schedules_are_late
         ):
             site.call(site.client.create, SCHEDULED_MACHINES, each)
         site.skip_to(november(25, 15, 40))
-        pause = {"metadata": {"annotations": {"cluster.x-k8s.io/paused": ""}}}
+        pause = {"metadata": {"annotations": {names.ANNOTATION_PAUSED: ""}}}
         site.call(edit, site.client, SCHEDULED_MACHINES, "default/paused", pause)
         site.call(edit, site.client, MANUAL, "default/switch", {"spec": {"enabled": False}})
         site.skip_to(november(25, 16, 20))

@@ -10,6 +10,7 @@ from functools import partial
 
 import pytest
 
+from fivespot.api import names
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.apiserver.messages import json_response
 from fivespot.controllers.scheduledmachine.sources import SCHEDULED_MACHINES
@@ -19,7 +20,7 @@ from fivespot.explanation.judge import judge
 from fivespot.providers.grants import GRANTS, grant_definition
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import build_controller
-from fivespot.runtime import CRDS, Key, Resource
+from fivespot.runtime import CRDS, Key, Resource, merge_patch
 from fivespot.runtime.manager.http_server import ServerRequest
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Rule
@@ -139,6 +140,18 @@ async def test_a_cursor_resumes_with_what_has_changed_and_any_other_starts_over(
                 assert third.rows.keys() == first.rows.keys()
 
 
+async def test_a_paused_machine_is_neither_draining_nor_starting(cluster: EmbeddedCluster) -> None:
+    paused = {"annotations": {names.ANNOTATION_PAUSED: ""}}
+    new = machine("ours/new", HOURS, "night")
+    await cluster.client.create(SCHEDULED_MACHINES, new | {"metadata": new["metadata"] | paused})
+    await asyncio.sleep(700)
+    off = {"enabled": False, "gracefulShutdownTimeout": "0s"}
+    await edit(cluster.client, SCHEDULED_MACHINES, "ours/m", {"metadata": paused, "spec": off})
+    async with served(cluster, OWNER) as (page, _), reading(page) as reader:
+        rows = [reader.rows[name] for name in ("ours/m", "ours/new")]
+        assert [(row["state"], row["held"]) for row in rows] == [("up", True), ("down", True)]
+
+
 async def test_a_revoked_right_takes_the_rows_back_within_a_minute(cluster: EmbeddedCluster) -> None:
     rights = Rights(("ours", MACHINES), ("", HOURS.plural))
     async with served(cluster, rights.viewers(cluster)) as (page, _), reading(page, machine="theirs/m") as reader:
@@ -193,13 +206,14 @@ async def test_an_outlook_follows_a_spec_whose_generation_comes_again_after_a_re
 ) -> None:
     cluster = fivespot_cluster
     await cluster.install(shipped_provider(HOURS.kind).definition())
-    await cluster.client.create(HOURS, body(HOURS, "default/night", weekdays("UTC", "00:00", "08:00")))
+    obj = await cluster.client.create(HOURS, body(HOURS, "default/night", weekdays("UTC", "00:00", "08:00")))
+    await cluster.client.patch(HOURS, obj.key, merge_patch({"status": {"active": True}}), subresource="status")
     backup = Backup(cluster.server.cluster.store)
     await edit(cluster.client, HOURS, "default/night", {"spec": {"timezone": "Asia/Tokyo"}})
     async with served(cluster, OWNER) as (page, _), reading(page) as reader:
         name = f"default/{HOURS.kind}/night/outlook"
         assert reader.rows[name]["zone"] == "Asia/Tokyo"
-        cluster.faults.add(Rule(Unavailable(), verbs=("list", "watch")))
+        cluster.faults.replace([Rule(Unavailable(), verb=verb) for verb in ("list", "watch")])
         backup.restore()
         await edit(cluster.client, HOURS, "default/night", {"spec": {"timezone": "Europe/Paris"}})
         cluster.faults.clear()
