@@ -12,7 +12,7 @@ from typing import Final, TextIO
 
 import click
 
-__all__ = ["WIDEST", "colours", "count", "echo_json", "progress", "shows", "table", "text_width"]
+__all__ = ["WIDEST", "colours", "count", "echo_json", "printable", "progress", "shows", "table", "text_width"]
 
 WIDEST: Final = 100
 """Columns beyond which prose is hard to read."""
@@ -30,6 +30,11 @@ def shows(stream: TextIO, text: str) -> bool:
     except (UnicodeEncodeError, LookupError):
         return False
     return True
+
+
+def printable(text: str) -> str:
+    """Replace control characters, line breaks included, by spaces."""
+    return "".join(character if character.isprintable() else " " for character in text)
 
 
 def text_width() -> int:

@@ -12,6 +12,8 @@ from click.shell_completion import CompletionItem
 from fivespot import __version__
 from fivespot.runtime import ConfigError, FivespotError
 
+from .console import printable
+
 __all__ = ["cli", "complain", "kubectl_main", "leaf", "main"]
 
 EXIT_FAILED = 1
@@ -149,7 +151,8 @@ def kubectl_main() -> None:
 
 def complain(problem: FivespotError) -> int:
     """Write an error as one line to standard error; returns the exit code."""
-    click.echo(f"fivespot: {' '.join(str(problem).split()) or type(problem).__name__}", err=True)
+    # It may quote a tenant's object, which must not control the terminal.
+    click.echo(f"fivespot: {' '.join(printable(str(problem)).split()) or type(problem).__name__}", err=True)
     return EXIT_CONFIG if isinstance(problem, ConfigError) else EXIT_FAILED
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import click
 
-from fivespot.cli.console import colours
+from fivespot.cli.console import colours, printable
 from fivespot.cli.timeline.documents import STDIN, read_objects
 from fivespot.runtime import ConfigError
 
@@ -115,5 +115,4 @@ def _report(migrated: Sequence[MigratedObject]) -> None:
 
 def _say(line: str, colour: str | None = None) -> None:
     # Names and values come from the input, and must not control the terminal.
-    printable = "".join(character if character.isprintable() else " " for character in line)
-    click.secho(printable, fg=colour, err=True, color=colours())
+    click.secho(printable(line), fg=colour, err=True, color=colours())

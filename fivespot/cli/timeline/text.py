@@ -10,6 +10,7 @@ from typing import Final
 
 import click
 
+from fivespot.cli.console import printable
 from fivespot.cli.timeline.days import Day, days_of, total
 from fivespot.cli.timeline.formats import change_text, length, moment, share, span_text
 from fivespot.forecast.forecast import Forecast, Period
@@ -89,7 +90,7 @@ def render(
         *_override_lines(overridden, marks),
         *_edges(forecast, period, zone),
     ]
-    notes_shown = [f"- {note.reason}: {note.message}" for note in notes]
+    notes_shown = [printable(f"- {note.reason}: {note.message}") for note in notes]
     if notes_shown:
         lines += ["", click.style("Notes", bold=True), *notes_shown]
     return "\n".join(line.rstrip() for line in lines) + "\n"

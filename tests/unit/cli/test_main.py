@@ -281,3 +281,8 @@ def test_a_program_of_a_provider_refuses_what_the_manager_refuses_in_the_same_wo
     result = CliRunner().invoke(cli, ["manager"])
     assert result.exit_code == 2
     assert words in " ".join(result.output.split())
+
+
+def test_an_error_that_quotes_an_object_cannot_control_the_terminal(capsys: pytest.CaptureFixture[str]) -> None:
+    complain(ConfigError("no kind \x1b]0;title\x07\nhere"))
+    assert capsys.readouterr().err == "fivespot: no kind ]0;title here\n"

@@ -239,3 +239,14 @@ def test_override_tells_a_script_what_it_wrote_and_removed(terminal: Terminal) -
         listed = terminal.json(f"override list {schedule}")
         assert [row["until"] for row in listed] == [result["override"]["until"]] * written
     assert [terminal.json(f"override clear {schedule}")["removed"] for _ in range(2)] == [["by-hand"], []]
+
+
+def test_the_kind_of_a_template_cannot_control_the_terminal(terminal: Terminal) -> None:
+    kind = "X\x1b]52;c;aWQ=\x07\u202e"
+    template = {"apiVersion": terminal.system.family.bootstrap.api_version, "kind": kind, "spec": {}}
+    terminal.add_machine("odd", bootstrapSpec=template)
+    terminal.wait(10)
+    for command in ("why odd", "why --all", "tree", f"doctor --check machines -n {terminal.namespace}"):
+        output = terminal.run(command).output
+        assert "odd" in output
+        assert output.replace("\n", "").isprintable(), command

@@ -139,7 +139,8 @@ def test_a_built_in_kind_that_a_tenant_names_as_a_template_is_not_searched(termi
 
 
 def test_a_schedule_that_may_not_do_what_was_meant_is_a_warning(terminal: Terminal) -> None:
-    terminal.create(SCHEDULES, "never", {"timezone": "Etc/GMT+5", "daysOfWeek": ["mon"], "hoursOfDay": ["9-17"]})
+    windows = [{"days": ["mon"], "start": "08:00", "end": "11:59"}, {"days": ["mon"], "start": "12:00", "end": "18:00"}]
+    terminal.create(SCHEDULES, "gap", {"timezone": "UTC", "windows": windows})
     terminal.wait(5)
     assert codes(terminal, "--check providers") == ["ScheduleWarning"]
 
@@ -160,7 +161,7 @@ def test_a_wrong_clock_of_this_computer_is_reported_with_its_direction(
 ) -> None:
     monkeypatch.setattr(Installation, "is_embedded", lambda _: asyncio.sleep(0, result=False))
     assert codes(terminal, "--check clock") == []
-    later = terminal.system.cluster.clock.now() + timedelta(minutes=5)
-    monkeypatch.setattr(Session, "now", lambda _: asyncio.sleep(0, result=later))
+    clock = terminal.system.cluster.clock
+    monkeypatch.setattr(Session, "now", lambda _: asyncio.sleep(0, result=clock.now() + timedelta(minutes=5)))
     finding = terminal.json("doctor --check clock")["checks"][0]["findings"][0]
     assert (finding["code"], "300 s behind" in finding["problem"]) == ("LocalClockSkew", True)
