@@ -34,7 +34,8 @@ _INTERVAL: Final = 60.0
 _WHILE_UNBOUND: Final = 5.0
 _REMINDER: Final = 3600.0
 """Seconds after which an unchanged problem is logged again."""
-_NARROWING: Final = ("namespaceSelector", "objectSelector", "resourceRules", "excludeResourceRules")
+_EXEMPTING: Final = ("namespaceSelector", "objectSelector", "excludeResourceRules")
+_NARROWING: Final = (*_EXEMPTING, "resourceRules")
 _USER_LIST: Final = re.compile(r"""request\.userInfo\.username\s+in\s*\[((?:'[^'\\]*'|"[^"\\]*"|[\s,])*)\]""")
 _QUOTED: Final = re.compile(r"""(['"])(.*?)\1""")
 
@@ -65,6 +66,8 @@ def unbound_reason(
         return f"ValidatingAdmissionPolicy {name} has no validations"
     if whole_cluster and any(_mapping(bound.get("matchResources")).get(part) for part in _NARROWING):
         return f"ValidatingAdmissionPolicyBinding {name} is limited to a part of the cluster (matchResources)"
+    if whole_cluster and any(_mapping(rules.get("matchConstraints")).get(part) for part in _EXEMPTING):
+        return f"ValidatingAdmissionPolicy {name} is limited to a part of the cluster (matchConstraints)"
     return ""
 
 

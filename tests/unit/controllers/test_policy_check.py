@@ -44,6 +44,8 @@ def binding(**spec: Any) -> Json:
         (policy(validations=[]), binding(), "has no validations"),
         (policy(), binding(matchResources={"namespaceSelector": {"matchLabels": {"a": "b"}}}), "a part of the cluster"),
         (policy(), binding(matchResources={"excludeResourceRules": [{}]}), "a part of the cluster"),
+        (policy(matchConstraints={"objectSelector": {"matchLabels": {"a": "b"}}}), binding(), "a part of the cluster"),
+        (policy(matchConstraints={"objectSelector": {}, "resourceRules": [{}]}), binding(), ""),
         ({"spec": "x"}, {"spec": []}, "binds another policy"),
     ],
 )
