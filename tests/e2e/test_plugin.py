@@ -68,6 +68,7 @@ def test_doctor_accepts_the_shipped_definitions_roles_and_policies(environment: 
     assert found == {"crds": [], "rights": [], "policies": []}
 
 
+@pytest.mark.long
 def test_doctor_trusts_a_labelled_deployment_only_if_an_administrator_named_its_account(
     environment: Environment, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:
