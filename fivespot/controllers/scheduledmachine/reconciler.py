@@ -44,7 +44,7 @@ from .refusals import Refusals, fingerprint
 from .run_end import Ending, RunEnd, plan_to_report
 from .settings import MachineSettings
 from .snapshot import Answers, Slot, Snapshot
-from .snapshot_source import SnapshotSource
+from .snapshot_source import LARGE_OBJECT, SnapshotSource
 from .sources import SCHEDULED_MACHINES, settled_since
 from .status import after_refusal, build_status
 from .status_writer import MachineStatusWriter
@@ -126,6 +126,9 @@ class MachineReconciler:
         if key == HOUSEKEEPING:
             return await self._housekeeper.run()
         obj = self._informers.scheduled_machines.get(key)
+        if obj is not None and len(obj.raw) > LARGE_OBJECT:
+            await self._snapshots.parse_large(key, obj)
+            obj = self._informers.scheduled_machines.get(key)
         if obj is None:
             self.forget(key)
             return DONE

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
+from contextlib import suppress
+from typing import Final
+
 from fivespot.contract import Unreadable, Unresolved
 from fivespot.runtime import (
     Clock,
     Key,
     Object,
 )
+from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import replace
 
 from .evaluate import observe_machine
@@ -20,7 +25,10 @@ from .spec import SpecView, read_spec, spec_checksum
 from .stored_status import StoredStatus
 from .timings import Timings
 
-__all__ = ["SnapshotSource"]
+__all__ = ["LARGE_OBJECT", "SnapshotSource"]
+
+LARGE_OBJECT: Final = 64 * 1024
+"""The size in bytes above which parsing a spec can take a noticeable time."""
 
 
 class SnapshotSource:
@@ -41,6 +49,7 @@ class SnapshotSource:
         self._clock = clock
         self._timings = timings
         self._settings = settings
+        self._large = asyncio.Lock()
         self._specs: dict[Key, tuple[str, int, SpecView]] = {}
         self._unreadable: dict[Key, float] = {}
         self._unresolved: dict[Key, float] = {}
@@ -71,6 +80,16 @@ class SnapshotSource:
     def refreshed(self, s: Snapshot) -> Snapshot:
         """Return a snapshot with the world as the caches show it now."""
         return replace(s, world=observe_machine(self._informers, s.head, s.spec, s.stored, self._settings.capi_version))
+
+    async def parse_large(self, key: Key, obj: Object) -> None:
+        """Parse the spec ahead of :meth:`take`, one object at a time, so that workers do not add up their stalls."""
+        async with self._large:
+            begun = self._clock.monotonic()
+            # The run meets the error again, and reports it.
+            with suppress(ProtocolError):
+                self._spec(key, obj)
+            # A renewal of the Lease needs several turns of the loop.
+            await asyncio.sleep((self._clock.monotonic() - begun) / 10)
 
     def take(self, key: Key, obj: Object, stored: StoredStatus, *, fresh: bool = False) -> Snapshot:
         """Return the snapshot of a ScheduledMachine whose status is ``stored``."""

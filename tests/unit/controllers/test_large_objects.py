@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import gc
 import tracemalloc
 from collections.abc import Callable
@@ -18,11 +19,14 @@ from fivespot.controllers.scheduledmachine.children import (
     source_of,
     template_hash,
 )
-from fivespot.controllers.scheduledmachine.spec import outline, read_references
+from fivespot.controllers.scheduledmachine.spec import SpecView, outline, read_references, read_spec
 from fivespot.controllers.scheduledmachine.stored_status import read_stored_status, stored_status_of
 from fivespot.runtime import Object
 from fivespot.runtime.cache.store import Store
 from fivespot.runtime.objects import FULL, Key, decode_head
+from fivespot.testing.cluster import EmbeddedCluster
+from simulation.fleet import add_machine
+from unit.controllers.one_machine import one_machine
 
 COUNT = 60
 COMMANDS = [f"line {number} {'x' * 40}" for number in range(26_500)]
@@ -130,3 +134,26 @@ def test_objects_from_before_the_schema_are_read_as_far_as_they_make_sense(field
     obj = Object.parse(stored(spec={}, **changes))
     assert read_references(outline(obj)) == read_references(obj.decode())
     assert stored_status_of(obj) == read_stored_status(obj.decode())
+
+
+async def test_a_new_leader_parses_one_large_spec_per_turn_of_the_loop(
+    fivespot_cluster: EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    order: list[str] = []
+
+    def recorded(body: Any) -> SpecView:
+        if body["metadata"]["name"] != "web":
+            order.append("parse")
+            asyncio.get_running_loop().call_soon(order.append, "turn")
+        return read_spec(body)
+
+    async with one_machine(fivespot_cluster, on=False) as (one, running):
+        await running.kill()
+        kind = one.system.family.bootstrap
+        large = {"apiVersion": kind.api_version, "kind": kind.kind, "spec": {"x": "x" * 100_000}}
+        for number in range(4):
+            await add_machine(one.system, f"m{number}", "web", kind="ManualSchedule", bootstrapSpec=large)
+        monkeypatch.setattr("fivespot.controllers.scheduledmachine.snapshot_source.read_spec", recorded)
+        async with one.manager():
+            await asyncio.sleep(30)
+    assert order == ["parse", "turn"] * 4
