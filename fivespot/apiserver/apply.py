@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -26,6 +26,8 @@ from .managed_fields import (
     FieldManager,
     FieldManagers,
     Owner,
+    Schemas,
+    compare_versions,
     read_managers,
     strip,
     without_managed_fields,
@@ -41,7 +43,7 @@ __all__ = ["apply_configuration"]
 def apply_configuration(
     live: Object,
     config: Mapping[str, Any],
-    node: Node,
+    schemas: Schemas,
     owner: Owner,
     now: str,
     *,
@@ -51,10 +53,10 @@ def apply_configuration(
     """Apply a configuration to an object and update its managedFields.
 
     :param live: the current object; for a new one only its type and metadata.
-    :param node: of whole objects.
     :param ignored: parts of the object that the caller puts back as they were.
     :raises StatusError: 409, another manager owns a field and ``force`` is not set.
     """
+    node = schemas[owner.api_version]
     managers = read_managers(live["metadata"])
     stated = without_managed_fields(config)
     current = without_managed_fields(live)
@@ -71,11 +73,11 @@ def apply_configuration(
     before = managers.pop(former, None)
     managers[owner] = before if before is not None and before.fields == mine else FieldManager(mine, now)
     if before is not None:
-        owned: dict[str, set[Path]] = {former.api_version: set()}
-        for other, held in managers.items():
-            owned.setdefault(other.api_version, set()).update(held.fields)
-        merged = _without_abandoned(merged, before.fields, filter(None, owned.values()), node)
-    _settle(managers, owner, compare(current, merged, node), ignored, force=force)
+        owned: defaultdict[Node, set[Path]] = defaultdict(set)
+        for other in sorted(managers, key=lambda each: each.api_version != former.api_version):
+            owned[schemas.get(other.api_version, node)].update(managers[other].fields)
+        merged = _without_abandoned(merged, before.fields, schemas.get(former.api_version, node), owned)
+    _settle(managers, owner, compare_versions(current, merged, schemas, owner, managers), ignored, force=force)
     merged = decode_json(encode_json(merged))
     write_managers(merged["metadata"], managers)
     return {"apiVersion": live["apiVersion"], "kind": live["kind"], **merged}
@@ -120,24 +122,26 @@ def _merge_lists(current: Mapping[str, Any], stated: Mapping[str, Any], node: No
     return list(merged.values())
 
 
-def _without_abandoned(merged: Object, last: FieldSet, owned: Iterable[FieldSet], node: Node) -> Object:
+def _without_abandoned(merged: Object, last: FieldSet, node: Node, owned: Mapping[Node, FieldSet]) -> Object:
     """Remove what the last configuration had and nobody owns now.
 
     The result is kube-apiserver's, oddities included: a named field goes with its defaults once nothing in it has an
     owner, and a container that loses its last part becomes null.
 
-    :param owned: the fields with an owner, for each API version that one used.
+    :param node: the schema of the version in which ``last`` was applied.
+    :param owned: the fields with an owner, by the schema of the version that it used.
     """
 
-    def fields(value: Any) -> FieldSet:
-        return _with_named_parents(applied_set(value, node), node)
+    def fields(value: Any, schema: Node) -> FieldSet:
+        return _with_named_parents(applied_set(value, schema), schema)
 
     # The name has no owner, and must not go with the last label.
-    present, last = strip(fields(merged)), strip(_with_named_parents(last, node))
-    kept = fields(_without(merged, last, node))
-    for each in owned:
-        kept = fields(_without(merged, present - kept - _with_named_parents(each, node), node))
-    result: Object = _without(merged, (present - kept) & last, node)
+    present = {schema: strip(fields(merged, schema)) for schema in {node, *owned}}
+    last = strip(_with_named_parents(last, node))
+    kept = _without(merged, last, node)
+    for schema, each in owned.items():
+        kept = _without(merged, present[schema] - fields(kept, schema) - _with_named_parents(each, schema), schema)
+    result: Object = _without(merged, (present[node] - fields(kept, node)) & last, node)
     return result
 
 
@@ -168,15 +172,17 @@ def _without(value: Any, paths: FieldSet, node: Node) -> Any:
     return (dict(kept) if isinstance(value, dict) else [part for _, part in kept]) or None
 
 
-def _settle(managers: FieldManagers, owner: Owner, changes: Changes, ignored: Collection[str], *, force: bool) -> None:
+def _settle(
+    managers: FieldManagers, owner: Owner, by_version: Mapping[str, Changes], ignored: Collection[str], *, force: bool
+) -> None:
     """Take changed fields from their owners with force, or report conflicts."""
-    touched = changes.modified | changes.added
     conflicts = []
     for other, held in sorted(managers.items(), key=lambda item: item[0].manager):
         if other == owner:
             continue
         hidden = ignored if owner.spares(other) else ()
-        contested = strip(held.fields & touched, hidden)
+        changes = by_version[other.api_version]
+        contested = strip(held.fields & (changes.modified | changes.added), hidden)
         if contested:
             conflicts += [(other, path) for path in sorted(contested)]
             if force:

@@ -3,23 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import datetime
 from types import MappingProxyType
 from typing import Any, Final
 
 from .clock import IdGenerator, ServerClock, timestamp
+from .embedded import decode_embedded
 from .json_codec import decode_json, encode_json, json_equal
 from .jsonpath import JsonPathError, find
-from .kinds import Registry, Served, ServedKind
+from .kinds import Registry, Served, ServedKind, content_of
 from .schema import apply_defaults, drop_nulls, prune
-from .status import internal, not_found
-from .store import Collection, Entry, ObjectStore, encode_tail
+from .status import StatusError, internal, not_found
+from .store import Collection, Emptied, Entry, ObjectStore, encode_tail
+from .typed import misfit
 
 __all__ = ["Cluster", "Object"]
 
 Object = dict[str, Any]
 
 _NOTHING: Final[Mapping[str, str]] = MappingProxyType({})
+_IRREGULAR: Final = -1
+"""The epoch of an object that reads change, or that has a value of a wrong type."""
 _OBJECT_LIMIT: Final = 1536 * 1024
 """Bytes of an object that etcd accepts."""
 _MESSAGE_LIMIT: Final = 2 * 1024 * 1024
@@ -75,27 +80,42 @@ class Cluster:
         if entry.epoch != kind.epoch:
             self._bring_up_to_date(body, kind)
         if served.name != kind.storage:
-            prune(body, served.whole)
+            _coerce(body, served)
         return {"apiVersion": kind.api_version(served.name), "kind": kind.kind, **body}
 
     @staticmethod
     def _bring_up_to_date(body: Object, kind: ServedKind) -> None:
-        """Prune and default an object that was stored under an earlier schema."""
+        """Prune and default an object that was stored under an earlier schema, or as it was applied."""
         stored = kind.versions.get(kind.storage)
         if stored is not None and kind.custom:
-            prune(body, stored.whole)
-            drop_nulls(body, stored.node)
+            _coerce(body, stored)
             apply_defaults(body, stored.node)
 
-    def entry(self, kind: ServedKind, served: Served, body: Object, version: int) -> Entry:
-        """The stored form of an object."""
-        stored = kind.to_storage(body)
-        if served.name != kind.storage:
-            target = kind.versions.get(kind.storage)
-            if target is not None:
+    def entry(
+        self,
+        kind: ServedKind,
+        served: Served,
+        body: Object,
+        version: int,
+        *,
+        regular: bool = False,
+        emptied: Emptied = (),
+    ) -> Entry:
+        """Build the stored form of an object. As in kube-apiserver, reads may show it pruned and defaulted.
+
+        :param regular: the object is known to be pruned and defaulted, and to have the types of its schema.
+        """
+        stored = read = kind.to_storage(body)
+        epoch = kind.epoch
+        target = kind.versions.get(kind.storage)
+        if kind.custom and target is not None and not (regular and served is target):
+            if served is not target:
                 stored = decode_json(encode_json(stored))
-                prune(stored, target.whole)
-                apply_defaults({name: stored[name] for name in stored if name != "metadata"}, target.node)
+                _coerce(stored, target)
+            read = decode_json(encode_json(content_of(stored)))
+            self._bring_up_to_date(read, kind)
+            if not json_equal(read, content_of(stored)) or misfit(read, target.node):
+                epoch = _IRREGULAR
         metadata = body["metadata"]
         owners = metadata.get("ownerReferences")
         return Entry(
@@ -106,29 +126,31 @@ class Cluster:
             labels=metadata.get("labels") or _NOTHING,
             owners=tuple(owner.get("uid", "") for owner in owners) if owners else (),
             deleting="deletionTimestamp" in metadata,
-            fields=_selectable(kind, stored) if kind.strategy.selectable else _NOTHING,
-            epoch=kind.epoch,
+            fields=_selectable(kind, read) if kind.strategy.selectable else _NOTHING,
+            epoch=epoch,
+            emptied=emptied,
         )
 
     def as_stored(self, kind: ServedKind, served: Served, body: Object) -> Object:
         """Return an object as it would be read back: without the fields that the storage version lacks."""
-        if served.name == kind.storage:
+        if not kind.custom:
             return body
         return {**self.decode(self.entry(kind, served, body, 0), kind, served), "metadata": body["metadata"]}
 
-    def loses_fields(self, entry: Entry, kind: ServedKind, served: Served, body: Object) -> bool:
-        """Whether writing back what was read through another version changes the stored object."""
-        if served.name == kind.storage:
-            return False
-        return not json_equal(self.entry(kind, served, body, entry.version).decode(), entry.decode())
+    def holds(self, entry: Entry, kind: ServedKind, served: Served, body: Object) -> bool:
+        """Whether storing an object would leave its entry as it is."""
+        return json_equal(self.entry(kind, served, body, entry.version).decode(), entry.decode())
 
-    def put(self, kind: ServedKind, served: Served, body: Object) -> Entry:
+    def put(
+        self, kind: ServedKind, served: Served, body: Object, *, regular: bool = False, emptied: Emptied = ()
+    ) -> Entry:
         """Store an object under the next version and set its resourceVersion.
 
+        :param regular: see :meth:`entry`.
         :raises StatusError: 500, the object is larger than etcd accepts.
         """
         version = self.store.next_version()
-        entry = self.entry(kind, served, body, version)
+        entry = self.entry(kind, served, body, version, regular=regular, emptied=emptied)
         _check_stored_size(len(entry.tail))
         self.store.put(*kind.place, entry)
         body["metadata"]["resourceVersion"] = str(version)
@@ -137,6 +159,15 @@ class Cluster:
     def remove(self, kind: ServedKind, key: str) -> Entry:
         """Remove a stored object; returns its last state."""
         return self.store.remove(*kind.place, key)
+
+
+def _coerce(body: Object, served: Served) -> None:
+    """Remove what a version does not keep, in place."""
+    prune(body, served.whole)
+    drop_nulls(body, served.node)
+    # Malformed metadata must not make a stored object unreadable.
+    with suppress(StatusError):
+        decode_embedded(body, served.node, "", [])
 
 
 def _check_stored_size(size: int) -> None:

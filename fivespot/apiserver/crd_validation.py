@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
+from .custom_validation import default_problems
 from .field_errors import invalid_value, required_value, unsupported_value
 from .names import label1035_problem, subdomain_problem
 from .schema import ROOT, schema_problems
@@ -142,7 +143,8 @@ def _parts_problems(versions: list[Object]) -> list[FieldCause]:
         if not isinstance(schema, dict):
             causes.append(required_value(f"{path}.schema.openAPIV3Schema"))
         elif not alike["schema"] or number == 0:
-            causes += schema_problems(schema, ROOT if alike["schema"] else f"{path}.schema.openAPIV3Schema")
+            where = ROOT if alike["schema"] else f"{path}.schema.openAPIV3Schema"
+            causes += schema_problems(schema, where) or default_problems(schema, where)
         for part, check in (
             ("additionalPrinterColumns", _columns_problems),
             ("subresources", _subresources_problems),

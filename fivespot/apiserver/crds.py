@@ -112,6 +112,7 @@ def kind_of(body: Mapping[str, Any], epoch: int) -> ServedKind:
         versions[each["name"]] = Served.of(
             each["name"],
             each["schema"]["openAPIV3Schema"],
+            custom=True,
             status=subresources.get("status") is not None,
             scale=subresources.get("scale"),
             columns=crd_columns(each.get("additionalPrinterColumns")),

@@ -62,7 +62,7 @@ def convert_object(
     :param before: an object that was converted already; members that are the same Python object in both
         are not checked again.
     :param update: the body of a replace, whose resourceVersion is checked before its kind.
-    :param applied: the result of a server-side apply, in which a null is an error and not a missing member.
+    :param applied: the result of a server-side apply; a custom resource is then validated and stored unpruned.
     :raises StatusError: 400.
     """
     _check_type(body, kind, served, update=update)
@@ -71,9 +71,10 @@ def convert_object(
     rest = {name: value for name, value in body.items() if name not in {"apiVersion", "kind", "metadata"}}
     shared = {name for name, value in rest.items() if before.get(name, ABSENT) is value}
     new = {name: value for name, value in rest.items() if name not in shared}
-    prune(new, served.node, "", unknown)
-    if kind.custom:
-        drop_nulls(new, served.node, keep_typed=applied)
+    if not (kind.custom and applied):
+        prune(new, served.node, "", unknown)
+    if kind.custom and not applied:
+        drop_nulls(new, served.node)
         try:
             decode_embedded(new, served.node, "", unknown)
         except StatusError as fault:

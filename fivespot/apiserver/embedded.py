@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import re
 from typing import Any, Final
 
@@ -29,7 +30,7 @@ def decode_embedded(value: Any, node: Node, path: str, unknown: list[str]) -> No
             _decode(value, path, unknown)
         for name, member in value.items():
             if (inner := node.child(name)) is not None:
-                decode_embedded(member, inner, _member_path(path, name, node), unknown)
+                decode_embedded(member, inner, node.member_path(path, name), unknown)
     elif isinstance(value, list) and node.items is not None:
         for number, member in enumerate(value):
             decode_embedded(member, node.items, f"{path}[{number}]", unknown)
@@ -46,9 +47,12 @@ def _decode(resource: dict[str, Any], path: str, unknown: list[str]) -> None:
     try:
         decode_metadata(resource, "", "", found)
     except StatusError as fault:
-        words = fault.message.rpartition("cannot be handled as a : ")[2]
-        raise bad_request(f"{path}.metadata: Invalid value: {format_value(given)}: {words}") from None
+        raise bad_request(f"{path}.metadata: {_undecodable(given, fault)}") from None
     unknown += [f"{path}.{each}" for each in found]
+
+
+def _undecodable(metadata: Any, fault: StatusError) -> str:
+    return f"Invalid value: {format_value(metadata)}: {fault.message.rpartition('cannot be handled as a : ')[2]}"
 
 
 def embedded_problems(value: Any, node: Node, path: str) -> list[FieldCause]:
@@ -61,7 +65,7 @@ def embedded_problems(value: Any, node: Node, path: str) -> list[FieldCause]:
             causes += _problems(value, path)
         for name, member in value.items():
             if (inner := node.child(name)) is not None:
-                causes += embedded_problems(member, inner, _member_path(path, name, node))
+                causes += embedded_problems(member, inner, node.member_path(path, name))
     elif isinstance(value, list) and node.items is not None:
         for number, member in enumerate(value):
             causes += embedded_problems(member, node.items, f"{path}[{number}]")
@@ -78,22 +82,23 @@ def _problems(resource: dict[str, Any], path: str) -> list[FieldCause]:
             causes.append(FieldCause(f"{path}.{name}", "FieldValueInvalid", words))
     metadata = resource.get("metadata")
     if isinstance(metadata, dict):
+        # Applied metadata and defaults have not been decoded.
+        try:
+            metadata = decode_metadata({"metadata": copy.deepcopy(metadata)}, "", "", [])
+        except StatusError as fault:
+            return [*causes, FieldCause(f"{path}.metadata", "FieldValueInvalid", _undecodable(metadata, fault))]
         named = {"name": "name", **metadata}
         found = metadata_problems(named, namespaced=bool(metadata.get("namespace")), path_names=True)
         causes += [FieldCause(f"{path}.{each.field}", each.reason, each.message) for each in found]
     return causes
 
 
-def _type_problem(name: str, value: str) -> str:
+def _type_problem(name: str, value: Any) -> str:
+    if not isinstance(value, str):
+        return "must be a string"
     if not value:
         return "must not be empty"
     if name == "apiVersion":
         return "" if _GROUP_VERSION.fullmatch(value) else f"unexpected GroupVersion string: {value}"
     problem = label1035_problem(value.lower())
     return f"may have mixed case, but should otherwise match: {problem}" if problem else ""
-
-
-def _member_path(path: str, name: str, node: Node) -> str:
-    if name not in node.properties:
-        return f"{path}[{name}]"
-    return f"{path}.{name}" if path else name

@@ -12,11 +12,16 @@ from typing import Any, ClassVar, Final
 from .schema import Node, compile_schema
 from .status import FieldCause
 
-__all__ = ["Registry", "Served", "ServedKind", "Strategy", "TableColumn", "version_priority"]
+__all__ = ["Object", "Registry", "Served", "ServedKind", "Strategy", "TableColumn", "content_of", "version_priority"]
 
 Object = dict[str, Any]
 
 _VERSION: Final = re.compile(r"v(\d+)(?:(alpha|beta)(\d+))?")
+
+
+def content_of(body: Mapping[str, Any]) -> Object:
+    """Return an object without its type and metadata."""
+    return {name: value for name, value in body.items() if name not in {"apiVersion", "kind", "metadata"}}
 
 
 def version_priority(name: str) -> tuple[int, int, int, str]:
@@ -111,7 +116,7 @@ class Served:
     warning: str = ""
 
     @classmethod
-    def of(cls, name: str, schema: Mapping[str, Any], **options: Any) -> Served:
+    def of(cls, name: str, schema: Mapping[str, Any], *, custom: bool = False, **options: Any) -> Served:
         """A version with its schema compiled."""
         hidden = {"apiVersion", "kind", "metadata"}
         shown = {key: value for key, value in (schema.get("properties") or {}).items() if key not in hidden}
@@ -119,7 +124,7 @@ class Served:
         body = {**schema, "properties": shown, "required": required}
         if not shown:
             del body["properties"]
-        node = compile_schema(body)
+        node = compile_schema(body, custom=custom)
         properties = {**node.properties, "metadata": Node(raw={}, preserve=True)}
         whole = Node(raw=schema, preserve=node.preserve, additional=node.additional, properties=properties)
         return cls(name, schema, node, whole, **options)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, Final
 
-from .fieldsets import FieldSet, compare, decode_fields, encode_fields
+from .fieldsets import Changes, FieldSet, compare, decode_fields, encode_fields
 from .kinds import Served, ServedKind
 from .metadata import NODE as METADATA
 from .schema import Node
@@ -17,8 +17,12 @@ __all__ = [
     "FieldManager",
     "FieldManagers",
     "Owner",
+    "Schemas",
+    "compare_versions",
     "ignored_parts",
     "read_managers",
+    "renew",
+    "schemas_of",
     "strip",
     "track_update",
     "version_misfit",
@@ -33,7 +37,7 @@ _STRIPPED: Final = frozenset(
         ("f:metadata", f"f:{name}")
         for name in (
             "name", "namespace", "creationTimestamp", "selfLink", "uid", "generation", "managedFields",
-            "resourceVersion", "deletionTimestamp", "deletionGracePeriodSeconds",
+            "resourceVersion",
         )
     }
 )  # fmt: skip
@@ -66,12 +70,27 @@ class FieldManager:
 
 
 FieldManagers = dict[Owner, FieldManager]
+Schemas = Mapping[str, Node]
+"""The schemas of whole objects by API version."""
 
 
 @lru_cache(maxsize=256)
 def with_metadata(node: Node) -> Node:
     """The schema of whole objects."""
     return Node(raw=node.raw, preserve=node.preserve, properties={**node.properties, "metadata": METADATA})
+
+
+def schemas_of(kind: ServedKind) -> Schemas:
+    """Return the schemas of the served versions."""
+    return {kind.api_version(name): with_metadata(served.node) for name, served in kind.versions.items()}
+
+
+def compare_versions(
+    old: Any, new: Any, schemas: Schemas, writer: Owner, managers: FieldManagers
+) -> dict[str, Changes]:
+    """Compare two states in the API version of each manager: a list may be atomic in one and a set in another."""
+    versions = {each.api_version for each in (writer, *managers)}
+    return {version: compare(old, new, schemas.get(version, schemas[writer.api_version])) for version in versions}
 
 
 def strip(fields: FieldSet, ignored: Collection[str] = ()) -> FieldSet:
@@ -146,12 +165,11 @@ def version_misfit(
 
 
 def track_update(
-    old: Mapping[str, Any], new: dict[str, Any], node: Node, owner: Owner, now: str, ignored: Collection[str] = ()
+    old: Mapping[str, Any], new: dict[str, Any], schemas: Schemas, owner: Owner, now: str, ignored: Collection[str] = ()
 ) -> None:
     """Update ``managedFields`` after a write that is not an apply.
 
     :param old: the state before, {} when there was none.
-    :param node: of whole objects (:func:`with_metadata`).
     :param ignored: see :func:`ignored_parts`.
     """
     metadata = new["metadata"]
@@ -162,30 +180,40 @@ def track_update(
         # As in kube-apiserver, an object without managedFields stays without until its first apply.
         metadata.pop("managedFields", None)
         return
-    changes = compare(without_managed_fields(old), without_managed_fields(new), node)
+    by_version = compare_versions(without_managed_fields(old), without_managed_fields(new), schemas, owner, managers)
+    changes = by_version[owner.api_version]
     touched, removed = strip(changes.added | changes.modified), changes.removed
     held = managers.get(owner)
     own = ((held.fields if held else frozenset()) | strip(touched, ignored)) - strip(removed, ignored)
-    changed = touched | removed
-    visible = strip(changed, ignored)
+    changed = {version: each.added | each.modified | each.removed for version, each in by_version.items()}
     losing = [
         (manager, lost)
         for other, manager in managers.items()
-        if other != owner and (lost := manager.fields & (visible if owner.spares(other) else changed))
+        if other != owner
+        and (lost := strip(manager.fields & changed[other.api_version], ignored if owner.spares(other) else ()))
     ]
     records = known.get("managedFields")
-    if own == (held.fields if held else frozenset()) and not losing and records and given in (None, records):
+    time = held.time if held and not strip(touched, ignored) else now
+    mine = FieldManager(own, time) if own else None
+    if mine == held and not losing and records and given in (None, records):
         # No owner changes, so the entries stay as they are.
         metadata["managedFields"] = records
         return
     for manager, lost in losing:
         manager.fields = manager.fields - lost
-    if own:
-        if held is None or own != held.fields:
-            managers[owner] = FieldManager(own, now)
+    if mine:
+        managers[owner] = mine
     else:
         managers.pop(owner, None)
     write_managers(metadata, managers)
+
+
+def renew(metadata: dict[str, Any], owner: Owner, now: str) -> None:
+    """Set the time of a manager whose apply changed the object."""
+    managers = read_managers(metadata)
+    if owner in managers:
+        managers[owner].time = now
+        write_managers(metadata, managers)
 
 
 def without_managed_fields(body: Mapping[str, Any]) -> dict[str, Any]:

@@ -14,6 +14,7 @@ from .status import FieldCause, bad_request
 
 __all__ = [
     "CHECKED",
+    "EMPTY",
     "METADATA_SCHEMA",
     "decode_metadata",
     "finalizer_warnings",
@@ -84,6 +85,8 @@ _NOTHING: Final[Mapping[str, Any]] = MappingProxyType({})
 _IMMUTABLE: Final = ("name", "namespace", "uid", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds")
 _STANDARD_FINALIZERS: Final = frozenset({"orphan", "foregroundDeletion", "kubernetes"})
 _ANNOTATIONS_LIMIT: Final = 256 * 1024
+EMPTY: Final[Mapping[str, Any]] = {"labels": {}, "annotations": {}, "finalizers": []}
+"""The lists and maps of metadata that clients write, each with its empty value."""
 CHECKED: Final = ("annotations", "finalizers", "generateName", "labels", "name", "namespace", "ownerReferences")
 """The members that :func:`metadata_problems` checks."""
 
@@ -167,7 +170,7 @@ def keep_system_fields(new: dict[str, Any], old: Mapping[str, Any]) -> None:
     new.pop("selfLink", None)
     if "creationTimestamp" in old:
         new["creationTimestamp"] = old["creationTimestamp"]
-    for name in ("uid", "deletionTimestamp", "deletionGracePeriodSeconds", "generateName"):
+    for name in ("uid", "deletionTimestamp", "deletionGracePeriodSeconds"):
         if name in old:
             new.setdefault(name, old[name])
     if "generation" in old:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Final
 
-from .status import not_acceptable
+from .status import internal, not_acceptable
 
 __all__ = ["Form", "aggregated_discovery", "form_of"]
 
@@ -48,11 +48,12 @@ def _ranges(accept: str) -> tuple[_Range, ...]:
     return tuple(each for _, _, each in found)
 
 
-def form_of(accept: str, *, single: bool) -> Form:
+def form_of(accept: str, *, single: bool, custom: bool = False) -> Form:
     """The representation of the response.
 
     :param single: the response is one object, or the events of a watch.
-    :raises StatusError: 406.
+    :param custom: of a custom resource, which kube-apiserver tries to read as a list if the client asks for one.
+    :raises StatusError: 406, 500.
     """
     if not accept:
         return Form.WHOLE
@@ -69,6 +70,8 @@ def form_of(accept: str, *, single: bool) -> Form:
             return Form.TABLE
         if wanted == partial:
             return Form.METADATA
+        if custom and wanted == "PartialObjectMetadataList":
+            raise internal("content is not a list")
         if wanted.startswith("PartialObjectMetadata"):
             # The form of a list for one object, or the reverse; kube-apiserver tries no further range.
             break

@@ -42,7 +42,7 @@ _TOO_OLD: Final = (
 
 def view_of(cluster: Cluster, request: ApiRequest, kind: ServedKind, served: Served, *, single: bool) -> ObjectView:
     """The representation that the client accepts."""
-    form = form_of(request.header("accept"), single=single)
+    form = form_of(request.header("accept"), single=single, custom=kind.custom)
     include = request.parameter("includeObject")
     if form is Form.TABLE and include not in _INCLUDED:
         words = f"includeObject: Invalid value: \"{include}\": must be 'Metadata', 'Object', 'None', or empty"
@@ -100,6 +100,8 @@ async def list_objects(
     first = bisect_left(entries, start, key=lambda entry: entry.key) if start else 0
     # As from kube-apiserver's watch cache, which has no pages.
     limit = 0 if options.version == "0" and not options.token else options.limit
+    if (namespace or not kind.namespaced) and any(term[:2] == ("metadata.name", True) for term in selector.fields):
+        limit = 0  # kube-apiserver reads that one key
     picked, following = await _pick(entries, first, selector, limit)
     metadata: dict[str, Any] = {"resourceVersion": str(version)}
     if following is not None:
@@ -169,9 +171,9 @@ async def _pick(
         if index % (4 * _SLICE) == 0:
             await asyncio.sleep(0)
         if selector.matches(entries[index]):
-            if limit and len(picked) == limit:
-                return picked, index
             picked.append(entries[index])
+            if len(picked) == limit and index + 1 < len(entries):
+                return picked, index + 1
     return picked, None
 
 

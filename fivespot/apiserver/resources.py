@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any, Final
+from typing import Any
 
 from .apply import apply_configuration
 from .body import decode_options, decode_patch
@@ -12,10 +12,10 @@ from .cluster import Cluster, Object
 from .decode import convert_object, read_object
 from .delete import Deleter
 from .json_codec import encode_json, json_equal
-from .kinds import Served, ServedKind
-from .managed_fields import Owner, ignored_parts, version_misfit, with_metadata
+from .kinds import Served, ServedKind, content_of
+from .managed_fields import Owner, ignored_parts, schemas_of, version_misfit, with_metadata
 from .messages import ApiRequest, ApiResponse, json_response, text_response
-from .metadata import decode_metadata
+from .metadata import EMPTY, decode_metadata
 from .names import no_name
 from .negotiation import Form
 from .options import DeleteOptions, WriteOptions, delete_options, list_options, write_options
@@ -37,13 +37,11 @@ from .status import (
     version_required,
 )
 from .subresources import Subresources
-from .typed import check_typed
+from .typed import check_typed, misfit
 from .watch import watch_objects
 from .write import Writer
 
 __all__ = ["Resources"]
-
-_EMPTY: Final[Object] = {"labels": {}, "annotations": {}, "finalizers": []}
 
 
 class Resources:
@@ -243,7 +241,6 @@ class Resources:
         if target.subresource:
             self._cluster.get(kind, target.namespace, target.name)  # a missing object comes before a bad body
         config, warnings = self._configuration(request, kind, served, target, options)
-        node = with_metadata(served.node)
         owner = Owner(options.manager, "Apply", kind.api_version(served.name), target.subresource)
         now = self._cluster.now()
         ignored = ignored_parts(kind, served, target.subresource)
@@ -251,10 +248,17 @@ class Resources:
             config.pop("status", None)
 
         def change(old: Object) -> Object:
+            if kind.custom and (problem := misfit(content_of(old), served.node)):
+                raise internal(f"failed to create typed live object: {problem}")
             if problem := version_misfit(old, config, served, kind.versions):
                 raise internal(f"failed to convert new object: {problem}")
-            merged = apply_configuration(old, config, node, owner, now, force=options.force, ignored=ignored)
-            return convert_object(merged, kind, served, "Ignore", applied=True).body
+            merged = apply_configuration(
+                old, config, schemas_of(kind), owner, now, force=options.force, ignored=ignored
+            )
+            emptied = {name: value for name, value in merged["metadata"].items() if name in EMPTY and not value}
+            body = convert_object(merged, kind, served, "Ignore", applied=True).body
+            body["metadata"] |= emptied
+            return body
 
         if self._cluster.find(kind, target.namespace, target.name) is not None or target.subresource:
             body = self._writer.change(
@@ -293,7 +297,7 @@ class Resources:
             raise bad_request("metadata.managedFields must be nil")
         unknown: list[str] = []
         given_metadata = metadata if isinstance(metadata, dict) else {}
-        emptied = {name: given_metadata[name] for name, empty in _EMPTY.items() if given_metadata.get(name) == empty}
+        emptied = {name: given_metadata[name] for name, empty in EMPTY.items() if given_metadata.get(name) == empty}
         if given_metadata.get("name", target.name) in {None, ""}:
             raise bad_request(no_name(target.name))
         versioned = given_metadata.get("resourceVersion", "0") not in {None, ""}

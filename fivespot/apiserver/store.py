@@ -10,9 +10,12 @@ from typing import Any, Final
 
 from .json_codec import decode_json, encode_json
 
-__all__ = ["Collection", "Entry", "Event", "Notifier", "ObjectStore", "encode_tail"]
+__all__ = ["Collection", "Emptied", "Entry", "Event", "Notifier", "ObjectStore", "encode_tail"]
 
 _OPENING: Final = len('{"metadata":{')
+
+
+Emptied = tuple[tuple[str, Any], ...]
 
 
 @dataclass(slots=True, eq=False)
@@ -24,6 +27,8 @@ class Entry:
         when it is sent, so that neither a new version nor another API version costs an encoding.
     :param fields: values for field selectors beside name and namespace.
     :param epoch: epoch of the kind when it was stored.
+    :param emptied: empty lists and maps that an apply left in the metadata. kube-apiserver stores them and never shows
+        them, so a write that adds or drops one makes a new version.
     """
 
     key: str
@@ -35,6 +40,7 @@ class Entry:
     deleting: bool
     fields: Mapping[str, str]
     epoch: int
+    emptied: Emptied = ()
 
     @property
     def name(self) -> str:

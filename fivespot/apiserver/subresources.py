@@ -15,7 +15,7 @@ from .delete import Deleter
 from .json_codec import encode_json
 from .jsonpath import find, put
 from .kinds import Served, ServedKind
-from .managed_fields import Owner, with_metadata
+from .managed_fields import Owner, schemas_of, with_metadata
 from .messages import ApiRequest, ApiResponse, json_response
 from .names import no_name
 from .options import WriteOptions, delete_options, write_options
@@ -75,8 +75,8 @@ class Subresources:
         options = write_options(
             request, "PatchOptions" if patching else "UpdateOptions", apply=patching and media == APPLY
         )
-        applied = Owner(options.manager, "Apply", "autoscaling/v1", "scale")
-        owner = applied if media == APPLY else Owner(options.manager, "Update", "autoscaling/v1", "scale")
+        applied = Owner(options.manager, "Apply", kind.api_version(served.name), "scale")
+        owner = applied if media == APPLY else Owner(options.manager, "Update", kind.api_version(served.name), "scale")
 
         def change(old: Object) -> Object:
             if media == APPLY:
@@ -123,7 +123,7 @@ class Subresources:
             config["metadata"]["namespace"] = target.namespace
         put(config, served.scale["specReplicasPath"], _replicas(wanted, target.name))
         now = self._cluster.now()
-        return apply_configuration(old, config, with_metadata(served.node), owner, now, force=options.force)
+        return apply_configuration(old, config, schemas_of(kind), owner, now, force=options.force)
 
     # -- pods ----------------------------------------------------------------------------------------------------
 

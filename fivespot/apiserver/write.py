@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Final
 
 from .cluster import Cluster, Object
-from .embedded import embedded_problems
+from .custom_validation import custom_problems
 from .json_codec import json_equal
-from .kinds import Served, ServedKind
-from .managed_fields import Owner, ignored_parts, track_update, version_misfit, with_metadata
+from .kinds import Served, ServedKind, content_of
+from .managed_fields import Owner, ignored_parts, renew, schemas_of, track_update, version_misfit
 from .metadata import (
     CHECKED,
+    EMPTY,
     custom_name_problem,
     keep_system_fields,
     metadata_problems,
@@ -20,7 +21,6 @@ from .metadata import (
 )
 from .names import no_name
 from .options import WriteOptions, parse_version
-from .schema import ABSENT, BLOCKED, check_rules, is_blocking, validate
 from .status import (
     FieldCause,
     StatusError,
@@ -33,7 +33,7 @@ from .status import (
     not_found,
     version_required,
 )
-from .store import Entry
+from .store import Emptied, Entry
 from .typed import misfit
 
 __all__ = ["MODIFIED", "Change", "Writer"]
@@ -63,6 +63,7 @@ class Writer:
         :raises StatusError: 400, 403, 404, 405, 409, 422, 500.
         """
         metadata = body["metadata"]
+        emptied = _take_emptied(kind, served, metadata, "")
         if kind.terminating:
             words = "create not allowed while custom resource definition is terminating"
             raise StatusError(405, "MethodNotAllowed", words, {"group": kind.group, "kind": kind.plural})
@@ -73,12 +74,12 @@ class Writer:
         if _is_version(metadata.pop("resourceVersion", "")) and not options.dry_run:
             raise internal("resourceVersion should not be set on objects to be created")
         set_creation_fields(metadata, self._cluster.ids.uid(), self._cluster.now())
-        tracked = _fit(ignored_parts(kind, served, ""), served, body, {})
+        tracked = owner is not None and _fits(kind, served, body, {})
         if kind.custom and served.status:
             body.pop("status", None)
         kind.strategy.default(body)
         if owner is not None and tracked:
-            track_update(_zero(kind, served), body, with_metadata(served.node), owner, self._cluster.now())
+            track_update(_zero(kind, served), body, schemas_of(kind), owner, self._cluster.now())
         # Fields that the server sets have no owner.
         kind.strategy.prepare_create(body)
         if kind.generated:
@@ -89,7 +90,7 @@ class Writer:
             raise already_exists(kind.group, kind.plural, metadata["name"])
         if options.dry_run:
             return self._cluster.as_stored(kind, served, body)
-        self._cluster.put(kind, served, body)
+        self._cluster.put(kind, served, body, regular=tracked, emptied=emptied)
         return body
 
     def _place(self, kind: ServedKind, namespace: str, metadata: Object) -> None:
@@ -200,21 +201,27 @@ class Writer:
         old = self._cluster.decode(entry, kind, served)
         new = change(old if shares else self._cluster.decode(entry, kind, served))
         metadata = new["metadata"]
+        emptied = _take_emptied(kind, served, metadata, owner.subresource)
         self._check_version(kind, entry, metadata.get("resourceVersion") or "")
         metadata["resourceVersion"] = str(entry.version)
-        keep_system_fields(metadata, old["metadata"])
         if tracked and metadata.get("managedFields") is None and "managedFields" in old["metadata"]:
             metadata["managedFields"] = old["metadata"]["managedFields"]
         ignored = ignored_parts(kind, served, owner.subresource)
         if not kind.custom:
             self._prepare_update(kind, served, new, old, owner.subresource)
-        if tracked and not version_misfit(old, new, served, kind.versions) and _fit(ignored, served, new, old):
-            track_update(old, new, with_metadata(served.node), owner, self._cluster.now(), ignored)
+        verbatim = entry.epoch == kind.epoch and served.name == kind.storage
+        regular = tracked and _fits(kind, served, new, old) and (verbatim or _fits(kind, served, old, {}))
+        if regular and not version_misfit(old, new, served, kind.versions):
+            track_update(old, new, schemas_of(kind), owner, self._cluster.now(), ignored)
         if kind.custom:
             self._prepare_update(kind, served, new, old, owner.subresource)
-        if json_equal(new, old) and not self._cluster.loses_fields(entry, kind, served, old):
-            return new
-        self._validate(kind, served, new, old)
+        unchanged = json_equal(new, old) if verbatim else self._cluster.holds(entry, kind, served, new)
+        if kind.custom or not unchanged:
+            self._validate(kind, served, new, old, owner.subresource)
+        if unchanged and emptied == entry.emptied:
+            return old
+        if not tracked and not json_equal(new, old):
+            renew(new["metadata"], owner, self._cluster.now())
         options.warnings.extend(kind.strategy.warnings(new, old))
         if options.dry_run:
             return self._cluster.as_stored(kind, served, new)
@@ -224,7 +231,7 @@ class Writer:
             # The response is the requested object at the previous version; it is never stored.
             self._cluster.remove(kind, entry.key)
             return new
-        self._cluster.put(kind, served, new)
+        self._cluster.put(kind, served, new, regular=regular, emptied=emptied)
         return new
 
     @staticmethod
@@ -247,6 +254,7 @@ class Writer:
 
     @staticmethod
     def _prepare_update(kind: ServedKind, served: Served, new: Object, old: Object, subresource: str) -> None:
+        keep_system_fields(new["metadata"], old["metadata"])
         if kind.custom:
             _custom_update(served, new, old, subresource)
         else:
@@ -257,7 +265,9 @@ class Writer:
 
     # -- validation ----------------------------------------------------------------------------------------------
 
-    def _validate(self, kind: ServedKind, served: Served, new: Object, old: Object | None) -> None:
+    def _validate(
+        self, kind: ServedKind, served: Served, new: Object, old: Object | None, subresource: str = ""
+    ) -> None:
         metadata = new["metadata"]
         causes: list[FieldCause] = []
         if old is None or any(metadata.get(name) != old["metadata"].get(name) for name in CHECKED):
@@ -265,32 +275,26 @@ class Writer:
         if old is not None:
             causes += update_problems(metadata, old["metadata"])
         if kind.custom:
-            causes += self._validate_custom(served, new, old)
+            causes += custom_problems(new, old, served.node, subresource)
         causes += kind.strategy.validate(new, old)
         if causes:
             # Events of both groups are validated in the core group's form.
             raise invalid(kind.place[0], kind.kind, metadata.get("name", ""), causes)
 
-    @staticmethod
-    def _validate_custom(served: Served, new: Object, old: Object | None) -> list[FieldCause]:
-        body = _rest(new)
-        before: Any = ABSENT if old is None else _rest(old)
-        causes = validate(body, served.node, "", before)
-        if served.node.embeds:
-            causes += embedded_problems(body, served.node, "")
-        if not served.node.ruled:
-            return causes
-        if is_blocking(causes):
-            return [*causes, BLOCKED]
-        return causes + check_rules(_ruled(new), served.node, "", ABSENT if old is None else _ruled(old))
+
+def _fits(kind: ServedKind, served: Served, new: Object, checked: Object) -> bool:
+    """Whether field management can read an object; if not, a write leaves ``managedFields`` alone.
+
+    :param checked: an object that fits; the parts that both share are skipped.
+    """
+    changed = {name: part for name, part in content_of(new).items() if part is not checked.get(name)}
+    return not (kind.custom and misfit(changed, served.node))
 
 
-def _fit(ignored: tuple[str, ...], served: Served, new: Object, old: Object) -> bool:
-    """Whether the parts that a write ignores have the right types; if not, ``managedFields`` is left alone."""
-    changed = {
-        name: new[name] for name in ignored if name != "metadata" and name in new and new[name] is not old.get(name)
-    }
-    return not misfit(changed, served.node)
+def _take_emptied(kind: ServedKind, served: Served, metadata: Object, subresource: str) -> Emptied:
+    """Remove the empty lists and maps from metadata, and return those that kube-apiserver would store."""
+    found = tuple((name, metadata.pop(name)) for name in EMPTY if name in metadata and not metadata[name])
+    return found if kind.custom and served.name == kind.storage and not subresource else ()
 
 
 def _is_version(text: str) -> bool:
@@ -319,16 +323,6 @@ def _zero(kind: ServedKind, served: Served) -> Object:
     properties = served.node.properties.items()
     parts: Object = {name: {} for name, node in properties if node.type == "object" and node.properties}
     return {"metadata": {}, **parts}
-
-
-def _rest(body: Object) -> Object:
-    return {name: value for name, value in body.items() if name not in {"apiVersion", "kind", "metadata"}}
-
-
-def _ruled(body: Object) -> Object:
-    """The object as rules at the root see it: of metadata only the name and generateName."""
-    metadata = {name: body["metadata"][name] for name in ("name", "generateName") if name in body["metadata"]}
-    return {**body, "metadata": metadata}
 
 
 def _spec(body: Object, served: Served) -> Object:

@@ -29,11 +29,16 @@ TRUE = (
     "url('https://a@[::1]:80/').getHost() == '[::1]:80' && url('https://[::1]:80/').getHostname() == '::1'",
     "url('https://a:80/').getScheme() == 'https' && url('https://a/').getPort() == '' && !isURL('a/b')",
     "url('/a b?k=1&k=2').getEscapedPath() == '/a%20b' && url('/?k=1&k=2').getQuery() == {'k': ['1', '2']}",
+    "!format.dns1123Label().validate('a-1').hasValue() && format.dns1035Label().validate(('1')).hasValue()",
+    "format.dns1123Subdomain().validate('a-').hasValue() && !format.dns1123SubdomainPrefix().validate('a-').hasValue()",
+    "format.named('date').value().validate(')').value() == ['invalid date'] && !format.named('other').hasValue()",
+    "format.qualifiedName().validate('a/b') == optional.none() && format.labelValue().validate('a/b').hasValue()",
+    "[format.uri(), format.uuid(), format.byte(), format.datetime()].all(f, f.validate('?').hasValue())",
 )
 
 
 @pytest.mark.usefixtures("cleared")
-def test_lists_sets_quantities_addresses_and_urls(target: Target, ns: str) -> None:
+def test_lists_sets_quantities_addresses_urls_and_formats(target: Target, ns: str) -> None:
     rules = [{"rule": f"self == ({rule})"} for rule in TRUE]
     size = {"type": "string", "maxLength": 9, "x-kubernetes-validations": [{"rule": "quantity(self).isInteger()"}]}
     members = {"holds": {"type": "boolean", "x-kubernetes-validations": rules}, "size": size}

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from controlplane import build, kubernetes_version
-from support.targets import NAMESPACES, EmbeddedServer, Target, definition, embedded_target, real_target
+from support.targets import NAMESPACES, EmbeddedServer, Target, config_map, definition, embedded_target, real_target
 
 # kubectl is built with the real server.
 pytestmark = pytest.mark.server
@@ -204,3 +204,9 @@ def test_a_mistyped_group_or_kind_is_named(target: Target, group: str, kind: str
     body = {"apiVersion": f"{group}/v1", "kind": kind, "metadata": {"name": "one"}}
     said = target.kubectl("apply", "-f", "-", stdin=json.dumps(body), fails=True)
     assert f'no matches for kind "{kind}" in version "{group}/v1"' in said
+
+
+def test_the_items_of_a_list_are_applied(target: Target, ns: str) -> None:
+    body = {"apiVersion": "v1", "kind": "List", "items": [json.loads(gizmo(ns)), config_map("two", namespace=ns)]}
+    printed = target.kubectl("apply", "-f", "-", stdin=json.dumps(body))
+    assert printed.splitlines() == [f"gizmo.{GROUP}/one created", "configmap/two created"]

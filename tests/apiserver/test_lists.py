@@ -152,3 +152,13 @@ def test_a_collection_is_deleted_by_selector(target: Target, seven: str) -> None
     assert names(target.get(seven).ok()) == ["c0", "c2", "c4", "c6"]
     target.request("DELETE", seven).ok()
     assert target.get(seven).ok()["items"] == []
+
+
+def test_a_full_page_has_a_token_although_nothing_else_matches(target: Target, maps: str) -> None:
+    target.create(maps, config_map("a", labels={"chosen": "yes"})).ok()
+    target.create(maps, config_map("b")).ok()
+    query = {"labelSelector": "chosen", "limit": "1"}
+    token = target.get(maps, query=query).ok()["metadata"]["continue"]
+    assert not target.get(maps, query={**query, "continue": token}).ok()["items"]
+    by_name = target.get(maps, query={"fieldSelector": "metadata.name=a", "limit": "1"}).ok()
+    assert "continue" not in by_name["metadata"]

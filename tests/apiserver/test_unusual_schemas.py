@@ -6,16 +6,25 @@ from collections.abc import Iterator
 
 import pytest
 
-from support.targets import DEFINITIONS, Answer, Defined, Json, Target, definition
+from support.targets import DEFINITIONS, METADATA_LIST, Answer, Defined, Json, Target, definition
 
 TEXT = {"type": "string", "maxLength": 8}
 IMMUTABLE = {"x-kubernetes-validations": [{"rule": "self == oldSelf"}]}
+ANYTHING = {"x-kubernetes-preserve-unknown-fields": True}
+RESOURCE = {"type": "object", "x-kubernetes-embedded-resource": True, **ANYTHING}
+LIST = {"type": "array", "maxItems": 4, "items": TEXT}
+SET = {**LIST, "x-kubernetes-list-type": "set"}
+STATUS = {"type": "object", "properties": {"count": {"type": "integer", "format": "int32"}, "inner": RESOURCE}}
 COMMON = {
+    "at": {"type": "string", "format": "date-time"},
+    "box": {"type": "object", "required": ["a"], "properties": {"a": ANYTHING}},
+    "groups": {"type": "object", "additionalProperties": SET},
+    "rising": {"type": "integer", "x-kubernetes-validations": [{"rule": "self > oldSelf"}]},
     "note": TEXT,
     "word": {**TEXT, "pattern": r"^\w+$"},
     "choice": {"type": "string", "enum": ["x"], "nullable": True},
     "fixed": {**TEXT, **IMMUTABLE, "nullable": True},
-    "tags": {"type": "array", "maxItems": 4, "items": TEXT, "x-kubernetes-list-type": "set", **IMMUTABLE},
+    "tags": {**SET, **IMMUTABLE},
     "rows": {"type": "array", "items": {"type": "object", "properties": {"a": {**TEXT, "nullable": True}}}},
     "limits": {"type": "object", "properties": {"a": TEXT, "b": {**TEXT, "default": "b"}}},
 }
@@ -23,10 +32,11 @@ COMMON = {
 
 @pytest.fixture(scope="module")
 def kind(target: Target) -> Iterator[Defined]:
-    """Version v1, which is stored, has a field ``old``; v2 has ``new`` instead."""
-    [second] = definition("", {"type": "object", "properties": {**COMMON, "new": TEXT}})["spec"]["versions"]
-    versions = [{**second, "name": "v2", "storage": False}]
-    defined = target.define({"type": "object", "properties": {**COMMON, "old": TEXT}}, versions=versions)
+    """Version v1, which is stored, has a field ``old``; v2 has ``new``, a status subresource, and atomic ``names``."""
+    spec = {"type": "object", "properties": {**COMMON, "new": TEXT, "names": LIST}}
+    [second] = definition("", spec, name="v2", storage=False, subresources={"status": {}})["spec"]["versions"]
+    second["schema"]["openAPIV3Schema"]["properties"]["status"] = STATUS
+    defined = target.define({"type": "object", "properties": {**COMMON, "old": TEXT, "names": SET}}, versions=[second])
     yield defined
     defined.remove()
 
@@ -35,6 +45,18 @@ def apply(kind: Defined, ns: str, spec: Json, version: str = "v1", manager: str 
     return kind.target.patch(
         f"{kind.path(ns, version)}/a", kind.body("a", spec, version), "apply", fieldManager=manager
     )
+
+
+def merge(kind: Defined, ns: str, patch: Json, version: str = "v1") -> Answer:
+    return kind.target.patch(f"{kind.path(ns, version)}/a", patch, fieldManager="patcher")
+
+
+def owners(answer: Answer) -> Json:
+    return {entry["manager"]: entry["fieldsV1"] for entry in answer.ok()["metadata"]["managedFields"]}
+
+
+def version_of(answer: Answer) -> int:
+    return int(answer.ok()["metadata"]["resourceVersion"])
 
 
 def test_an_applier_is_the_same_through_every_version(kind: Defined, ns: str) -> None:
@@ -81,3 +103,107 @@ def test_a_merge_patch_drops_null_members_inside_lists(kind: Defined, ns: str) -
 def test_a_transition_rule_in_a_list_without_keys_is_refused(target: Target) -> None:
     body = definition("keyless.example.com", {"type": "array", "maxItems": 4, "items": {**TEXT, **IMMUTABLE}})
     assert "oldSelf cannot be used on the uncorrelatable portion" in target.create(DEFINITIONS, body).message
+
+
+def test_a_manager_loses_fields_by_the_schema_of_its_own_version(kind: Defined, ns: str) -> None:
+    apply(kind, ns, {"names": ["x", "y"]}).ok()
+    assert owners(merge(kind, ns, {"spec": {"names": ["y"]}}, "v2"))["one"] == {"f:spec": {"f:names": {'v:"y"': {}}}}
+
+
+def test_an_apply_keeps_owned_fields_by_the_schema_of_each_version(kind: Defined, ns: str) -> None:
+    apply(kind, ns, {"names": ["x"]}).ok()
+    apply(kind, ns, {"names": ["y"]}, manager="two").ok()
+    # The list survives in v1, and is then restored in v2, where it has no parts.
+    assert apply(kind, ns, {"note": "x"}, "v2").ok()["spec"] == {"names": ["x", "y"], "note": "x"}
+
+
+def test_an_applied_null_without_a_type_is_stored_but_not_shown(kind: Defined, ns: str) -> None:
+    applied = apply(kind, ns, {"box": {"a": None}})
+    assert applied.ok()["spec"] == {"box": {}}
+    assert version_of(applied) < version_of(merge(kind, ns, {})) == version_of(merge(kind, ns, {}))
+
+
+def test_an_applied_empty_list_of_finalizers_is_stored_but_not_shown(kind: Defined, ns: str) -> None:
+    body = kind.body("a", {"note": "x"}, metadata={"finalizers": []})
+    applied = kind.target.patch(f"{kind.path(ns)}/a", body, "apply", fieldManager="one")
+    assert "finalizers" not in applied.ok()["metadata"]
+    assert version_of(applied) < version_of(merge(kind, ns, {})) == version_of(merge(kind, ns, {}))
+
+
+def test_a_list_passes_for_a_string_with_a_format_but_cannot_be_managed(kind: Defined, ns: str) -> None:
+    apply(kind, ns, {"note": "x"}).ok()
+    assert owners(merge(kind, ns, {"spec": {"at": []}})).keys() == {"one"}
+    assert owners(merge(kind, ns, {"metadata": {"labels": {"a": "b"}}})).keys() == {"one"}
+    assert apply(kind, ns, {"note": "y"}).status == 500
+
+
+def test_a_transition_rule_applies_to_a_value_that_does_not_change(kind: Defined, ns: str) -> None:
+    apply(kind, ns, {"rising": 1}).ok()
+    assert merge(kind, ns, {}).causes == {("FieldValueInvalid", "spec.rising")}
+
+
+def test_the_path_of_a_duplicate_has_the_keys_of_maps_in_brackets(kind: Defined, ns: str) -> None:
+    refused = kind.target.create(kind.path(ns), kind.body("a", {"groups": {"k": ["x", "x"]}}))
+    assert refused.causes == {("FieldValueDuplicate", "spec.groups[k][1]")}
+
+
+def test_a_status_is_validated_from_its_own_root_and_without_embedded_resources(kind: Defined, ns: str) -> None:
+    apply(kind, ns, {"note": "x"}, "v2").ok()
+    path = f"{kind.path(ns, 'v2')}/a/status"
+    assert kind.target.patch(path, {"status": {"count": 2**31}}).causes == {("FieldValueInvalid", "status")}
+    kind.target.patch(path, {"status": {"inner": {}}}).ok()
+    assert ("FieldValueRequired", "status.inner.kind") in merge(kind, ns, {}, "v2").causes
+
+
+def test_the_first_apply_gives_the_deletion_timestamp_an_owner(kind: Defined, ns: str) -> None:
+    apply(kind, ns, {"note": "x"}).ok()
+    merge(kind, ns, {"metadata": {"finalizers": ["example.com/a"], "managedFields": [{}]}}).ok()
+    kind.target.delete(f"{kind.path(ns)}/a").ok()
+    applied = apply(kind, ns, {"note": "x"})
+    merge(kind, ns, {"metadata": {"finalizers": None}}).ok()
+    assert "f:deletionTimestamp" in owners(applied)["before-first-apply"]["f:metadata"]
+
+
+def test_the_time_of_a_manager_is_that_of_its_last_change(kind: Defined, ns: str) -> None:
+    past = "2001-01-01T00:00:00Z"
+
+    def renewed(answer: Answer) -> set[str]:
+        return {entry["manager"] for entry in answer.ok()["metadata"]["managedFields"] if entry["time"] != past}
+
+    apply(kind, ns, {"note": "x"}).ok()
+    entries = merge(kind, ns, {"spec": {"word": "x"}}).ok()["metadata"]["managedFields"]
+    merge(kind, ns, {"metadata": {"managedFields": [{**entry, "time": past} for entry in entries]}}).ok()
+    assert not renewed(apply(kind, ns, {"note": "x"}))
+    assert renewed(apply(kind, ns, {"note": "y"})) == {"one"}
+    assert renewed(merge(kind, ns, {"spec": {"word": "y"}})) == {"one", "patcher"}
+
+
+def test_generate_name_can_be_removed(kind: Defined, ns: str) -> None:
+    kind.target.create(kind.path(ns), kind.body("a", metadata={"generateName": "a-"})).ok()
+    assert "generateName" not in merge(kind, ns, {"metadata": {"generateName": None}}).ok()["metadata"]
+
+
+def test_one_custom_resource_cannot_be_read_as_a_list(kind: Defined, ns: str) -> None:
+    apply(kind, ns, {"note": "x"}).ok()
+    assert kind.target.get(f"{kind.path(ns)}/a", accept=METADATA_LIST).status == 500
+
+
+@pytest.mark.parametrize(
+    ("schema", "status"),
+    [
+        pytest.param({"type": "object", "additionalProperties": {**TEXT, "default": 1}}, 201, id="inside a map"),
+        pytest.param({**SET, "default": ["x", "x"]}, 201, id="duplicates"),
+        pytest.param({"x-kubernetes-int-or-string": True, "default": []}, 201, id="int-or-string"),
+        pytest.param({"x-kubernetes-int-or-string": True, "default": [], **IMMUTABLE}, 422, id="read by a rule"),
+        pytest.param({**RESOURCE, "default": {"kind": 1}}, 422, id="embedded resource"),
+        pytest.param({**TEXT, "default": "x", "x-kubernetes-validations": [{"rule": "self != 'x'"}]}, 422, id="rule"),
+    ],
+)
+def test_only_some_invalid_defaults_are_refused(target: Target, schema: Json, status: int) -> None:
+    assert target.create(DEFINITIONS, definition("defaults.example.com", schema), dryRun="All").status == status
+
+
+@pytest.mark.parametrize("schema", [ANYTHING, {**LIST, "items": ANYTHING}])
+def test_a_rule_on_a_field_without_a_type_is_refused(target: Target, schema: Json) -> None:
+    refused = target.create(DEFINITIONS, definition("untyped.example.com", {**schema, **IMMUTABLE}))
+    assert "unable to convert structural schema to CEL" in refused.message

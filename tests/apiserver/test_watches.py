@@ -121,6 +121,11 @@ def test_a_watch_ends_after_its_time(target: Target, maps: str) -> None:
     assert 0.5 < time.monotonic() - began < 8
 
 
+def test_a_watch_with_a_negative_timeout_ends_at_once(target: Target, maps: str) -> None:
+    with target.watch(maps, resourceVersion=version_of(target, maps), timeoutSeconds="-1") as events:
+        assert (events.status, events.next()) == (200, None)
+
+
 def test_the_future_is_waited_for_in_silence(target: Target, maps: str) -> None:
     version = str(int(version_of(target, maps)) + 10**9)
     with target.watch(maps, resourceVersion=version, timeoutSeconds="1") as events:

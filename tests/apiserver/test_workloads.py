@@ -169,7 +169,7 @@ def test_a_scale_is_applied_by_a_manager_of_its_own(target: Target, deployments:
     assert applied["spec"] == {"replicas": 2}
     records = target.get(f"{deployments}/d").ok()["metadata"]["managedFields"]
     [mine] = [each for each in records if each["manager"] == "m"]
-    assert (mine["operation"], mine["subresource"]) == ("Apply", "scale")
+    assert (mine["operation"], mine["subresource"], mine["apiVersion"]) == ("Apply", "scale", "apps/v1")
     assert mine["fieldsV1"] == {"f:spec": {"f:replicas": {}}}
 
 

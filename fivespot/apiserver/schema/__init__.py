@@ -2,6 +2,7 @@
 
 from .cel_rules import check_rules
 from .defaults import apply_defaults, drop_nulls, prune
+from .list_types import list_problems
 from .node import Node, compile_schema
 from .props import decode_schema
 from .structural import ROOT, schema_problems, schema_warnings
@@ -18,6 +19,7 @@ __all__ = [
     "decode_schema",
     "drop_nulls",
     "is_blocking",
+    "list_problems",
     "prune",
     "schema_problems",
     "schema_warnings",

@@ -6,6 +6,7 @@ from functools import lru_cache
 from importlib import import_module
 from typing import Any, Final
 
+from .cel_formats import FORMAT_FUNCTIONS, with_optionals
 from .cel_library import FUNCTIONS
 from .cel_types import TYPE_FUNCTIONS
 
@@ -71,7 +72,7 @@ def compile_expression(
     """
     try:
         text = _OPTIONAL_OLD.format(expression) if optional_old else expression
-        return Program(_environment(own, variables).compile(text))
+        return Program(_environment(own, variables).compile(with_optionals(text)))
     except (RuntimeError, ValueError, TypeError) as error:
         raise CelError(_words(error)) from None
 
@@ -114,7 +115,7 @@ def _type_of(kinds: Any, text: str) -> Any:
 
 def _declarations(cel: Any) -> list[Any]:
     declared: dict[str, list[Any]] = {}
-    for number, function in enumerate((*FUNCTIONS, *TYPE_FUNCTIONS)):
+    for number, function in enumerate((*FUNCTIONS, *TYPE_FUNCTIONS, *FORMAT_FUNCTIONS)):
         overload = cel.Overload(
             f"kubernetes_{function.name}_{number}",
             getattr(cel.Type, function.returns),

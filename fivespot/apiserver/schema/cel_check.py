@@ -48,6 +48,12 @@ class _Typed:
 
 def rule_problems(node: Node, path: str) -> list[FieldCause]:
     """Validate the rules of one level of a schema."""
+    if node.rules and not _has_type(node):
+        words = (
+            "Internal error: internal error: failed to construct type information for x-kubernetes-validations rules: "
+            "unable to convert structural schema to CEL declarations"
+        )
+        return [FieldCause(f"{path}.x-kubernetes-validations", "InternalError", words)]
     causes: list[FieldCause] = []
     for number, rule in enumerate(node.rules):
         where = f"{path}.x-kubernetes-validations[{number}]"
@@ -62,6 +68,13 @@ def rule_problems(node: Node, path: str) -> list[FieldCause]:
             words = f"Invalid value: {_go_rule(rule)}: messageExpression compilation failed: {problem}"
             causes.append(FieldCause(f"{where}.messageExpression", "FieldValueInvalid", words))
     return causes
+
+
+def _has_type(node: Node) -> bool:
+    """Whether CEL has a type for a level; lists and maps need one for their content."""
+    # ``additionalProperties: true`` is no schema of the content.
+    content = node.items or (node.additional if node.additional and node.additional.raw else None)
+    return node.int_or_string or (bool(node.type) and (content is None or _has_type(content)))
 
 
 def _text_problems(rule: ValidationRule, node: Node, where: str) -> list[FieldCause]:

@@ -25,8 +25,8 @@ _OLD: Final = re.compile(r"\boldSelf\b(?:\.\??(\w+))?")
 def check_rules(value: Any, node: Node, path: str, old: Any = ABSENT) -> list[FieldCause]:
     """Evaluate the rules of a schema on a valid object.
 
-    :param old: the value before; rules that name ``oldSelf`` are skipped without one, and unchanged values are not
-        checked again (KEP-4008).
+    :param old: the value before; rules that name ``oldSelf`` are skipped without one, and are the only ones
+        that apply to unchanged values (KEP-4008).
     """
     causes: list[FieldCause] = []
     _walk(value, node, path, old, causes)
@@ -34,10 +34,14 @@ def check_rules(value: Any, node: Node, path: str, old: Any = ABSENT) -> list[Fi
 
 
 def _walk(value: Any, node: Node, path: str, old: Any, causes: list[FieldCause]) -> None:
-    if not node.ruled or value is None or (old is not ABSENT and json_equal(old, value)):
+    if not node.ruled or value is None:
+        return
+    unchanged = old is not ABSENT and (old is value or json_equal(old, value))
+    if unchanged and not node.transitional:
         return
     for rule in node.rules:
-        _apply(rule, value, node, path, ABSENT if old is None else old, causes)
+        if not unchanged or rule.transition:
+            _apply(rule, value, node, path, ABSENT if old is None else old, causes)
     for member, inner, where, before in _members(value, node, path, old):
         _walk(member, inner, where, before, causes)
 
@@ -48,8 +52,7 @@ def _members(value: Any, node: Node, path: str, old: Any) -> Iterator[tuple[Any,
         for name in sorted(value):
             inner = node.child(name)
             if inner is not None and inner.ruled:
-                where = f"{path}.{name}".removeprefix(".") if name in node.properties else f"{path}[{name}]"
-                yield value[name], inner, where, before.get(name, ABSENT)
+                yield value[name], inner, node.member_path(path, name), before.get(name, ABSENT)
     elif isinstance(value, list) and node.items is not None:
         known = lists_alike(node, old) or {}
         for number, item in enumerate(value):
@@ -59,6 +62,9 @@ def _members(value: Any, node: Node, path: str, old: Any) -> Iterator[tuple[Any,
 def _apply(rule: ValidationRule, value: Any, node: Node, path: str, old: Any, causes: list[FieldCause]) -> None:
     present = old is not ABSENT
     if rule.transition and not present and not rule.optional_old_self:
+        return
+    if node.int_or_string and type(value) not in {int, str}:
+        causes.append(_cause(rule, value, path, "invalid data, expected a string or an integer"))
         return
     if _held(rule, value, node, old):
         return

@@ -52,11 +52,8 @@ def _join(path: str, name: str) -> str:
     return f"{path}.{name}" if path else name
 
 
-def drop_nulls(value: Any, node: Node, *, keep_typed: bool = False) -> None:
-    """Remove members that are null, although they are neither nullable nor have a default, in place.
-
-    :param keep_typed: leave those that validation will refuse.
-    """
+def drop_nulls(value: Any, node: Node) -> None:
+    """Remove members that are null, although they are neither nullable nor have a default, in place."""
     if isinstance(value, dict):
         for name in list(value):
             inner = node.child(name)
@@ -64,17 +61,13 @@ def drop_nulls(value: Any, node: Node, *, keep_typed: bool = False) -> None:
                 continue
             member = value[name]
             if member is None:
-                if (
-                    not inner.nullable
-                    and inner.default is None
-                    and not (keep_typed and (inner.type or inner.int_or_string))
-                ):
+                if not inner.nullable and inner.default is None:
                     del value[name]
             elif isinstance(member, dict | list):
-                drop_nulls(member, inner, keep_typed=keep_typed)
+                drop_nulls(member, inner)
     elif isinstance(value, list) and node.items is not None:
         for member in value:
-            drop_nulls(member, node.items, keep_typed=keep_typed)
+            drop_nulls(member, node.items)
 
 
 def apply_defaults(value: Any, node: Node) -> None:

@@ -9,6 +9,8 @@ from typing import Any, Final, TypeAlias
 
 from fivespot.apiserver.json_codec import encode_json
 
+from .formats import FORMATS
+
 __all__ = ["Node", "ValidationRule", "cel_name", "compile_schema", "go_pattern"]
 
 PythonType: TypeAlias = type[Any]
@@ -42,6 +44,9 @@ class Node:
     :param default: encoded, so that every object gets a copy of its own; None when there is no default.
     :param defaults: whether this level or one below has a default.
     :param ruled: whether this level or one below has CEL rules.
+    :param transitional: whether this level or one below has transition rules.
+    :param associative: whether this level or one below is a set or a list with keys.
+    :param takes_lists: a list passes the check of the type, as for strings with a format in custom resources.
     :param plain: whether values of this level need no conversion for CEL.
     :param embeds: whether this level or one below is an embedded resource.
     :param scalar: the Python type whose every value is valid here; None when values need checks.
@@ -73,6 +78,9 @@ class Node:
     negated: Node | None = None
     defaults: bool = False
     ruled: bool = False
+    transitional: bool = False
+    associative: bool = False
+    takes_lists: bool = False
     plain: bool = False
     embeds: bool = False
     scalar: PythonType | None = None
@@ -88,6 +96,12 @@ class Node:
     def child(self, name: str) -> Node | None:
         """The schema of a member, None when it has none."""
         return self.properties.get(name) or self.additional
+
+    def member_path(self, path: str, name: str) -> str:
+        """Extend the path of a value by a member: ``a.b`` for a named field, ``a[b]`` for an entry of a map."""
+        if name not in self.properties:
+            return f"{path}[{name}]"
+        return f"{path}.{name}" if path else name
 
     @property
     def open(self) -> bool:
@@ -138,9 +152,10 @@ _LIMITS: Final = (
 )  # fmt: skip
 
 
-def compile_schema(raw: Mapping[str, Any]) -> Node:
+def compile_schema(raw: Mapping[str, Any], *, custom: bool = False) -> Node:
     """Compile a structural OpenAPI v3 schema.
 
+    :param custom: it describes a custom resource, not a Go type.
     :raises ValueError: a pattern is invalid.
     """
     additional = raw.get("additionalProperties")
@@ -151,10 +166,12 @@ def compile_schema(raw: Mapping[str, Any]) -> Node:
         preserve=bool(raw.get("x-kubernetes-preserve-unknown-fields")),
         embedded=bool(raw.get("x-kubernetes-embedded-resource")),
         int_or_string=bool(raw.get("x-kubernetes-int-or-string")),
-        properties={name: compile_schema(inner) for name, inner in (raw.get("properties") or {}).items()},
-        additional=_additional(additional),
+        properties={
+            name: compile_schema(inner, custom=custom) for name, inner in (raw.get("properties") or {}).items()
+        },
+        additional=_additional(additional, custom=custom),
         closed=additional is False,
-        items=compile_schema(raw["items"]) if isinstance(raw.get("items"), Mapping) else None,
+        items=compile_schema(raw["items"], custom=custom) if isinstance(raw.get("items"), Mapping) else None,
         required=tuple(raw.get("required") or ()),
         default=encode_json(raw["default"]) if raw.get("default") is not None else None,
         enum=tuple(raw.get("enum") or ()),
@@ -174,6 +191,9 @@ def compile_schema(raw: Mapping[str, Any]) -> Node:
     node.defaults = node.default is not None or any(inner.defaults for inner in below)
     node.embeds = node.embedded or any(inner.embeds for inner in below)
     node.ruled = bool(node.rules) or any(inner.ruled for inner in below)
+    node.transitional = any(rule.transition for rule in node.rules) or any(inner.transitional for inner in below)
+    node.associative = node.list_type in {"set", "map"} or any(inner.associative for inner in below)
+    node.takes_lists = custom and node.type == "string" and node.format in FORMATS
     node.plain = (
         node.type not in {"number", ""}
         and not node.preserve
@@ -190,9 +210,9 @@ def compile_schema(raw: Mapping[str, Any]) -> Node:
 _SCALARS: Final[Mapping[str, PythonType]] = {"string": str, "boolean": bool}
 
 
-def _additional(raw: Any) -> Node | None:
+def _additional(raw: Any, *, custom: bool) -> Node | None:
     if isinstance(raw, Mapping):
-        return compile_schema(raw)
+        return compile_schema(raw, custom=custom)
     return Node(raw={}, preserve=True) if raw is True else None
 
 

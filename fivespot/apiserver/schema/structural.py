@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Mapping
 from typing import Any, Final
 
 from fivespot.apiserver.status import FieldCause
 
 from .cel_check import rule_problems
-from .defaults import prune
 from .formats import is_format
 from .node import Node, compile_schema, go_pattern
-from .validation import format_value, validate
+from .validation import format_value
 
 __all__ = ["ROOT", "schema_problems", "schema_warnings"]
 
@@ -31,7 +29,7 @@ _INT_OR_STRING: Final = [{"type": "integer"}, {"type": "string"}]
 
 
 def schema_problems(raw: Raw, path: str = ROOT) -> list[FieldCause]:
-    """Validate a schema as kube-apiserver does."""
+    """Validate a schema as kube-apiserver does, except for the values of its defaults."""
     found: list[FieldCause] = []
     if _has_schema_member(raw):
         return [_cause(path, "FieldValueInvalid", "$schema is not supported")]
@@ -296,42 +294,26 @@ def _inside(raw: Raw, path: str, found: list[FieldCause]) -> None:
 
 
 def _compiled(raw: Raw, path: str, found: list[FieldCause]) -> None:
-    """Validate defaults and rules of a schema that is structural."""
+    """Validate the rules of a schema that is structural."""
     node = compile_schema(raw)
     # Rules at the root see the type and metadata, as those of embedded resources do.
     node.embedded = True
     if raw.get("default") is not None:
         found += [_cause(f"{path}.default.{name}", "FieldValueRequired", "") for name in ("apiVersion", "kind")]
-    _values(raw, node, path, found)
+    _rules(node, path, found)
 
 
-def _values(raw: Raw, node: Node, path: str, found: list[FieldCause], keyless: str = "") -> None:
+def _rules(node: Node, path: str, found: list[FieldCause], keyless: str = "") -> None:
     """Validate one level and those below; ``keyless`` is a list above in which an item has no old value."""
     for number, rule in enumerate(node.rules):
         if keyless and rule.transition:
             words = f"oldSelf cannot be used on the uncorrelatable portion of the schema within {keyless}"
             where = f"{path}.x-kubernetes-validations[{number}].rule"
             found.append(_cause(where, "FieldValueInvalid", f"{format_value(rule.rule)}: {words}"))
-    if raw.get("default") is not None:
-        found.extend(_default_problems(raw["default"], node, f"{path}.default"))
     found.extend(rule_problems(node, path))
     for name, inner in node.properties.items():
-        _values(inner.raw, inner, f"{path}.properties[{name}]", found, keyless)
+        _rules(inner, f"{path}.properties[{name}]", found, keyless)
     if node.additional is not None:
-        _values(node.additional.raw, node.additional, f"{path}.additionalProperties", found, keyless)
+        _rules(node.additional, f"{path}.additionalProperties", found, keyless)
     if node.items is not None:
-        _values(
-            node.items.raw, node.items, f"{path}.items", found, keyless or ("" if node.list_type == "map" else path)
-        )
-
-
-def _default_problems(default: Any, node: Node, path: str) -> list[FieldCause]:
-    unknown: list[str] = []
-    prune(copy.deepcopy(default), node, "", unknown)
-    causes = [
-        FieldCause(path if cause.field == "<nil>" else cause.field, cause.reason, cause.message)
-        for cause in validate(default, node, path)
-    ]
-    if unknown:
-        causes.append(_cause(path, "FieldValueInvalid", f"{format_value(default)}: must not have unknown fields"))
-    return causes
+        _rules(node.items, f"{path}.items", found, keyless or ("" if node.list_type == "map" else path))

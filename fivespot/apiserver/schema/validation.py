@@ -105,7 +105,7 @@ def _fits(value: Any, found: str, node: Node) -> bool:
         return found == "string" or (found == "integer" and _is_int64(value))
     if not node.type or found == node.type:
         return found != "integer" or node.type != "integer" or _is_int64(value)
-    return node.type == "number" and found == "integer"
+    return node.takes_lists if found == "array" else node.type == "number" and found == "integer"
 
 
 def _is_int64(value: int) -> bool:
@@ -234,50 +234,25 @@ def _check_array(value: list[Any], node: Node, path: str, old: Any, causes: list
     if node.items is not None:
         before = lists_alike(node, old)
         for number, member in enumerate(value):
-            inner = ABSENT if before is None else before.get(_identity(node, member), ABSENT)
+            inner = ABSENT if before is None else before.get(identity(node, member), ABSENT)
             _check(member, node.items, f"{path}[{number}]", inner, causes)
-    if node.list_type in {"set", "map"}:
-        _check_unique(value, node, path, causes)
 
 
 def lists_alike(node: Node, old: Any) -> dict[str, Any] | None:
     """The items of the old list by key; None when the list has no keys."""
     if node.list_type != "map" or not isinstance(old, list):
         return None
-    return {_identity(node, item): item for item in old}
+    return {identity(node, item): item for item in old}
 
 
-def _identity(node: Node, item: Any) -> str:
+def identity(node: Node, item: Any) -> str:
+    """Return the key by which an item of a list is found in another state of that list."""
     if node.list_type == "map" and isinstance(item, dict):
         if len(node.list_keys) == 1 and type(named := item.get(node.list_keys[0])) is str:
             # The common case; other keys are JSON and begin with a brace.
             return f"={named}"
         return format_value({key: item.get(key) for key in node.list_keys})
     return format_value(item)
-
-
-identity = _identity
-
-
-def _check_unique(value: list[Any], node: Node, path: str, causes: list[FieldCause]) -> None:
-    for number, item in enumerate(value if node.list_type == "map" else ()):
-        if not isinstance(item, dict | None):
-            words = f"Invalid value: {format_value(item)}: must be an object for an array of list-type map"
-            causes.append(FieldCause(f"{path}[{number}]", "FieldValueInvalid", words))
-            return
-    if len({_identity(node, item) for item in value}) == len(value):
-        return
-    seen: set[str] = set()
-    reported: set[str] = set()
-    for number, item in enumerate(value):
-        if node.list_type == "map":
-            key = format_value({name: item[name] for name in node.list_keys if name in (item or ())})
-        else:
-            key = format_value(item)
-        if key in seen and key not in reported:
-            causes.append(FieldCause(f"{path}[{number}]", "FieldValueDuplicate", f"Duplicate value: {key}"))
-            reported.add(key)
-        seen.add(key)
 
 
 def _check_junctions(value: Any, node: Node, path: str, causes: list[FieldCause]) -> None:

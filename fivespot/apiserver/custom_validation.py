@@ -1,0 +1,84 @@
+"""Validation of custom resources, and of the defaults in their schemas."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from .embedded import embedded_problems
+from .kinds import Object, content_of
+from .schema import ABSENT, BLOCKED, Node, check_rules, compile_schema, is_blocking, list_problems, prune, validate
+from .schema.validation import format_value
+from .status import FieldCause
+
+__all__ = ["custom_problems", "default_problems"]
+
+
+def custom_problems(new: Object, old: Object | None, node: Node, subresource: str) -> list[FieldCause]:
+    """Validate a write of a custom resource, without its metadata."""
+    body = content_of(new)
+    before: Any = ABSENT if old is None else content_of(old)
+    causes = validate(body, node, "", before)
+    if subresource == "status":
+        # kube-apiserver does not check embedded resources here.
+        causes = _rooted(causes, "status")
+    else:
+        causes += embedded_problems(body, node, "")
+    causes += list_problems(body, node, before)
+    if not node.ruled:
+        return causes
+    if is_blocking(causes):
+        return [*causes, BLOCKED]
+    return causes + check_rules(_ruled(new), node, "", ABSENT if old is None else _ruled(old))
+
+
+def default_problems(schema: Mapping[str, Any], path: str) -> list[FieldCause]:
+    """Validate the defaults below the root of a structural schema; kube-apiserver skips those inside maps."""
+    levels = {f"{path}.properties[{name}]": inner for name, inner in (schema.get("properties") or {}).items()}
+    if schema.get("items"):
+        levels[f"{path}.items"] = schema["items"]
+    causes = []
+    for where, inner in levels.items():
+        if inner.get("default") is not None:
+            causes += _check_default(inner["default"], compile_schema(inner, custom=True), f"{where}.default")
+        causes += default_problems(inner, where)
+    return causes
+
+
+def _check_default(default: Any, node: Node, path: str) -> list[FieldCause]:
+    causes = (
+        embedded_problems(default, node, path)
+        or _rooted(validate(default, _without_int_or_string(node), path), path)
+        or check_rules(default, node, path, default)
+        or check_rules(default, node, path)
+    )
+    unknown: list[str] = []
+    prune(copy.deepcopy(default), node, "", unknown)
+    if unknown:
+        words = f"Invalid value: {format_value(default)}: must not have unknown fields"
+        causes.append(FieldCause(path, "FieldValueInvalid", words))
+    return causes
+
+
+def _without_int_or_string(node: Node) -> Node:
+    """Return the schema that defaults are checked against, in which an int-or-string has no type."""
+    return replace(
+        node,
+        int_or_string=False,
+        properties={name: _without_int_or_string(inner) for name, inner in node.properties.items()},
+        additional=node.additional and _without_int_or_string(node.additional),
+        items=node.items and _without_int_or_string(node.items),
+    )
+
+
+def _rooted(causes: list[FieldCause], path: str) -> list[FieldCause]:
+    """Give the causes without a field the path at which the validation began."""
+    return [FieldCause(path, each.reason, each.message) if each.field == "<nil>" else each for each in causes]
+
+
+def _ruled(body: Object) -> Object:
+    """The object as rules at the root see it: of metadata only the name and generateName."""
+    metadata = {name: body["metadata"][name] for name in ("name", "generateName") if name in body["metadata"]}
+    return {**body, "metadata": metadata}
