@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-from dataclasses import replace
 from typing import Any, Final
 
 from support.targets import DEFINITIONS
@@ -13,8 +12,7 @@ from .transcripts import Entry
 
 __all__ = ["difference", "known_difference", "plain"]
 
-_LIST_FOR_FORMAT: Final = re.compile('must be of type (ipv4|date-time): "array"')
-_UNUSUAL_DEFAULT: Final = re.compile(r"\.default\S*(\.kind: Required| in body must be of type integer,string)")
+_COST: Final = re.compile("exceeds budget|exceeding cost limit")
 _VOLATILE: Final = frozenset({"uid", "resourceVersion", "time", "creationTimestamp", "message", "namespace"})
 
 
@@ -45,35 +43,30 @@ def difference(embedded: Entry, real: Entry) -> str:
 def known_difference(embedded: Entry, real: Entry) -> str:
     """Return the row of "Known differences" in ``docs/apiserver.md`` that explains a difference; "" if none does."""
     if real.call.method == "WATCH":
-        return "a write that changes only the stored form" if plain(embedded.body) == _changes(real.body) else ""
-    message = real.body.get("message", "")
-    if (embedded.status, message) == (406, "content is not a list"):
-        return "one custom resource as `PartialObjectMetadataList`"
-    if embedded.status == 422 and _LIST_FOR_FORMAT.search(embedded.body["message"]):
-        return "a list for a string with a format"
-    if embedded.status == 201 and "unable to convert structural schema to CEL" in message:
-        return "a CEL rule on a field without a type"
-    if real.call.path == DEFINITIONS and _UNUSUAL_DEFAULT.search(message or embedded.body.get("message", "")):
-        return "invalid defaults of embedded resources and of int-or-string fields"
-    if "Duplicate value" in message or "array of list-type map" in message:
-        dotted = json.loads(re.sub(r"\[([a-z]+)\]", r".\1", json.dumps(real.body)))
-        if not difference(embedded, replace(real, body=dotted)):
-            return "the path of a duplicate in a list inside a map"
-    if embedded.status == 201 and "cost exceeds budget" in message:
-        return "a definition whose CEL rules could cost too much"
+        return "a write that changes only a time in `managedFields`" if _same_changes(embedded.body, real.body) else ""
+    if real.call.path == DEFINITIONS and (embedded.status, real.status) == (201, 422):
+        costs = all(_COST.search(cause["message"]) for cause in real.body["details"]["causes"])
+        return "a definition whose CEL rules could cost too much" if costs else ""
     return ""
 
 
-def _changes(events: list[Any]) -> list[Any]:
-    """Leave out the events in which an object is modified to what it was."""
+def _same_changes(embedded: list[Any], real: list[Any]) -> bool:
+    """Whether the real server's events are the embedded one's, plus some that only move a manager's time."""
+    expected = plain(embedded)
     last: dict[str, Any] = {}
-    kept = []
-    for event in plain(events):
-        name = event["object"]["metadata"]["name"]
-        if event["type"] != "MODIFIED" or event["object"] != last[name]:
-            kept.append(event)
-        last[name] = event["object"]
-    return kept
+    for event in real:
+        new = event["object"]
+        old = last.get(new["metadata"]["name"])
+        if expected[:1] == [plain(event)]:
+            del expected[0]
+        elif event["type"] != "MODIFIED" or plain(old) != plain(new) or _times(old) == _times(new):
+            return False
+        last[new["metadata"]["name"]] = new
+    return not expected
+
+
+def _times(body: Any) -> list[str | None]:
+    return [entry.get("time") for entry in body["metadata"].get("managedFields", ())]
 
 
 def _first(embedded: Any, real: Any, path: str) -> str:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import sys
 import tempfile
 import time
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -14,7 +16,7 @@ from proofs.proof import Budget, Result, table
 from support.targets import EmbeddedServer, Target, embedded_target, real_target
 
 from .differences import difference, known_difference
-from .transcripts import transcripts
+from .transcripts import Entry, transcripts
 
 __all__ = ["Tally", "comparison"]
 
@@ -35,9 +37,12 @@ class Tally:
     failures: list[str] = field(default_factory=list)
 
     def compare(self, embedded: Target, real: Target, seed: int, sequences: int) -> None:
-        """Add one kind. A sequence ends at a write that differs, since the objects may differ from there on."""
-        both = zip(transcripts(embedded, seed, sequences), transcripts(real, seed, sequences), strict=False)
-        for pair in both:
+        """Add one kind."""
+        self.add(seed, transcripts(embedded, seed, sequences), transcripts(real, seed, sequences))
+
+    def add(self, seed: int, embedded: list[list[Entry]], real: list[list[Entry]]) -> None:
+        """Count transcripts. A sequence ends at a write that differs, since the objects may differ from there on."""
+        for pair in zip(embedded, real, strict=False):
             for step, (ours, theirs) in enumerate(zip(*pair, strict=True)):
                 if not (found := difference(ours, theirs)):
                     self.equal[theirs.status] += 1
@@ -57,13 +62,19 @@ def comparison(budget: Budget) -> Result:
         ControlPlane(install_crds=False, audit=False, controller_manager=False) as plane,
         tempfile.TemporaryDirectory() as folder,
         EmbeddedServer(Path(folder)) as server,
-        closing(embedded_target(server, "")) as embedded,
-        closing(real_target(plane)) as real,
+        ThreadPoolExecutor(2 * budget.jobs) as pool,
     ):
+        targets = embedded_target(server, ""), real_target(plane)
         end = time.monotonic() + budget.seconds
         while tally.equal.total() < _GOAL and time.monotonic() < end:
-            tally.compare(embedded, real, seed, _SEQUENCES)
-            seed += 1
+            seeds = range(seed, seed + budget.jobs)
+            runs = {each: [pool.submit(_record, target, each) for target in targets] for each in seeds}
+            for each, (embedded, real) in runs.items():
+                tally.add(each, embedded.result(), real.result())
+            seed = seeds.stop
+            sys.stderr.write(f"{tally.equal.total()} equal; {'; '.join(tally.failures[-3:]) or 'no failure'}\n")
+    if tally.equal.total() < _GOAL:
+        tally.failures.append(f"the time was over before {_GOAL:,} exchanges were equal")
     facts = [
         ("Random kinds", f"{seed - budget.seed}, against Kubernetes {plane.version}"),
         ("Equal exchanges", str(tally.equal.total())),
@@ -72,3 +83,8 @@ def comparison(budget: Budget) -> Result:
     ]
     known = table(("Difference", "Exchanges"), tally.known.most_common()) if tally.known else ""
     return Result(facts, tally.failures, {"Known differences": known})
+
+
+def _record(target: Target, seed: int) -> list[list[Entry]]:
+    with closing(target):
+        return transcripts(target, seed, _SEQUENCES)
