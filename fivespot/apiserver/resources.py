@@ -13,7 +13,7 @@ from .decode import convert_object, read_object
 from .delete import Deleter
 from .json_codec import encode_json, json_equal
 from .kinds import Served, ServedKind, content_of
-from .managed_fields import Owner, ignored_parts, schemas_of, version_misfit, with_metadata
+from .managed_fields import Owner, ignored_parts, schemas_of, version_misfit, with_metadata, without_managed_fields
 from .messages import ApiRequest, ApiResponse, json_response, text_response
 from .metadata import EMPTY, decode_metadata
 from .names import no_name
@@ -255,6 +255,8 @@ class Resources:
             merged = apply_configuration(
                 old, config, schemas_of(kind), owner, now, force=options.force, ignored=ignored
             )
+            if json_equal(without_managed_fields(merged), without_managed_fields(old)):
+                return merged  # not even the defaults of this version are set
             emptied = {name: value for name, value in merged["metadata"].items() if name in EMPTY and not value}
             body = convert_object(merged, kind, served, "Ignore", applied=True).body
             body["metadata"] |= emptied

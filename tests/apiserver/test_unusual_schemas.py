@@ -19,6 +19,7 @@ COMMON = {
     "at": {"type": "string", "format": "date-time"},
     "box": {"type": "object", "required": ["a"], "properties": {"a": ANYTHING}},
     "groups": {"type": "object", "additionalProperties": SET},
+    "options": {"type": "object", **ANYTHING},
     "rising": {"type": "integer", "x-kubernetes-validations": [{"rule": "self > oldSelf"}]},
     "note": TEXT,
     "word": {**TEXT, "pattern": r"^\w+$"},
@@ -32,8 +33,8 @@ COMMON = {
 
 @pytest.fixture(scope="module")
 def kind(target: Target) -> Iterator[Defined]:
-    """Version v1, which is stored, has a field ``old``; v2 has ``new``, a status subresource, and atomic ``names``."""
-    spec = {"type": "object", "properties": {**COMMON, "new": TEXT, "names": LIST}}
+    """Version v1, which is stored, has a field ``old``; v2 has ``new``, a status subresource, and other schemas."""
+    spec = {"type": "object", "properties": {**COMMON, "new": TEXT, "names": LIST, "options": COMMON["limits"]}}
     [second] = definition("", spec, name="v2", storage=False, subresources={"status": {}})["spec"]["versions"]
     second["schema"]["openAPIV3Schema"]["properties"]["status"] = STATUS
     defined = target.define({"type": "object", "properties": {**COMMON, "old": TEXT, "names": SET}}, versions=[second])
@@ -207,3 +208,9 @@ def test_only_some_invalid_defaults_are_refused(target: Target, schema: Json, st
 def test_a_rule_on_a_field_without_a_type_is_refused(target: Target, schema: Json) -> None:
     refused = target.create(DEFINITIONS, definition("untyped.example.com", {**schema, **IMMUTABLE}))
     assert "unable to convert structural schema to CEL" in refused.message
+
+
+def test_an_apply_that_changes_nothing_sets_no_default_of_its_version(kind: Defined, ns: str) -> None:
+    apply(kind, ns, {"options": {}}).ok()
+    assert apply(kind, ns, {"options": {}}, "v2").ok()["spec"] == {"options": {}}
+    assert apply(kind, ns, {"options": {}, "note": "x"}, "v2").ok()["spec"]["options"] == {"b": "b"}

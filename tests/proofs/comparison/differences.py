@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import json
 import re
+from dataclasses import replace
 from typing import Any, Final
 
-from support.targets import DEFINITIONS
+from support.targets import CONTENT, DEFINITIONS
 
 from .transcripts import Entry
 
@@ -47,6 +48,10 @@ def known_difference(embedded: Entry, real: Entry) -> str:
     if real.call.path == DEFINITIONS and (embedded.status, real.status) == (201, 422):
         costs = all(_COST.search(cause["message"]) for cause in real.body["details"]["causes"])
         return "a definition whose CEL rules could cost too much" if costs else ""
+    if real.call.content == CONTENT["json"] and "from" in real.call.body[0]:
+        warnings = [each for each in real.warnings if each in embedded.warnings or "unknown field" not in each]
+        if not difference(embedded, replace(real, warnings=warnings)):
+            return "a JSON patch that copies or moves a value just after it changed"
     return ""
 
 
