@@ -20,12 +20,11 @@ def custom_problems(new: Object, old: Object | None, node: Node, subresource: st
     """Validate a write of a custom resource, without its metadata."""
     body = content_of(new)
     before: Any = ABSENT if old is None else content_of(old)
-    causes = validate(body, node, "", before)
     if subresource == "status":
-        # kube-apiserver does not check embedded resources here.
-        causes = _rooted(causes, "status")
+        # kube-apiserver takes a missing status for null here, and does not check embedded resources.
+        causes = _rooted(validate(body, node, "", {"status": None, **before}), "status")
     else:
-        causes += embedded_problems(body, node, "")
+        causes = validate(body, node, "", before) + embedded_problems(body, node, "")
     causes += list_problems(body, node, before)
     if not node.ruled:
         return causes

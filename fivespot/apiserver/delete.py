@@ -71,6 +71,9 @@ class Deleter:
             return body, True
         known = metadata.get("finalizers", [])
         if entry.deleting and (finalizers == known or propagation == "Background"):
+            # kube-apiserver writes the object back, which is a change if it reads differently from how it is stored.
+            if not dry_run and (entry.emptied or not self._cluster.holds(entry, kind, served, body)):
+                self._cluster.put(kind, served, body)
             return body, False
         if finalizers:
             metadata["finalizers"] = finalizers

@@ -32,7 +32,7 @@ TRUE = (
     "!format.dns1123Label().validate('a-1').hasValue() && format.dns1035Label().validate(('1')).hasValue()",
     "format.dns1123Subdomain().validate('a-').hasValue() && !format.dns1123SubdomainPrefix().validate('a-').hasValue()",
     "format.named('date').value().validate(')').value() == ['invalid date'] && !format.named('other').hasValue()",
-    "format.qualifiedName().validate('a/b') == optional.none() && format.labelValue().validate('a/b').hasValue()",
+    "!format.qualifiedName().validate('a/b').hasValue() && format.labelValue().validate('a/b').hasValue()",
     "[format.uri(), format.uuid(), format.byte(), format.datetime()].all(f, f.validate('?').hasValue())",
 )
 

@@ -172,8 +172,10 @@ def test_the_time_of_a_manager_is_that_of_its_last_change(kind: Defined, ns: str
         return {entry["manager"] for entry in answer.ok()["metadata"]["managedFields"] if entry["time"] != past}
 
     apply(kind, ns, {"note": "x"}).ok()
-    entries = merge(kind, ns, {"spec": {"word": "x"}}).ok()["metadata"]["managedFields"]
-    merge(kind, ns, {"metadata": {"managedFields": [{**entry, "time": past} for entry in entries]}}).ok()
+    entries = merge(kind, ns, {"spec": {"word": "x", "old": "x"}}).ok()["metadata"]["managedFields"]
+    # kube-apiserver ignores a write of nothing but these times.
+    backdated = {"managedFields": [{**entry, "time": past} for entry in entries]}
+    merge(kind, ns, {"metadata": backdated, "spec": {"old": None}}).ok()
     assert not renewed(apply(kind, ns, {"note": "x"}))
     assert renewed(apply(kind, ns, {"note": "y"})) == {"one"}
     assert renewed(merge(kind, ns, {"spec": {"word": "y"}})) == {"one", "patcher"}
@@ -214,3 +216,16 @@ def test_an_apply_that_changes_nothing_sets_no_default_of_its_version(kind: Defi
     apply(kind, ns, {"options": {}}).ok()
     assert apply(kind, ns, {"options": {}}, "v2").ok()["spec"] == {"options": {}}
     assert apply(kind, ns, {"options": {}, "note": "x"}, "v2").ok()["spec"]["options"] == {"b": "b"}
+
+
+def test_null_can_be_applied_to_a_status_that_does_not_exist(kind: Defined, ns: str) -> None:
+    apply(kind, ns, {"note": "x"}, "v2").ok()
+    body = kind.body("a", version="v2", status=None)
+    assert "status" not in kind.target.patch(f"{kind.path(ns, 'v2')}/a/status", body, "apply", fieldManager="two").ok()
+
+
+def test_a_second_deletion_drops_the_fields_that_its_version_lacks(kind: Defined, ns: str) -> None:
+    kind.target.create(kind.path(ns), kind.body("a", {"old": "x"}, metadata={"finalizers": ["example.com/a"]})).ok()
+    first, second, third = (kind.target.delete(f"{kind.path(ns, version)}/a") for version in ("v1", "v1", "v2"))
+    assert merge(kind, ns, {"metadata": {"finalizers": None}}).ok()["spec"] == {}
+    assert version_of(first) == version_of(second) < version_of(third)
