@@ -6,7 +6,7 @@ from .build import BuildFailed, build
 from .clusterapi import build_cluster_api
 from .clusterctl import ClusterctlFailed, build_clusterctl, clusterctl
 from .core_manager import FAST_GATES, CoreManager
-from .crds import cluster_api_crds, read_crds, stand_in_crds
+from .crds import cluster_api_crds, machine_crds, read_crds, stand_in_crds
 from .goprogram import CONTROLLER_RUNTIME, build_go_program
 from .gotool import GoUnavailable
 from .ports import free_ports
@@ -36,6 +36,7 @@ __all__ = [
     "clusterctl",
     "free_ports",
     "kubernetes_version",
+    "machine_crds",
     "read_crds",
     "select",
     "stand_in_crds",

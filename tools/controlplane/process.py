@@ -12,6 +12,8 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
+_GO_RUNTIME = {"GOGC": "400", "GOMEMLIMIT": "2GiB"}
+"""Defaults that trade memory for CPU. The limit has to be far above the live heap, or Go collects without pause."""
 _TAIL = 25
 _READY_SECONDS = 90.0
 _POLL_SECONDS = 0.05
@@ -71,7 +73,7 @@ class Child:
         self.name = name
         self.command = list(command)
         self.log = log
-        self._env = {**os.environ, **(env or {})}
+        self._env = {**_GO_RUNTIME, **os.environ, **(env or {})}
         self._watchdog = watchdog
         self._process: subprocess.Popen[bytes] | None = None
 

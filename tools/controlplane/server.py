@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import http.client
-import os
 import shutil
 import ssl
 import subprocess
 import tempfile
 from collections.abc import Iterable, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
@@ -83,7 +83,7 @@ class ControlPlane:
         say: Say = say_to_stderr,
     ) -> None:
         self.version = version or kubernetes_version()
-        self._crds = list(crds)
+        self.initial_crds = list(crds)
         self._install_crds = install_crds
         self._with_audit = audit
         self._with_controller_manager = controller_manager
@@ -169,9 +169,7 @@ class ControlPlane:
             audit_policy=POLICY if self._with_audit else None,
         )
         command += self._apiserver_arguments
-        # Trade memory for CPU: collect garbage rarely, up to a gigabyte unless more is allowed.
-        limit = os.environ.get("GOMEMLIMIT", "1GiB")
-        self._apiserver = self._child("kube-apiserver", command, {"GOGC": "800", "GOMEMLIMIT": limit})
+        self._apiserver = self._child("kube-apiserver", command)
         command = manager_command(
             self.binaries,
             self.credentials,
@@ -208,7 +206,7 @@ class ControlPlane:
         self.wait_ready()
         core = self._core
         definitions = (core.definitions if core else cluster_api_crds(self._say)) if self._install_crds else []
-        self.install_crds([*definitions, *(stand_in_crds() if self._install_crds else ()), *self._crds])
+        self.install_crds([*definitions, *(stand_in_crds() if self._install_crds else ()), *self.initial_crds])
         if core is not None:
             core.install_rights()
             core.install_webhooks()
@@ -223,8 +221,8 @@ class ControlPlane:
         name = user.removeprefix("system:")
         return self.kubeconfig(self.folder / f"{name}.kubeconfig", token=self.credentials.tokens[user])
 
-    def _child(self, name: str, command: list[str], env: dict[str, str] | None = None) -> Child:
-        return Child(name, command, log=self.folder / f"{name}.log", watchdog=self._watchdog, env=env)
+    def _child(self, name: str, command: list[str]) -> Child:
+        return Child(name, command, log=self.folder / f"{name}.log", watchdog=self._watchdog)
 
     # -- readiness -----------------------------------------------------------------------------------------------
 
@@ -259,15 +257,11 @@ class ControlPlane:
             ApiError: one was refused.
             ControlPlaneFailed: one is not established after 90 seconds.
         """
-        bodies = list(crds)
-        names = {crd["metadata"]["name"] for crd in bodies}
-        self.api.create_many(bodies)
+        for crd in self.api.create_many(crds):
+            await_ready(self._apiserver, partial(self._established, crd["metadata"]["name"]))
 
-        def established() -> bool:
-            served = {crd["metadata"]["name"] for crd in self.api.list(*_CRD) if is_established(crd)}
-            return names <= served
-
-        await_ready(self._apiserver, established)
+    def _established(self, name: str) -> bool:
+        return is_established(self.api.get(*_CRD, name))
 
     # -- use -----------------------------------------------------------------------------------------------------
 

@@ -10,8 +10,11 @@ import signal
 import subprocess
 import sys
 import tempfile
+from functools import cache
 from pathlib import Path
 from typing import Any, Self
+
+import yaml
 
 from controlplane import ControlPlane
 from harness.wait import eventually
@@ -38,12 +41,22 @@ def install(plane: ControlPlane, *, definitions: bool = True) -> None:
     if in_memory:
         return
     if definitions:
-        plane.kubectl("apply", "--server-side", "-k", str(MANIFESTS))
+        # Applying a CRD again changes nothing, and costs the server more than all other objects together.
+        items = [body for body in _shipped_objects(plane.binaries.kubectl) if body not in plane.initial_crds]
+        listed = json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
+        # tests/server/test_manifests.py applies them strictly; validation makes the server build its OpenAPI documents.
+        plane.kubectl("apply", "--server-side", "--validate=false", "-f", "-", stdin=listed)
         return
     for folder in ("manager/namespace.yaml", "rbac"):
         plane.kubectl("apply", "--server-side", "-f", str(MANIFESTS / folder))
     account = ("v1", "ServiceAccount", SERVICE_ACCOUNT, SYSTEM_NAMESPACE)
     eventually(lambda: plane.api.find(*account), what="the account")
+
+
+@cache
+def _shipped_objects(kubectl: Path) -> list[dict[str, Any]]:
+    rendered = subprocess.run([kubectl, "kustomize", MANIFESTS], stdout=subprocess.PIPE, check=True, timeout=60).stdout
+    return list(yaml.load_all(rendered, Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader)))
 
 
 def install_for(plane: ControlPlane, namespace: str) -> None:
