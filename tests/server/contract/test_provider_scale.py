@@ -118,12 +118,15 @@ class _Scale:
         for turn in range(TRIES):
             mark = self.plane.audit_log.mark()
             assert datetime.now(UTC) < boundary, "measuring took longer than expected"
+            delays = await scheduling_delays(self.process.pid, boundary)
             statuses = await self.turned(boundary)
             assert {status["active"] for status in statuses.values()} == {turn % 2 == 0}
             moments = sorted(moment_of(status) for status in statuses.values())
             assert len(moments) == RINGING - 1
             assert boundary <= moments[0]
-            late.append(moments[-1] - boundary)
+            # Time in which other processes had the CPU is not the provider's.
+            delay = max((delay for at, delay in delays if at <= moments[-1]), default=timedelta())
+            late.append(moments[-1] - boundary - delay)
             ours = self.write_rate(mark)
             after = await self.bare_rate()
             ratios.append(ours / harmonic_mean((before, after)))
@@ -175,8 +178,6 @@ class _Scale:
             assert not left, left
             return statuses
 
-        ahead = (boundary - datetime.now(UTC)).total_seconds()
-        await asyncio.sleep(ahead)
         return await eventually_async(found, TURN - 5, what="all have turned", poll=0.5)
 
     def write_rate(self, mark: int) -> float:
@@ -213,6 +214,23 @@ def cpu_seconds(pid: int) -> float:
     """CPU time of a process so far."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / CPU_TICKS
+
+
+async def scheduling_delays(pid: int, since: datetime) -> list[tuple[datetime, timedelta]]:
+    """Sample for half a second how long the main thread of a process has waited for a CPU since an instant."""
+    statistics = Path(f"/proc/{pid}/schedstat")
+
+    def waited() -> timedelta:
+        nanoseconds = int(statistics.read_text().split()[1]) if statistics.exists() else 0
+        return timedelta(microseconds=nanoseconds / 1000)
+
+    await asyncio.sleep((since - datetime.now(UTC)).total_seconds())
+    before, samples = waited(), []
+    while datetime.now(UTC) < since + timedelta(seconds=0.5):
+        await asyncio.sleep(0.005)
+        delay = waited() - before
+        samples.append((datetime.now(UTC), delay))
+    return samples
 
 
 async def in_flight(requests: Iterable[Awaitable[object]]) -> None:
