@@ -14,6 +14,8 @@ from support.machines import MACHINE
 from support.measurements import STATUS, assert_writes, caught_up, spent
 from support.scenario import BOOTSTRAP, CHILDREN, INFRASTRUCTURE, MACHINES, Scenario
 
+pytestmark = pytest.mark.long
+
 CLUSTER = ("cluster.x-k8s.io/v1beta2", "Cluster")
 PAUSED = "cluster.x-k8s.io/paused"
 FINALIZER = "5spot.finos.org/scheduledmachine"

@@ -10,6 +10,8 @@ from support import eventually
 from support.machines import MACHINE, bootstrap, infrastructure
 from support.scenario import MACHINES, Scenario
 
+pytestmark = pytest.mark.long
+
 HASH = "5spot.finos.org/template-hash"
 LONG_AGO = "2020-02-02T02:02:02Z"
 

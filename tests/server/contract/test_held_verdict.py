@@ -11,6 +11,8 @@ from support import eventually
 from support.machines import MACHINE
 from support.scenario import BOOTSTRAP, CHILDREN, INFRASTRUCTURE, MACHINES, Scenario
 
+pytestmark = pytest.mark.long
+
 SCHEDULE_REF = "5spot.finos.org/schedule-ref"
 
 

@@ -57,6 +57,7 @@ HARMLESS: dict[str, dict[str, Any]] = {
 
 
 @pytest.mark.contract("A13")
+@pytest.mark.long
 def test_garbage_in_active_or_ready_is_unresolved_and_elsewhere_ignored(
     scenario: Scenario, manager: ManagerProcess
 ) -> None:

@@ -14,6 +14,8 @@ from support import eventually, make_namespace
 from support.measurements import total, writes
 from support.scenario import Scenario
 
+pytestmark = pytest.mark.long
+
 RESOLUTIONS = "fivespot_spot_schedule_resolutions_total"
 RESOLUTION_ERRORS = "fivespot_spot_schedule_resolution_errors_total"
 

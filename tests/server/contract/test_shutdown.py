@@ -15,6 +15,8 @@ from support.machines import MACHINE
 from support.measurements import writes
 from support.scenario import BOOTSTRAP, CHILDREN, INFRASTRUCTURE, MACHINES, Scenario
 
+pytestmark = pytest.mark.long
+
 CLUSTER = ("cluster.x-k8s.io/v1beta2", "Cluster")
 
 
