@@ -9,8 +9,9 @@ export PYTHONPATH := justfile_directory() / "tools"
 # Tests start hundreds of interpreters; without cached bytecode each compiles the package again.
 unexport PYTHONDONTWRITEBYTECODE
 
-# Tests on a server mostly wait, so three workers suit two cores; each control plane takes 1 GB.
+# More workers than two cores, because tests wait, most of all on a real server; each control plane takes about 1 GB.
 jobs := env("FIVESPOT_TEST_JOBS", "3")
+server_jobs := env("FIVESPOT_TEST_JOBS", "4")
 
 # List the recipes
 default:
@@ -33,14 +34,18 @@ docs *ARGS:
     @python tests/support/doc_commands.py
     @exec python -m docsite "$@"
 
-# Everything that has to pass (about 21 minutes on two cores); --order-seed N shuffles the tests, arguments go to pytest
+# Everything that has to pass (about 21 minutes on two cores); --order-seed N changes the order, arguments go to pytest
 test *ARGS:
     #!/usr/bin/env bash
     set -euo pipefail
     recipe() { "{{ just_executable() }}" --justfile "{{ justfile() }}" "$@"; }
     export FIVESPOT_TEST_SUMMARY="$PWD/.cache/test-summary.txt"
     mkdir -p .cache && : >"$FIVESPOT_TEST_SUMMARY"
+    # mypy leaves a core idle. Compile the tests there once, or every worker of a fresh checkout would.
+    test -d tests/unit/__pycache__ || pytest tests --collect-only >/dev/null 2>&1 &
+    trap wait EXIT
     recipe lint
+    wait
     recipe unit "$@"
     recipe browser "$@"
     code=0
@@ -68,7 +73,7 @@ lint:
 
 # Tests that need no server (four minutes)
 unit *ARGS:
-    pytest tests/unit tests/simulation -n {{ jobs }} "$@"
+    pytest tests/unit tests/simulation -n {{ jobs }} --dist worksteal "$@"
 
 # The web UI in Chromium, where that is installed (--long adds what ./dev prove ui runs)
 browser *ARGS:
@@ -82,7 +87,7 @@ embedded *ARGS:
 # Tests on the real control plane, those with the real Cluster API included (12 minutes; --long adds slow ones)
 server *ARGS: build-controlplane
     pytest tests/server -m alone "$@" || test $? = 5 # no tests selected
-    pytest tests/e2e tests/server tests/apiserver -m "not alone" -n {{ jobs }} --dist loadfile --no-loadscope-reorder "$@"
+    pytest tests/e2e tests/server tests/apiserver -m "not alone" -n {{ server_jobs }} --dist loadfile --no-loadscope-reorder "$@"
 
 # Tests with the real Cluster API alone (3 minutes; FIVESPOT_CLUSTER_API_VERSION=1.10.7 takes an older one)
 e2e *ARGS: build-controlplane

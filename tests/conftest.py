@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import os
 import shutil
 from collections import Counter
@@ -23,17 +24,19 @@ from controlplane import (
     build,
     cluster_api_crds,
     kubernetes_version,
+    machine_crds,
     read_crds,
+    stand_in_crds,
 )
 from fivespot.runtime import FivespotError
 from harness import ManagerProcess, install
 from real_only import LONG, REAL_ONLY, REAL_TIME
 from support import make_namespace
+from support.cluster import empty_namespace
 from support.contract_page import ContractMarks
 from support.embedded import RealOnly, ServedControlPlane
 from support.folder_scheduler import FolderScheduling
 from support.log_folder import begin_run, log_folder, worker_name
-from support.random_order import RandomOrder
 
 REPOSITORY = Path(__file__).resolve().parents[1]
 OWN_CRDS = REPOSITORY / "manifests" / "crds"
@@ -46,6 +49,8 @@ _SERVER_FIXTURES = frozenset({"control_plane", "session_control_plane", "module_
 _MISSING = (RealOnly, ApiError, FivespotError, KubectlFailed, pytest.fail.Exception)
 """The errors expected of a test that needs a feature which the embedded server lacks."""
 _FAILED = pytest.StashKey[bool]()
+_COLLECT_AFTER = 20_000
+"""Allocations between garbage collections; Python's default suits a much smaller heap than that of a test run."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -55,15 +60,18 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption("--long", action="store_true", help="also what takes long on the chosen server")
     group.addoption("--contract", metavar="ID[,ID]", help="only tests of these rules of docs/contract.md")
     group.addoption("--contract-report", metavar="FILE", help="write which tests prove which rule, as JSON")
-    group.addoption("--order-seed", type=int, metavar="N", help="shuffle files and the tests within them")
+    group.addoption("--order-seed", type=int, default=1, metavar="N", help="the order of files, and of their tests")
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: pytest.Config) -> None:
     """Register this repository's plugins."""
+    gc.set_threshold(_COLLECT_AFTER)
     marks = ContractMarks(config.getoption("--contract"), config.getoption("--contract-report"))
     config.pluginmanager.register(marks, "contract-marks")
-    if (seed := config.getoption("--order-seed")) is not None:
-        config.pluginmanager.register(RandomOrder(seed), "random-order")
+    # pytest-randomly would draw a new seed for every run.
+    if config.getoption("randomly_seed", None) == "default":
+        config.option.randomly_seed = config.getoption("--order-seed")
 
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> FolderScheduling | None:
@@ -91,8 +99,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     for item in items:
         if isinstance(item, pytest.Function) and _SERVER_FIXTURES & set(item.fixturenames):
             item.add_marker("server")
+        if item.get_closest_marker("looptime"):
+            # By default the loop makes 42 empty turns before each step of its clock.
+            item.add_marker(pytest.mark.looptime(noop_cycles=1))
     # What takes longest must not come last, when the other workers have nothing left to do.
-    items.sort(key=lambda item: item.get_closest_marker("first") is None)
+    items.sort(key=lambda item: (not item.nodeid.startswith("tests/e2e/"), item.get_closest_marker("first") is None))
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:
@@ -178,7 +189,8 @@ def own_control_plane(request: pytest.FixtureRequest) -> Iterator[Callable[..., 
     """Starts a control plane for this test alone (about 4 s): ``own_control_plane(audit=False, ...)``.
 
     For tests that change what the whole cluster shares, count requests, or stop the server. Takes the arguments of
-    :class:`controlplane.ControlPlane`; fivespot's own CRDs are installed unless ``crds`` says otherwise.
+    :class:`controlplane.ControlPlane`; fivespot's own CRDs are installed unless ``crds`` says otherwise. Of Cluster
+    API's kinds it has Cluster and Machine.
     """
     yield from _starting(request)
 
@@ -202,7 +214,10 @@ def _starting(request: pytest.FixtureRequest) -> Iterator[Callable[..., ControlP
         if _embedded(request.config):
             plane = cast("ControlPlane", ServedControlPlane(**options))
         else:
-            plane = ControlPlane(**{"crds": read_crds(OWN_CRDS), **options})
+            crds = options.pop("crds") if "crds" in options else read_crds(OWN_CRDS)
+            if options.get("install_crds", True) and not options.get("cluster_api"):
+                crds, options["install_crds"] = [*machine_crds(), *stand_in_crds(), *crds], False
+            plane = ControlPlane(crds=crds, **options)
             plane.start()
         started.append(plane)
         return plane
@@ -227,12 +242,24 @@ def kubectl(control_plane: ControlPlane) -> Callable[..., str]:
 
 
 @pytest.fixture
-def namespace(request: pytest.FixtureRequest, api: Api) -> Iterator[str]:
+def namespace(request: pytest.FixtureRequest, control_plane: ControlPlane, api: Api) -> Iterator[str]:
     """A namespace of this test's own on the shared control plane, with a Cluster named ``prod`` in it."""
+    if _embedded(request.config):
+        name = make_namespace(api, request.node.name)
+        yield name
+        api.delete("v1", "Namespace", name, missing_ok=True)
+        return
+    mark = control_plane.audit_log.mark()
     name = make_namespace(api, request.node.name)
     yield name
-    # Not waited for: what is in it goes in the background.
-    api.delete("v1", "Namespace", name, missing_ok=True)
+    empty_namespace(control_plane, name, since=mark)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _frozen_heap() -> None:
+    """Hide modules and collected tests from the garbage collector, whose pauses would upset tests in real time."""
+    gc.collect()
+    gc.freeze()
 
 
 @pytest.fixture(scope="session", autouse=True)

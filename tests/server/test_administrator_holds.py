@@ -14,7 +14,7 @@ from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.scenario import MACHINES, Scenario
 
-pytestmark = [pytest.mark.server, pytest.mark.contract("B8.4")]
+pytestmark = [pytest.mark.server, pytest.mark.first, pytest.mark.contract("B8.4")]
 
 MANIFESTS = Path(__file__).resolve().parents[2] / "manifests"
 BINDING = ("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicyBinding", "scheduledmachine-validation")
@@ -59,6 +59,7 @@ def test_nothing_is_created_until_the_policy_is_bound(plane: ControlPlane, scena
         assert not [event for event in requests if event["responseStatus"]["code"] == 403]
 
 
+@pytest.mark.timeout(300)
 def test_a_binding_that_is_deleted_shows_and_holds_back_the_next_creation(
     plane: ControlPlane, scenario: Scenario
 ) -> None:

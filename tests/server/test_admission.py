@@ -12,6 +12,7 @@ from controlplane import Api, ApiError, ControlPlane
 from fivespot.api import InvalidObject, validate, validate_spec
 from fivespot.api.scheduledmachine import ScheduledMachineSpec
 from fivespot.providers.timebased.spec import TimeBasedSpotScheduleSpec
+from support import make_namespace
 from support.machines import MACHINE, SCHEDULE, bootstrap, infrastructure, machine, reference, schedule, taint
 
 Json = dict[str, Any]
@@ -26,6 +27,12 @@ ANYWHERE = "default"
 def api(module_control_plane: Callable[..., ControlPlane]) -> Api:
     """A server without a manager, which would write the status of what is made here."""
     return module_control_plane(controller_manager=False, audit=False).api
+
+
+@pytest.fixture
+def namespace(api: Api) -> str:
+    """A namespace on that server."""
+    return make_namespace(api, cluster=None)
 
 
 def refusal(api: Api, body: Json) -> tuple[int, dict[str, str]]:

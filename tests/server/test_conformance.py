@@ -34,6 +34,8 @@ from support import make_namespace
 from support.faulty_providers import WRONG
 from support.sample_provider import FollowingToy, Running, Toy, following_subject, toy_subject
 
+pytestmark = pytest.mark.first
+
 CRD = ("apiextensions.k8s.io/v1", "CustomResourceDefinition")
 TIMING = Timing(settle=12.0, steady=4.0)
 """Longer than a verdict takes on a busy machine."""
@@ -47,7 +49,15 @@ ALWAYS_ALONG = ("flip", "verdict")
 
 @pytest.fixture(scope="module")
 def toys(control_plane: ControlPlane) -> Iterator[None]:
-    kinds: list[type[Toy]] = [Toy, FollowingToy, *WRONG]
+    yield from installed(control_plane, Toy, FollowingToy)
+
+
+@pytest.fixture
+def wrong_toys(control_plane: ControlPlane) -> Iterator[None]:
+    yield from installed(control_plane, *WRONG)
+
+
+def installed(control_plane: ControlPlane, *kinds: type[Toy]) -> Iterator[None]:
     control_plane.install_crds([toy.definition() for toy in kinds])
     for resource in (toy.make_resource() for toy in kinds):
         # Waits until discovery lists the kind, by which the kit finds it.
@@ -83,7 +93,7 @@ def test_the_wrong_providers_cover_every_rule() -> None:
 @pytest.mark.long
 @pytest.mark.slow
 @pytest.mark.timeout(240)
-async def test_each_wrong_provider_is_caught_by_name(control_plane: ControlPlane, toys: None) -> None:
+async def test_each_wrong_provider_is_caught_by_name(control_plane: ControlPlane, toys: None, wrong_toys: None) -> None:
     async with connected(control_plane.admin_kubeconfig) as connection, asyncio.TaskGroup() as group:
         running = Running(control_plane.admin_kubeconfig, group)
 

@@ -154,7 +154,7 @@ def test_dependants_of_a_deleted_owner_are_collected(api: Api, namespace: str) -
 def test_a_deleted_namespace_goes_with_what_is_in_it(api: Api) -> None:
     name = make_namespace(api, "short-lived")
     api.delete("v1", "Namespace", name)
-    # Those of other tests are in the queue before it.
+    # Those of other tests may be in the queue before it.
     eventually(lambda: api.find("v1", "Namespace", name) is None, timeout=90)
 
 

@@ -26,6 +26,8 @@ from fivespot.testing.conformance import (
     read_samples,
 )
 
+pytestmark = pytest.mark.first
+
 EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
 TIMING = Timing(settle=20.0, steady=4.0, total=300.0)
 """A provider in shell starts a process for each write, and the machine has other work."""

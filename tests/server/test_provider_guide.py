@@ -16,6 +16,7 @@ SECONDS = 270.0
 """Two minutes on two busy cores; most of it is waiting for what the page waits for."""
 
 
+@pytest.mark.first
 @pytest.mark.slow
 @pytest.mark.timeout(400)
 def test_the_page_works_from_top_to_bottom(control_plane: ControlPlane, tmp_path: Path) -> None:

@@ -25,7 +25,7 @@ from support import eventually, make_namespace
 from support.machines import infrastructure
 from support.scenario import BOOTSTRAP, MACHINES, Scenario
 
-pytestmark = pytest.mark.server
+pytestmark = [pytest.mark.server, pytest.mark.first]
 
 Json = dict[str, Any]
 Start = Callable[..., ControlPlane]

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 import secrets
+from contextlib import suppress
 from typing import Any
 
-from controlplane import Api
+from controlplane import Api, ApiError, ControlPlane, select
 
 CLUSTER_NAME = "prod"
 
@@ -52,3 +53,20 @@ def make_namespace(api: Api, base: str = "test", *, cluster: str | None = CLUSTE
     for body in cluster_objects(name, cluster) if cluster else ():
         api.create(body)
     return name
+
+
+def empty_namespace(plane: ControlPlane, name: str, *, since: int) -> None:
+    """Delete all objects of the kinds that were written in a namespace since an audit mark. Finalizers may delay it.
+
+    Deleting the namespace itself costs more CPU than most tests: its controller sweeps every kind that is served.
+    """
+    writes = select(plane.audit(since=since), verbs=("create", "patch", "update"), namespace=name)
+    targets = (event["objectRef"] for event in writes)
+    versions = {(target.get("apiGroup"), target["resource"]): target["apiVersion"] for target in targets}
+    # ScheduledMachines go first, or the manager would replace their children.
+    for group, resource in sorted(versions, key=lambda kind: kind[1] != "scheduledmachines"):
+        if resource not in {"namespaces", "events"}:
+            prefix = f"/apis/{group}" if group else "/api"
+            # The test may have removed the kind, or broken its conversion.
+            with suppress(ApiError):
+                plane.api.request("DELETE", f"{prefix}/{versions[group, resource]}/namespaces/{name}/{resource}")

@@ -9,13 +9,16 @@ from xdist.scheduler import LoadFileScheduling  # type: ignore[import-untyped]
 __all__ = ["FolderScheduling"]
 
 _TOGETHER: Final = ("tests/e2e/", "tests/server/faults/")
-"""Folders whose tests share a control plane, which every worker that runs one of their files would start. Even an idle
-one takes a tenth of a CPU."""
+"""Folders whose tests share a control plane, which every worker that runs one of their files would start."""
+_APART: Final = ("tests/e2e/test_outages.py", "tests/e2e/test_simulated_core.py")
+"""Files in those folders that use only control planes of their own."""
 
 
 class FolderScheduling(LoadFileScheduling):  # type: ignore[misc]
     """As ``--dist loadfile``, with some folders in the place of their files."""
 
     def _split_scope(self, nodeid: str) -> str:
-        folder = next((folder for folder in _TOGETHER if nodeid.startswith(folder)), None)
-        return folder or nodeid.split("::", 1)[0]
+        file = nodeid.partition("::")[0]
+        if file in _APART:
+            return file
+        return next((folder for folder in _TOGETHER if file.startswith(folder)), file)

@@ -65,6 +65,9 @@ def clause_docstrings(source: str) -> list[str]:
 
     Docstrings of constants and fields count too.
     """
+    # Most files have no string that begins so, and parsing all of them takes seconds.
+    if not re.search(rf"""["'][\s\\]*{_CLAUSE.pattern}""", source):
+        return []
     return [
         text.splitlines()[0]
         for node in ast.walk(ast.parse(source))

@@ -137,7 +137,7 @@ class Model:
 class QueueAgainstModel(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
-        self.loop = looptime.new_event_loop(start=0)
+        self.loop = looptime.new_event_loop(start=0, noop_cycles=1)
 
     @initialize()
     def start(self) -> None:
