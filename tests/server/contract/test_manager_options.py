@@ -21,6 +21,7 @@ _MANY = 80
 
 
 @pytest.mark.contract("B5.4")
+@pytest.mark.long
 def test_namespaces_take_turns_and_the_higher_priority_goes_first(
     control_plane: ControlPlane, manager: ManagerProcess, provider: ProviderKind
 ) -> None:
