@@ -3,8 +3,6 @@
 const SILENCE_MS = 20_000;
 const LONGEST_RETRY_MS = 10_000;
 const HISTORY_LENGTH = 2 * 128;
-/** Statuses that only another token can change: it is unknown, has no rights, or is too long. */
-const REFUSALS = [401, 403, 431];
 
 export class Stream {
   /** "connecting", "live", "reconnecting" or "refused". */
@@ -43,8 +41,6 @@ export class Stream {
   }
 
   async #read(token, machine, session) {
-    // fetch() would throw, which looks like an outage and leaves no way to enter another token.
-    if (token && /[^ -~]/.test(token)) return this.#fail(401, "the token has invalid characters; copy it again");
     const attempt = new AbortController();
     const watchdog = () => setTimeout(() => attempt.abort(), SILENCE_MS);
     let timer = watchdog();
@@ -76,7 +72,7 @@ export class Stream {
 
   #fail(status, text) {
     this.message = text.trim().slice(0, 300);
-    if (!REFUSALS.includes(status)) return;
+    if (status !== 401 && status !== 403) return;
     this.close();
     this.rows.clear();
     this.head = this.detail = null;
