@@ -7,7 +7,8 @@ from contextlib import contextmanager
 from typing import Any
 
 from .apply import apply_configuration
-from .body import decode_options, decode_patch
+from .apply_request import decode_configuration
+from .body import decode_options
 from .cluster import Cluster, Object
 from .decode import convert_object, read_object
 from .delete import Deleter
@@ -15,8 +16,7 @@ from .json_codec import encode_json, json_equal
 from .kinds import Served, ServedKind, content_of
 from .managed_fields import Owner, ignored_parts, schemas_of, version_misfit, with_metadata, without_managed_fields
 from .messages import ApiRequest, ApiResponse, json_response, text_response
-from .metadata import EMPTY, decode_metadata
-from .names import no_name
+from .metadata import EMPTY
 from .negotiation import Form
 from .options import DeleteOptions, WriteOptions, delete_options, list_options, write_options
 from .patch import APPLY, STRATEGIC, apply_patch, patch_kind
@@ -26,7 +26,6 @@ from .schema.validation import format_value
 from .status import (
     FieldCause,
     StatusError,
-    bad_request,
     conflict,
     internal,
     invalid,
@@ -34,10 +33,9 @@ from .status import (
     not_found,
     not_implemented,
     nothing_served,
-    version_required,
 )
 from .subresources import Subresources
-from .typed import check_typed, misfit
+from .typed import misfit
 from .watch import watch_objects
 from .write import Writer
 
@@ -240,7 +238,7 @@ class Resources:
     ) -> ApiResponse:
         if target.subresource:
             self._cluster.get(kind, target.namespace, target.name)  # a missing object comes before a bad body
-        config, warnings = self._configuration(request, kind, served, target, options)
+        config, warnings = decode_configuration(request, kind, served, target, options)
         owner = Owner(options.manager, "Apply", kind.api_version(served.name), target.subresource)
         now = self._cluster.now()
         ignored = ignored_parts(kind, served, target.subresource)
@@ -278,60 +276,6 @@ class Resources:
         new["metadata"].pop("resourceVersion", None)
         made = self._writer.create(kind, served, target.namespace, new, options, None)
         return self._written(201, request, kind, served, made, [*warnings, *options.warnings], dry_run=options.dry_run)
-
-    def _configuration(
-        self, request: ApiRequest, kind: ServedKind, served: Served, target: RequestTarget, options: WriteOptions
-    ) -> tuple[Object, list[str]]:
-        """Decode and check the configuration of an apply, as far as possible without the live object."""
-        try:
-            find_duplicates = options.validation != "Ignore"
-            document = decode_patch(request.body, request.header("content-type"), find_duplicates=find_duplicates)
-        except ValueError as error:
-            raise bad_request(f"error decoding YAML: {error}") from None
-        config = document.value
-        if not isinstance(config, dict):
-            raise bad_request("error decoding YAML: the configuration is not an object")
-        given = config.get("apiVersion") or "", config.get("kind") or ""
-        if given != (kind.api_version(served.name), kind.kind):
-            raise bad_request(_object_type(*map(str, given)))
-        metadata = config.get("metadata")
-        if isinstance(metadata, dict) and metadata.get("managedFields") is not None:
-            raise bad_request("metadata.managedFields must be nil")
-        unknown: list[str] = []
-        given_metadata = metadata if isinstance(metadata, dict) else {}
-        emptied = {name: given_metadata[name] for name, empty in EMPTY.items() if given_metadata.get(name) == empty}
-        if given_metadata.get("name", target.name) in {None, ""}:
-            raise bad_request(no_name(target.name))
-        versioned = given_metadata.get("resourceVersion", "0") not in {None, ""}
-        try:
-            metadata = decode_metadata(config, kind.kind, served.name, unknown)
-        except StatusError as fault:
-            where = f"(/{target.name}; {given[0]}, Kind={given[1]})"
-            raise internal(f"failed to create typed patch object {where}: {fault.message}") from None
-        if not versioned and not kind.strategy.unconditional:
-            raise version_required(kind.group, kind.plural, target.name)
-        # An empty map is owned, although it is not stored.
-        metadata |= emptied
-        if unknown and options.validation == "Strict":
-            words = ", ".join(f'unknown field "{path}"' for path in sorted(unknown))
-            raise bad_request(f"error strict decoding YAML: {words}")
-        if metadata.setdefault("name", target.name) != target.name:
-            raise bad_request(
-                f"the name of the object ({metadata['name']}) does not match the name on the URL ({target.name})"
-            )
-        if kind.namespaced and metadata.get("namespace", target.namespace) != target.namespace:
-            words = "the namespace of the provided object does not match the namespace sent on the request"
-            raise bad_request(words)
-        check_typed(config, with_metadata(served.node), target.name)
-        if document.complaints and options.validation == "Strict":
-            words = ", ".join(document.strict_errors())
-            raise bad_request(f"error strict decoding patch: error converting YAML to JSON: {words}")
-        if kind.namespaced:
-            metadata["namespace"] = target.namespace
-        warnings = [*document.complaints, *(f'unknown field "{path}"' for path in sorted(unknown))]
-        if options.validation != "Warn":
-            warnings = []
-        return config, warnings
 
     def _owner(self, kind: ServedKind, served: Served, options: WriteOptions, subresource: str = "") -> Owner:
         return Owner(options.manager, "Update", kind.api_version(served.name), subresource)
@@ -432,8 +376,3 @@ def _check_patched_type(new: Object, kind: ServedKind, served: Served, name: str
             words = f"Invalid value: {format_value(given)}: must be {expected}"
             group = str(new.get("apiVersion") or "").rpartition("/")[0]
             raise invalid(group, str(new.get("kind")), name, [FieldCause(field, "FieldValueInvalid", words)])
-
-
-def _object_type(version: str, kind: str) -> str:
-    group, _, short = version.rpartition("/")
-    return f"invalid object type: {group}/{short}, Kind={kind}"

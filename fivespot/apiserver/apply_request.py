@@ -1,0 +1,82 @@
+"""The body of a server-side apply."""
+
+from __future__ import annotations
+
+from .body import decode_patch
+from .cluster import Object
+from .kinds import Served, ServedKind
+from .managed_fields import with_metadata
+from .messages import ApiRequest
+from .metadata import EMPTY, decode_metadata
+from .names import no_name
+from .options import WriteOptions
+from .routes import RequestTarget
+from .status import (
+    StatusError,
+    bad_request,
+    internal,
+    version_required,
+)
+from .typed import check_typed
+
+__all__ = ["decode_configuration"]
+
+
+def decode_configuration(
+    request: ApiRequest, kind: ServedKind, served: Served, target: RequestTarget, options: WriteOptions
+) -> tuple[Object, list[str]]:
+    """Decode and check the configuration of an apply, as far as possible without the live object."""
+    try:
+        find_duplicates = options.validation != "Ignore"
+        document = decode_patch(request.body, request.header("content-type"), find_duplicates=find_duplicates)
+    except ValueError as error:
+        raise bad_request(f"error decoding YAML: {error}") from None
+    config = document.value
+    if not isinstance(config, dict):
+        raise bad_request("error decoding YAML: the configuration is not an object")
+    given = config.get("apiVersion") or "", config.get("kind") or ""
+    if given != (kind.api_version(served.name), kind.kind):
+        raise bad_request(_object_type(*map(str, given)))
+    metadata = config.get("metadata")
+    if isinstance(metadata, dict) and metadata.get("managedFields") is not None:
+        raise bad_request("metadata.managedFields must be nil")
+    unknown: list[str] = []
+    given_metadata = metadata if isinstance(metadata, dict) else {}
+    emptied = {name: given_metadata[name] for name, empty in EMPTY.items() if given_metadata.get(name) == empty}
+    if given_metadata.get("name", target.name) in {None, ""}:
+        raise bad_request(no_name(target.name))
+    versioned = given_metadata.get("resourceVersion", "0") not in {None, ""}
+    try:
+        metadata = decode_metadata(config, kind.kind, served.name, unknown)
+    except StatusError as fault:
+        where = f"(/{target.name}; {given[0]}, Kind={given[1]})"
+        raise internal(f"failed to create typed patch object {where}: {fault.message}") from None
+    if not versioned and not kind.strategy.unconditional:
+        raise version_required(kind.group, kind.plural, target.name)
+    # An empty map is owned, although it is not stored.
+    metadata |= emptied
+    if unknown and options.validation == "Strict":
+        words = ", ".join(f'unknown field "{path}"' for path in sorted(unknown))
+        raise bad_request(f"error strict decoding YAML: {words}")
+    if metadata.setdefault("name", target.name) != target.name:
+        raise bad_request(
+            f"the name of the object ({metadata['name']}) does not match the name on the URL ({target.name})"
+        )
+    if kind.namespaced and metadata.get("namespace", target.namespace) != target.namespace:
+        words = "the namespace of the provided object does not match the namespace sent on the request"
+        raise bad_request(words)
+    check_typed(config, with_metadata(served.node), target.name)
+    if document.complaints and options.validation == "Strict":
+        words = ", ".join(document.strict_errors())
+        raise bad_request(f"error strict decoding patch: error converting YAML to JSON: {words}")
+    if kind.namespaced:
+        metadata["namespace"] = target.namespace
+    warnings = [*document.complaints, *(f'unknown field "{path}"' for path in sorted(unknown))]
+    if options.validation != "Warn":
+        warnings = []
+    return config, warnings
+
+
+def _object_type(version: str, kind: str) -> str:
+    group, _, short = version.rpartition("/")
+    return f"invalid object type: {group}/{short}, Kind={kind}"
