@@ -26,6 +26,7 @@ from simulation.random_day import RandomDay
 from simulation.runner import run_day, start_worker
 
 from .comparison.proof import comparison
+from .controller_runtime import controller_runtime
 from .freezes import freezes
 from .fuzz.proof import fuzz
 from .install import IMAGE, INSTALL, UPGRADE
@@ -145,6 +146,12 @@ PROOFS = (
         900.0,
     ),
     Proof("comparison", "The embedded API server answers random operations as the real one does.", comparison, 1200.0),
+    Proof(
+        "envtest",
+        "controller-runtime's own integration suites pass on the embedded API server.",
+        controller_runtime,
+        900.0,
+    ),
     Proof(
         "soak",
         "While leaders, kube-apiserver and etcd are killed and frozen, no wanted machine is deleted, none is orphaned, "
