@@ -1,15 +1,12 @@
-"""The schedule kinds that come with fivespot, declared once; each is imported when it is first asked for.
-
-Everything that has one entry per kind is derived from :data:`SHIPPED`, or checked against it by
-``tests/unit/providers/test_registry.py``: the manager's controllers, definitions and their manifests, roles, reserved
-kinds and short names, the samples of the conformance kit, and the pages.
-"""
+"""The providers and controllers of the shipped kinds; each is imported when it is first asked for."""
 
 from __future__ import annotations
 
 from functools import cache, partial
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
+
+from .shipped import REQUIRED, SHIPPED
 
 if TYPE_CHECKING:
     from fivespot.providers.sdk import Provider
@@ -18,20 +15,6 @@ if TYPE_CHECKING:
     from fivespot.runtime.manager import ControllerFactory
 
 __all__ = ["REQUIRED", "SHIPPED", "shipped_controller", "shipped_provider", "shipped_providers", "shipped_resource"]
-
-SHIPPED: Final = {
-    "CapitalMarketsSchedule": "fivespot.providers.capitalmarkets.provider",
-    "ChangeFreezeSchedule": "fivespot.providers.changefreeze.provider",
-    "CompositeSchedule": "fivespot.providers.composite.provider",
-    "ManualSchedule": "fivespot.providers.manual.provider",
-    "MirroredSchedule": "fivespot.providers.mirrored.provider",
-    "PrometheusSchedule": "fivespot.providers.prometheus.provider",
-    "TimeBasedSpotSchedule": "fivespot.providers.timebased.provider",
-}
-"""Kind -> the module that declares it as ``PROVIDER``, and has ``configure(settings)`` if the kind takes settings."""
-
-REQUIRED: Final = ("CapitalMarketsSchedule", "ManualSchedule", "TimeBasedSpotSchedule")
-"""The kinds without whose CRD a manager is not ready. The others are optional, and imported at their first object."""
 
 
 def shipped_provider(kind: str, settings: ProviderSettings | None = None) -> Provider[Any]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import datetime
-from typing import Final, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 
 import click
 
@@ -28,10 +28,12 @@ from fivespot.runtime import (
 from fivespot.runtime.client.connection import CHECK_SECONDS
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 
-from .flags import ClusterFlags
 from .kinds import INSTALL_CRDS, SCHEDULED_MACHINE, DiscoveredKind, schedule_kinds
 from .server_time import server_now
 from .snapshot_client import SnapshotClient
+
+if TYPE_CHECKING:
+    from .flags import ClusterFlags
 
 __all__ = ["NOT_INSTALLED", "Session", "run_session"]
 

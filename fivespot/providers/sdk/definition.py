@@ -13,7 +13,7 @@ from pydantic import BaseModel
 
 from fivespot.api.names import PROVIDER_GROUP, PROVIDER_VERSION
 from fivespot.api.types import ScheduleStatus
-from fivespot.providers.registry import SHIPPED
+from fivespot.providers.shipped import SHIPPED
 from fivespot.runtime import Key, Resource
 from fivespot.runtime.crd import Column
 

@@ -11,7 +11,7 @@ import msgspec
 import structlog
 from pydantic import BaseModel
 
-from fivespot.providers.registry import SHIPPED
+from fivespot.providers.shipped import SHIPPED
 from fivespot.runtime import (
     DONE,
     Change,
