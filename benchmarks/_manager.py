@@ -20,7 +20,7 @@ from harness.wait import eventually
 
 from ._report import REPOSITORY
 
-__all__ = ["Account", "Build", "MeasuredManager", "add_build_options", "builds", "running"]
+__all__ = ["Account", "Build", "MeasuredManager", "add_build_options", "builds", "pod", "running"]
 
 PATIENCE = 900.0
 """Seconds for which a benchmark waits for anything."""
@@ -124,8 +124,8 @@ class MeasuredManager:
 
 
 @contextlib.contextmanager
-def running(build: Build, account: Account, *arguments: str) -> Iterator[MeasuredManager]:
-    """Run ``fivespot manager`` as in a pod, and enter once it is ready."""
+def pod(build: Build, account: Account) -> Iterator[tuple[Path, dict[str, str]]]:
+    """Yield a folder with the files of a ServiceAccount, and the environment of a pod."""
     with tempfile.TemporaryDirectory() as name:
         folder, server = Path(name), urlsplit(account.url)
         (folder / "ca.crt").write_bytes(account.ca)
@@ -135,7 +135,18 @@ def running(build: Build, account: Account, *arguments: str) -> Iterator[Measure
             "KUBERNETES_SERVICE_PORT": str(server.port),
             "PYTHONPATH": str(build.checkout),
         }
-        command = [build.python, "-m", "benchmarks._pod", name, "manager", "--bind-address=127.0.0.1"]
+        yield folder, environ
+
+
+@contextlib.contextmanager
+def running(build: Build, account: Account, *arguments: str, record: Path | None = None) -> Iterator[MeasuredManager]:
+    """Run ``fivespot manager`` as in a pod, and enter once it is ready.
+
+    :param record: the file for its requests, which ``_replay`` can send again.
+    """
+    with pod(build, account) as (folder, environ):
+        module = ["benchmarks._replay", "record", str(record)] if record else ["benchmarks._pod"]
+        command = [build.python, "-m", *module, str(folder), "manager", "--bind-address=127.0.0.1"]
         command += ["--metrics-port=0", "--health-port=0", *arguments]
         log = folder / "log"
         with log.open("wb") as out, subprocess.Popen(command, cwd=build.checkout, stderr=out, env=environ) as process:

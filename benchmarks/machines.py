@@ -2,12 +2,17 @@
 
 Each cycle starts a manager as in a pod, with leader election, and turns all machines on and off. Managers of several
 checkouts take turns on the same server. Requests and wall times are read from the server's audit log.
+
+With --floor, a program that only repeats the manager's requests and reads its watches takes turns with them.
 """
 
 from __future__ import annotations
 
+import json
+import subprocess
 import time
 from collections import Counter
+from functools import partial
 from statistics import median
 from typing import Any
 
@@ -19,7 +24,7 @@ from harness.providers import ProviderKind
 from harness.wait import eventually
 
 from ._cluster import SCHEDULED_MACHINE, add_namespace, installed, scheduled_machine
-from ._manager import PATIENCE, Account, Build, MeasuredManager, add_build_options, builds, running
+from ._manager import PATIENCE, Account, Build, MeasuredManager, add_build_options, builds, pod, running
 from ._report import Row, parser, progress, report
 
 _NAMESPACES = [f"bench-{number}" for number in range(10)]
@@ -38,6 +43,7 @@ class Machines:
         self._account = account
         self._count = count
         self._provider = ProviderKind(plane.api, "Benched")
+        self._recording = plane.folder / "requests.jsonl"
 
     def create(self) -> None:
         """Create the objects, and let a manager add finalizers and statuses."""
@@ -68,6 +74,22 @@ class Machines:
                 found |= {"first create: median ms": median(waits), "first create: longest ms": max(waits)}
         return found
 
+    def record(self, build: Build) -> None:
+        """Record the requests of a manager that flips all machines on and off."""
+        with running(build, self._account, *_ARGUMENTS, record=self._recording) as manager:
+            manager.settle("Inactive", self._count + 1)
+            for active in (True, False):
+                with self._recording.open("a") as file:
+                    file.write("\n")
+                self._flip_all(manager, active=active)
+
+    def replay(self, build: Build) -> Figures:
+        """Send the recorded requests again, with no manager."""
+        with pod(build, self._account) as (folder, environ):
+            command = [build.python, "-m", "benchmarks._replay", "replay", str(self._recording), str(folder)]
+            found: Figures = json.loads(subprocess.check_output(command, env=environ, timeout=PATIENCE))
+        return found
+
     def _flip_all(self, manager: MeasuredManager, *, active: bool) -> Figures:
         mark, before = self._plane.audit_log.mark(), manager.cpu
         for namespace in _NAMESPACES:
@@ -77,6 +99,7 @@ class Machines:
         times = [_received(event) for event in requests if event["objectRef"]["resource"] != "events"]
         counts = Counter(f"{event['verb']} {event['objectRef']['resource']}" for event in requests)
         found = {"CPU s per 1000": (after - before) * 1000 / self._count, "wall s": max(times) - min(times)}
+        found["requests"] = len(requests) / self._count
         found |= {request: count / self._count for request, count in sorted(counts.items())}
         return {f"{'on' if active else 'off'}: {name}": value for name, value in found.items()}
 
@@ -108,26 +131,37 @@ def _received(event: Json) -> float:
     return parse_rfc3339(event["requestReceivedTimestamp"]).timestamp()
 
 
+def _median(name: str, cycles: list[Figures]) -> float | str:
+    return median(cycle.get(name, 0) for cycle in cycles) if any(name in cycle for cycle in cycles) else ""
+
+
 def main() -> None:
     options = parser("machines", __doc__)
     options.add_argument("--machines", type=int, default=1000, metavar="N")
     options.add_argument("--flips", type=int, default=20, metavar="N", help="single flips to time in each cycle")
     options.add_argument("--cycles", type=int, default=3, metavar="N")
+    options.add_argument("--floor", action="store_true", help="also measure the requests and watches alone")
     add_build_options(options)
     given = options.parse_args()
-    found: dict[Build, list[Figures]] = {build: [] for build in builds(given)}
+    measured = builds(given)
     with installed() as (plane, account):
         progress(f"creating {given.machines} machines")
         machines = Machines(plane, account, given.machines)
         machines.create()
+        programs = {str(build): partial(machines.cycle, build, given.flips) for build in measured}
+        if given.floor:
+            progress("recording requests")
+            machines.record(measured[0])
+            programs["floor"] = partial(machines.replay, measured[0])
+        found: dict[str, list[Figures]] = {program: [] for program in programs}
         for number in range(given.cycles):
-            for build in reversed(found) if number % 2 else found:
-                progress(f"cycle {number + 1} of {given.cycles}: {build}")
-                found[build].append(machines.cycle(build, given.flips))
+            for program in reversed(found) if number % 2 else found:
+                found[program].append(figures := programs[program]())
+                cpu = " / ".join(f"{figures[f'{flip}: CPU s per 1000']:.2f}" for flip in ("on", "off"))
+                progress(f"cycle {number + 1} of {given.cycles}: {program}: {cpu} CPU s per 1000")
     names = dict.fromkeys(name for cycles in found.values() for cycle in cycles for name in cycle)
     rows: list[Row] = [
-        {"what": name} | {str(build): median(cycle.get(name, 0) for cycle in found[build]) for build in found}
-        for name in names
+        {"what": name} | {program: _median(name, cycles) for program, cycles in found.items()} for name in names
     ]
     report(given, f"{given.machines} machines, medians of {given.cycles} cycles; requests are per machine", rows)
 
