@@ -44,7 +44,7 @@ class LooseToy(Toy):
 class NoStatusToy(Toy):
     """Never writes a status."""
 
-    rules, words = ("verdict",), "is its controller running"
+    rules, words = ("verdict",), "is the controller of NoStatusToy running"
 
     async def reconcile(self, key: Key) -> Result:
         return Result()

@@ -153,7 +153,7 @@ async def _run_phases(
             await recording.wait()
             for phase in CheckPhase:
                 if phase is CheckPhase.LIVE and not await _answers(harness, "present"):
-                    note = f"{_silent(harness)}; no other rule can be judged"
+                    note = f"{_silent(harness)} No other rule can be judged."
                     for result in _unanswered(harness, outcomes):
                         finished(result)
                     break
