@@ -204,6 +204,9 @@ class Kinds:
                 self._refresh(group)
         finally:
             self._reading.discard(name)
+            if self._informer.get(key) is None:
+                # The last attempt may have failed after the deletion.
+                self._errors.pop(name, None)
 
     def _refresh_all(self) -> None:
         for group in list(self._groups):

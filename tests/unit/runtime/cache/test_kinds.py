@@ -255,3 +255,29 @@ async def test_a_listener_that_raises_harms_no_other(server: Server, cache: Cach
         cache.kinds.watch_group("example.com")
         await cache.kinds.wait_synced()
     assert told == ["example.com"]
+
+
+@pytest.mark.parametrize("absent", [0.001, 60])
+async def test_a_recreated_definition_does_not_inherit_the_error_of_the_old_one(
+    server: Server, cache: Cache, absent: float
+) -> None:
+    define(server)
+    server.fault_while(gets_one, failing(403))
+    cache.kinds.watch_group("example.com")
+    await asyncio.sleep(1)
+    server.delete(CRDS, "gadgets.example.com")
+    await asyncio.sleep(absent)
+    states: list[object] = []
+    cache.kinds.subscribe(lambda group: states.append(cache.kinds.lookup(GADGET)))
+    define(server)
+    await asyncio.sleep(1)
+    assert "is being read" in str(states[0])
+
+
+async def test_changes_of_an_unreadable_definition_do_not_multiply_its_retries(server: Server, cache: Cache) -> None:
+    server.fault_while(gets_one, failing(403))
+    cache.kinds.watch_group("example.com")
+    for _ in range(20):
+        define(server)
+        await asyncio.sleep(0.01)
+    assert len(server.log) < 12
