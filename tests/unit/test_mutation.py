@@ -9,6 +9,7 @@ import pytest
 
 from proofs.mutation.mutants import draw, mutants_of
 from proofs.mutation.proof import in_new_process
+from proofs.mutation.sample import read_sample, replenish, write_sample
 from proofs.proof import REPOSITORY
 
 PRODUCT = """
@@ -38,11 +39,13 @@ def test_a_mutant_is_killed_only_by_a_test_that_passes_without_it(
     monkeypatch.setenv("PYTHONPATH", os.pathsep.join([str(tmp_path), str(REPOSITORY / "tests")]))
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     mutants = mutants_of("tickets", PRODUCT)
+    # A recorded test is a hint and proves nothing.
+    hints = dict.fromkeys(mutants, "test_tickets.py::test_that_fails_without_any_mutant")
 
-    fates = in_new_process(tmp_path / "run", mutants, [str(tmp_path)], seconds=600)
+    fates = in_new_process(tmp_path / "run", hints, [str(tmp_path)], seconds=600)
 
-    assert {each.replacement: (fates[each.id].killer, fates[each.id].tried) for each in mutants} == {
-        "False": ("test_tickets.py::test_children_pay_nothing", 1),
+    assert {each.replacement: (fates[each.id].killer, fates[each.id].reaching) for each in mutants} == {
+        "False": ("test_tickets.py::test_children_pay_nothing", 0),
         "age <= 18": (None, 1),
         "a - b": (None, 0),
     }
@@ -59,3 +62,12 @@ def test_a_sample_is_proportional_and_depends_on_its_seed() -> None:
     sample = draw(strata, 20, seed=1)
     assert sum(each.site.module == "small" for each in sample) == 2
     assert sample == draw(strata, 20, seed=1) != draw(strata, 20, seed=2)
+
+
+def test_a_kept_sample_changes_only_where_its_code_is_gone(tmp_path: Path) -> None:
+    mutants = mutants_of("calls", "def f():\n" + "    g()\n" * 50)
+    gone, *others = mutants[:5]
+    write_sample(tmp_path / "sample", dict.fromkeys([gone, *others], "test_calls"))
+    sample = replenish(read_sample(tmp_path / "sample"), {"calls": mutants[1:]}, 5, seed=1)
+    assert sample[:4] == others
+    assert sample[4] in mutants[5:]

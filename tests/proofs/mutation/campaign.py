@@ -10,7 +10,7 @@ import sys
 import time
 import zlib
 from collections import Counter, defaultdict
-from collections.abc import Collection, Generator, Sequence
+from collections.abc import Generator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 from pathlib import Path
@@ -30,6 +30,8 @@ _EFFORTS: Final = (0.5, 2.0, 8.0, float("inf"))
 """Seconds of tests for one mutant, round by round: most are killed at once, and a survivor must not hold them up."""
 _BASELINE_LIMITS: Final = (3.0, 3.0)
 """Seconds of CPU time and of sleep; a test that needs more is left out."""
+_ALONE: Final = "alone"
+"""The journal's name for runs without a mutant in which a test has a process to itself."""
 
 
 @dataclass(frozen=True)
@@ -37,29 +39,29 @@ class Fate:
     """The result for one mutant.
 
     :param killer: a test that fails or hangs with it and passes without; None if there is none so far.
-    :param reaching: the number of tests that execute its site.
-    :param tried: the number of those that ran with it.
+    :param reaching: the number of tests that execute the site of a survivor.
+    :param finished: False if the time ran out before all of those ran with it.
     """
 
     killer: str | None
-    hung: bool
-    reaching: int
-    tried: int
+    hung: bool = False
+    reaching: int = 0
+    finished: bool = True
 
 
 def run_campaign(
-    mutants: Sequence[Mutant], arguments: Sequence[str], journal: Path, seconds: float, explained: Collection[str] = ()
+    mutants: Mapping[Mutant, str | None], arguments: Sequence[str], journal: Path, seconds: float
 ) -> dict[str, Fate]:
     """Try mutants until each is killed or the time is over. Needs a process that has not imported their modules.
 
+    :param mutants: each with the id of a test to try first. Other tests are searched only if that does not kill it.
     :param arguments: for pytest; they select the tests.
-    :param explained: mutants that are expected to survive; they take part in the first round only.
     """
     assert not {mutant.site.module for mutant in mutants} & sys.modules.keys()
-    switchboard = Switchboard(mutants)
+    switchboard = Switchboard(list(mutants))
     sys.meta_path.insert(0, switchboard)
     forks = Forks(switchboard)
-    campaign = _Campaign(mutants, explained, forks, Journal(journal), time.monotonic() + seconds)
+    campaign = _Campaign(mutants, forks, Journal(journal), time.monotonic() + seconds)
     code = pytest.main(
         [*arguments, "-qq", "--assert=plain", "--timeout=0", "-p", "no:randomly"], plugins=[forks, campaign]
     )
@@ -69,11 +71,8 @@ def run_campaign(
 
 
 class _Campaign:
-    def __init__(
-        self, mutants: Sequence[Mutant], explained: Collection[str], forks: Forks, journal: Journal, end: float
-    ) -> None:
+    def __init__(self, mutants: Mapping[Mutant, str | None], forks: Forks, journal: Journal, end: float) -> None:
         self._mutants = mutants
-        self._explained = explained
         self._forks = forks
         self._journal = journal
         self._baseline = journal.trials[""]
@@ -103,19 +102,43 @@ class _Campaign:
             importlib.import_module(mutant.site.module)
         # Otherwise the first collection in each fork copies every page of the process.
         gc.freeze()
+        self._try_known_killers()
         for effort in _EFFORTS:
+            if all(self._killer(mutant.id) for mutant in self._mutants):
+                break
             # Tests on a server cost most, so they join once the unit tests have had two rounds.
             self._run_baseline(units_only=effort in _EFFORTS[:2])
             for mutant in self._mutants:
-                if effort == _EFFORTS[0] or mutant.id not in self._explained:
-                    self._attack(mutant, effort)
+                self._attack(mutant, effort)
         return True
 
     def fate(self, mutant: str) -> Fate:
-        killer, tried = self._journal.killer(mutant, self._items), self._journal.trials[mutant]
-        reaching = self._reaching[mutant]
-        hung = killer is not None and tried[killer].outcome == "hung"
-        return Fate(killer and self._items[killer].nodeid, hung, len(reaching), len(tried.keys() & reaching))
+        reaching, tried = self._reaching[mutant], self._journal.trials[mutant]
+        if killer := self._killer(mutant):
+            return Fate(self._items[killer].nodeid, hung=tried[killer].outcome == "hung")
+        finished = self._items.keys() <= self._baseline.keys() and tried.keys() >= set(reaching)
+        return Fate(None, reaching=len(reaching), finished=finished)
+
+    def _killer(self, mutant: str) -> str | None:
+        return self._journal.killer(mutant, self._items)
+
+    def _try_known_killers(self) -> None:
+        """Run each mutant's test alone, first without the mutant and then with it."""
+        tests = {item.nodeid: test for test, item in self._items.items()}
+        plain = self._journal.trials[_ALONE]
+        for mutant, name in self._mutants.items():
+            test = tests.get(name or "")
+            if test is None or self._killer(mutant.id) or time.monotonic() >= self._end:
+                continue
+            if test not in plain or plain[test].outcome != "passed":
+                self._journal.add(_ALONE, test, self._run_alone(self._items[test], "", None))
+            if plain[test].outcome == "passed":
+                trial = self._run_alone(self._items[test], mutant.id, plain[test])
+                if mutant.id in (*trial.reached, *plain[test].reached):
+                    self._journal.add(mutant.id, test, Trial(trial.outcome, trial.cpu))
+
+    def _run_alone(self, item: pytest.Item, mutant: str, usual: Trial | None) -> Trial:
+        return self._forks.run([item], mutant, lambda _: _limits(usual))[0]
 
     def _run_baseline(self, *, units_only: bool) -> None:
         """Learn what each test costs and reaches; file by file, so that caches of the product hide little."""
@@ -133,7 +156,7 @@ class _Campaign:
                         self._reaching[mutant].append(test)
 
     def _attack(self, mutant: Mutant, effort: float) -> None:
-        while time.monotonic() < self._end and not self._journal.killer(mutant.id, self._items):
+        while time.monotonic() < self._end and not self._killer(mutant.id):
             tests = [test for test in self._likely(mutant, effort) if test not in self._journal.trials[mutant.id]]
             if not tests:
                 return
@@ -145,7 +168,8 @@ class _Campaign:
     def _confirm(self, test: str, mutant: str) -> Trial:
         """Repeat a failure alone, so that neither chance nor an earlier test kills a mutant."""
         [(_, trial)] = self._run([test], mutant)
-        return trial if trial.outcome == "hung" or mutant in trial.reached else Trial("passed")
+        [(_, plain)] = self._run([test], "")
+        return trial if plain.outcome == "passed" and mutant in plain.reached else Trial("passed")
 
     def _likely(self, mutant: Mutant, effort: float) -> list[str]:
         """Choose tests for so many seconds: cheap ones, those of the module itself, and few cases of each first."""
@@ -168,12 +192,13 @@ class _Campaign:
         return self._baseline[test].cpu + self._baseline[test].asleep
 
     def _run(self, tests: Sequence[str], mutant: str) -> list[tuple[str, Trial]]:
-        def limits(item: pytest.Item) -> tuple[float, float]:
-            usual = self._baseline.get(_key(item))
-            return (2 + 3 * usual.cpu, 2 + 3 * usual.asleep) if usual else _BASELINE_LIMITS
-
-        trials = self._forks.run([self._items[test] for test in tests], mutant, limits)
+        items = [self._items[test] for test in tests]
+        trials = self._forks.run(items, mutant, lambda item: _limits(self._baseline.get(_key(item))))
         return list(zip(tests, trials, strict=False))
+
+
+def _limits(usual: Trial | None) -> tuple[float, float]:
+    return (2 + 3 * usual.cpu, 2 + 3 * usual.asleep) if usual else _BASELINE_LIMITS
 
 
 def _key(item: pytest.Item) -> str:

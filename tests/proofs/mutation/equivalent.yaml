@@ -1,5 +1,32 @@
-# Mutants that change nothing that a user can observe: id, and the reason.
+# Mutants that change no result: id, and the reason. They are not run.
 "2b1eed47cd": a count of replacements always comes with the time of the last
 "5764e89a9f": an empty namespace gives the same path as none
 "8735e8d761": the next parser refuses an instant without an offset, with the same result
 "c01d1b3a22": the flag is not read without a Lease, and is set anew when one appears
+"070b4a162d": every observation of Cluster API without a version comes with a reason
+"fe6b0b3462": the time of the last replacement is set only together with a count above zero
+"3f2d603399": moving the only key of a line to its end leaves the order as it is
+"f57f6ca404": the source of Machines watches the same group before the controller starts
+"986e8c09d7": the flag is read only with a reason for doubt, which is empty here
+"36bb1dc971": the flag is read only with a reason for doubt, which is empty here
+"69eb063927": an announcement always returns a snapshot
+"b2dc239469": a run without a plan is gone or has failed, and both return earlier
+"2e8c1c5491": a MODIFIED change always has the old object
+"302df372a0": each term sets the time before the first search reads it
+"fe594644f1": a shortcut; without a refusal the long way builds an equal snapshot
+"09eb35f78b": the heads differ only after the finalizer patch, which tests the resourceVersion and leaves the status alone
+"d6b60babcc": the function is registered only if there is a callback
+"675194ceb4": every caller runs after the informer was opened
+"1ac38b3014": a shortcut; a part that is synced stays synced
+"7142a0f61b": both callers stop reading after the first empty block
+"a638ccdee0": it is read only after a response, whose head sets it
+"058af8c8f9": the pool holds only connections that were made, and those lose their transport only when they are closed
+"5e252aabae": during a handshake no exchange is active, so only the pending handshake itself gets here
+"63d0ae42ef": a connection that receives data and is not closed has a transport
+"813f1addeb": a user with OIDC settings always comes from a file
+"f36f56bcb1": the controller reads the flag only after attaching, which sets it
+"5ea523ee8d": the next operand includes the same check
+"8e1668fa61": a cut that starts at the end leaves the same piece, appended in the loop and not after it
+"60bcfdc0d9": None is replaced on the next line, and an empty list yields nothing either
+"b2b254b496": a shortcut; with the earlier era the remaining days take the exact conversion, which gives the same instants
+"16958e3a7a": without windows it sorts the hours, which are sorted already

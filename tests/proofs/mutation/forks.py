@@ -87,18 +87,28 @@ class Forks:
             self._parent.send(("passed", time.thread_time() - began, sorted(self._switchboard.reached)))
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
-    def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> Generator[None, object, object]:
+    def pytest_runtest_makereport(
+        self, call: pytest.CallInfo[None]
+    ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
         """End at the first failure, before pytest spends time on a traceback."""
-        if self._parent is not None and call.excinfo and not call.excinfo.errisinstance(pytest.skip.Exception):
+        if call.excinfo and not call.excinfo.errisinstance(pytest.skip.Exception):
+            self._fail()
+        report = yield
+        # The failure of a unittest case, such as a state machine of hypothesis, shows only in the report.
+        if report.failed:
+            self._fail()
+        return report
+
+    def _fail(self) -> None:
+        if self._parent is not None:
             self._parent.send(("failed", 0.0, sorted(self._switchboard.reached)))
             os._exit(0)
-        return (yield)
 
 
 def _await_trial(child: Connection, pid: int, longest_sleep: float) -> Trial:
     asleep = 0.0
     while not child.poll(_POLL_SECONDS):
-        if Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2].startswith("S"):
+        if _is_asleep(pid):
             asleep += _POLL_SECONDS
         if asleep > longest_sleep:
             return Trial("hung")
@@ -107,3 +117,15 @@ def _await_trial(child: Connection, pid: int, longest_sleep: float) -> Trial:
     except EOFError:
         return Trial("hung")
     return Trial(outcome, cpu, asleep, reached)
+
+
+def _is_asleep(pid: int) -> bool:
+    """Whether no thread of a process or of its descendants uses a CPU or waits for one."""
+    try:
+        return all(
+            (task / "stat").read_text().rpartition(") ")[2][0] in "SZ"
+            and all(_is_asleep(int(child)) for child in (task / "children").read_text().split())
+            for task in Path(f"/proc/{pid}/task").iterdir()
+        )
+    except OSError:
+        return False  # one of them has just ended

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import hashlib
 import pickle
+import shutil
 import subprocess
 import sys
 from collections import Counter
@@ -17,7 +18,8 @@ import yaml
 from proofs.proof import REPOSITORY, Budget, Result, table
 
 from .campaign import Fate
-from .mutants import Mutant, Site, draw, mutants_of, nodes_of
+from .mutants import Mutant, Site, mutants_of, nodes_of
+from .sample import read_sample, replenish, write_sample
 
 __all__ = ["mutation"]
 
@@ -46,23 +48,31 @@ _VERDICTS: Final = ("Failed a test", "Hung a test", "Equivalent", "Alive", "Unfi
 
 
 def mutation(budget: Budget) -> Result:
-    """Try a sample of mutants and the chosen ones. A run continues the last one with the same product and seed."""
+    """Try the sample of a seed and the chosen mutants, and record the test that catches each."""
     sources = {name: _sources(patterns) for name, patterns in STRATA.items()}
     modules = {module: source for each in sources.values() for module, source in each.items()}
     strata = {name: [m for module in each for m in mutants_of(module, each[module])] for name, each in sources.items()}
-    sample = draw(strata, SAMPLE, budget.seed)
     listed = yaml.safe_load((_HERE / "chosen.yaml").read_text())
     effects = {Mutant(Site(*entry["site"]), entry["replacement"]): entry["effect"] for entry in listed}
     chosen = [mutant for mutant in effects if _exists(mutant.site, modules)]
+    file = _HERE / f"sample-{budget.seed}.jsonl"
+    kept = read_sample(file)
+    unchosen = {name: [mutant for mutant in each if mutant not in effects] for name, each in strata.items()}
+    sample = replenish(kept, unchosen, SAMPLE, budget.seed)
     equivalent: dict[str, str] = yaml.safe_load((_HERE / "equivalent.yaml").read_text())
-    mutants = list(dict.fromkeys([*chosen, *sample]))
+    mutants = sorted([*chosen, *sample], key=repr)
     folder = REPOSITORY / ".cache" / "mutation" / hashlib.sha256(repr((modules, mutants)).encode()).hexdigest()[:12]
-    fates = in_new_process(folder, mutants, _TESTS, budget.seconds, list(equivalent))
+    suspects = {mutant: kept.get(mutant) for mutant in mutants if mutant.id not in equivalent}
+    fates = in_new_process(folder, suspects, _TESTS, budget.seconds)
+    killers = {mutant: fates[mutant.id].killer or known for mutant, known in suspects.items()}
+    write_sample(file, {mutant: killers.get(mutant) for mutant in mutants})
 
-    verdicts = {mutant: _verdict(fates[mutant.id], mutant.id in equivalent) for mutant in mutants}
+    verdicts = {mutant: _verdict(fates[mutant.id]) if mutant in suspects else "Equivalent" for mutant in mutants}
     groups = {name: [mutant for mutant in sample if mutant.site.module in each] for name, each in sources.items()}
     counts = {name: Counter(verdicts[mutant] for mutant in each) for name, each in {**groups, "all": sample}.items()}
+    notes = file.with_suffix(".md")
     sections = {
+        "How to read this": notes.read_text().strip() if notes.exists() else "",
         "The sample": table(
             ("Part", "Mutants", *_VERDICTS),
             [(name, each.total(), *(each[verdict] for verdict in _VERDICTS)) for name, each in counts.items()],
@@ -81,23 +91,26 @@ def mutation(budget: Budget) -> Result:
         for each in mutants
         if verdicts[each] == "Alive"
     ]
-    if unfinished := [fates[each.id] for each in mutants if verdicts[each] == "Unfinished"]:
-        begun = sum(fate.tried > 0 for fate in unfinished)
-        failures.append(
-            f"the time ran out: {begun} mutants passed some of their tests, {len(unfinished) - begun} were not tried"
-        )
-    drawn = f"{len(sample)} drawn from {sum(map(len, strata.values()))}, and {len(chosen)} chosen"
+    failures += [
+        f"{each.id} {_describe(each)} was not caught before the time ran out"
+        for each in mutants
+        if verdicts[each] == "Unfinished"
+    ]
+    if not failures:
+        # Only a run with work left is continued; the next one tries everything again.
+        shutil.rmtree(folder)
+    drawn = f"{len(sample)} of {sum(map(len, strata.values()))} possible ones, and {len(chosen)} chosen"
     return Result([("Mutants", drawn)], failures, sections)
 
 
 def in_new_process(
-    folder: Path, mutants: Sequence[Mutant], tests: Sequence[str], seconds: float, explained: Sequence[str] = ()
+    folder: Path, mutants: Mapping[Mutant, str | None], tests: Sequence[str], seconds: float
 ) -> dict[str, Fate]:
     """Run a campaign in a process that has not imported the product yet; its journal is kept in the folder."""
     folder.mkdir(parents=True, exist_ok=True)
     exchange = folder / "exchange.pickle"
     arguments = [*tests, f"--basetemp={folder / 'tmp'}"]
-    exchange.write_bytes(pickle.dumps((mutants, arguments, folder / "journal.jsonl", seconds, explained)))
+    exchange.write_bytes(pickle.dumps((mutants, arguments, folder / "journal.jsonl", seconds)))
     subprocess.run([sys.executable, "-m", __package__, exchange], cwd=REPOSITORY, check=True)
     fates: dict[str, Fate] = pickle.loads(exchange.read_bytes())
     return fates
@@ -116,12 +129,10 @@ def _exists(site: Site, modules: Mapping[str, str]) -> bool:
     return site in dict(nodes_of(site.module, ast.parse(modules.get(site.module, ""))))
 
 
-def _verdict(fate: Fate, explained: bool) -> str:
+def _verdict(fate: Fate) -> str:
     if fate.killer:
         return "Hung a test" if fate.hung else "Failed a test"
-    if explained:
-        return "Equivalent"
-    return "Alive" if fate.tried == fate.reaching else "Unfinished"
+    return "Alive" if fate.finished else "Unfinished"
 
 
 def _describe(mutant: Mutant) -> str:
