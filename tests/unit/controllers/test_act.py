@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from fivespot.controllers.scheduledmachine.act import _refusal
+from fivespot.controllers.scheduledmachine.act import StepResults, _refusal, changed_world
+from fivespot.controllers.scheduledmachine.decide import decide
 from fivespot.runtime import ForbiddenError, InvalidError
 from fivespot.runtime.errors import StatusCause
+from unit.controllers.build import snapshot
 
 REQUEST = "create machines.cluster.x-k8s.io team-a/web-1"
 
@@ -38,3 +40,13 @@ def test_the_remedy_of_a_refused_deletion_is_no_edit_of_the_spec() -> None:
 def test_a_refusal_ends_with_the_remedy_for_its_cause(message: str, remedy: str) -> None:
     error = ForbiddenError(403, "Forbidden", message, request=REQUEST)
     assert _refusal(error, "MachineCreationFailed").message.endswith(remedy)
+
+
+@pytest.mark.parametrize("words", ['admission webhook "w" denied the request', "policy 'p' denied request"])
+def test_a_denial_by_admission_points_to_the_owner_of_the_rule(words: str) -> None:
+    refused = _refusal(InvalidError(422, "Invalid", words, request=REQUEST), "MachineCreationFailed")
+    assert "contact the owner of that admission rule" in refused.message
+
+
+def test_a_creation_is_reported_without_another_evaluation() -> None:
+    assert not changed_world(decide(snapshot()), StepResults(vanished=True))

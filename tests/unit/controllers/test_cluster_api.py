@@ -256,3 +256,9 @@ def test_a_cluster_that_is_being_deleted_is_seen_as_such() -> None:
     metadata = {"namespace": "team-a", "name": "prod", "uid": "c-1", "resourceVersion": "1"}
     metadata |= {"deletionTimestamp": SINCE}
     assert read_cluster(Object.parse(json.dumps({"metadata": metadata}).encode())).deleting
+
+
+def test_a_reference_without_a_name_refers_to_nothing(read: Any) -> None:
+    body = v1beta2()
+    body["spec"]["infrastructureRef"]["name"] = ""
+    assert read(body).infrastructure is None

@@ -27,8 +27,10 @@ from unit.controllers.build import (
     child,
     condition,
     entries,
+    head,
     judged,
     machine,
+    machine_ref,
     ready_machine,
     snapshot,
     spec,
@@ -332,3 +334,17 @@ def test_the_reason_of_an_unresolved_reference_is_the_one_reported() -> None:
     for reason in ("ProviderCRDNotInstalled", "ProviderNotFound", "StatusActiveMissing", "ProviderNotReady"):
         _, stored = judged(snapshot(Unresolved(reason, "why"), machine=ready_machine()))
         assert condition(stored, "SpotScheduleResolved") == condition(stored, "Ready") == ("False", reason)
+
+
+def test_a_schedule_that_may_be_recreated_does_not_change_the_check_for_a_lost_machine() -> None:
+    s = snapshot(LOST, stored=stored_status(phase="Active", machineRef=machine_ref()))
+    assert decide(s).ask is not None
+    assert decide(replace(s, unresolved_for=0.0)) == decide(s)
+
+
+def test_the_kill_switch_names_only_a_pause_that_stops_cluster_api() -> None:
+    def message(**pause: Any) -> str:
+        return decide(snapshot(machine=ready_machine(), spec=spec(kill_switch=True), **pause)).message
+
+    assert "Cluster prod is paused" in message(cluster=ClusterView(Known.YES, paused=True))
+    assert "does not remove" not in message(head=head(annotations={names.ANNOTATION_PAUSED: ""}))

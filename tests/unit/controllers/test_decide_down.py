@@ -35,6 +35,7 @@ from unit.controllers.build import (
     at,
     child,
     condition,
+    head,
     judged,
     machine,
     ready_machine,
@@ -387,3 +388,37 @@ def test_an_error_that_was_reported_before_the_search_does_not_stand_in_for_it()
     assert decide(told).phase is Phase.ERROR
     readable = replace(told.world, children_known=Known.YES, children_error=False)
     assert decide(replace(told, world=readable)).ask is Question.LEFTOVERS
+
+
+def test_a_refused_deletion_of_a_machine_without_children_does_not_restart_grace() -> None:
+    plan = decide(down(machine=ready_machine(), children=(), stored=OVER, refusal=refusal()))
+    assert (plan.phase, plan.shutdown_requested) == (Phase.ERROR, OVER.shutdown_requested)
+
+
+def test_a_disowned_machine_does_not_stall_the_deletion_of_its_scheduled_machine() -> None:
+    disowned = replace(machine(), head=replace(machine().head, owners=()))
+    s = down(machine=disowned, children=(), answers=Answers(searched=True))
+    assert decide(s).stalled
+    assert not decide(replace(s, head=head(deleted=at()))).stalled
+
+
+@pytest.mark.parametrize(("wait", "shown"), [(65, 60), (66, 66)])
+def test_an_announced_turn_is_rewritten_only_if_it_moves_by_more_than_five_seconds(wait: int, shown: int) -> None:
+    stored = stored_status(shutdownRequestedTime=at(minutes=5), nextCleanup=at(seconds=-60))
+    plan = decide(down(machine=ready_machine(), stored=stored, deletion_wait=wait))
+    assert plan.next_cleanup == NOW + timedelta(seconds=shown)
+
+
+def test_a_machine_that_was_taken_over_and_excludes_the_drain_is_not_patched() -> None:
+    found = ready_machine(annotations=dict(NO_DRAIN), has_drain_timeout=False)
+    assert decide(down(machine=found, stored=OVER)).steps == (DeleteMachine(found),)
+
+
+def test_status_promises_no_drain_when_its_timeout_is_zero() -> None:
+    s = down(machine=ready_machine(annotations={}), stored=OVER, spec=spec(drain_timeout=timedelta()))
+    assert "without drain" in decide(s).message
+
+
+def test_a_start_one_second_ahead_does_not_restart_grace() -> None:
+    begun = stored_status(shutdownRequestedTime=at(seconds=-1))
+    assert decide(down(machine=ready_machine(), stored=begun)).shutdown_requested == begun.shutdown_requested

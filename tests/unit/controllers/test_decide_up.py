@@ -410,3 +410,20 @@ def test_status_names_the_children_at_the_version_of_the_template() -> None:
     _, stored = judged(snapshot(UP, machine=ready_machine(), children=adopted()))
     assert stored["bootstrapRef"] == ref(BOOTSTRAP, "bootstrap-1")
     assert stored["infrastructureRef"] == ref(INFRASTRUCTURE, "infrastructure-1")
+
+
+def test_a_refused_patch_that_allows_the_drain_again_waits_for_its_back_off() -> None:
+    spared = ready_machine(annotations={names.ANNOTATION_DRAIN_EXCLUDED_BY: "killSwitch"})
+    assert steps(decide(snapshot(machine=spared)), PatchMachine)
+    assert not decide(snapshot(machine=spared, refusal=refusal(optional=True))).steps
+
+
+def test_nothing_is_created_before_clusters_are_listed() -> None:
+    plan = decide(snapshot(cluster=UNKNOWN_CLUSTER))
+    assert (plan.steps, plan.why_waiting) == ((), UNKNOWN_CLUSTER.why)
+
+
+def test_status_does_not_name_a_child_at_the_version_that_it_was_read_at() -> None:
+    older = child(Slot.BOOTSTRAP, resource=replace(BOOTSTRAP, version="v1beta1"))
+    _, stored = judged(snapshot(machine=ready_machine(), children=(older, adopted()[1])))
+    assert stored["bootstrapRef"]["apiVersion"] == BOOTSTRAP.api_version

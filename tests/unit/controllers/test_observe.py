@@ -334,3 +334,9 @@ def test_templates_that_are_served_have_a_resource_at_their_version() -> None:
     asked = spec(infrastructure=TemplateKind(INFRASTRUCTURE.group_kind, "v1"))
     found = template_resources(Cached(), asked)
     assert {slot: resource.api_version for slot, resource in found.items()} == {Slot.BOOTSTRAP: BOOTSTRAP.api_version}
+
+
+def test_a_definition_of_machines_that_serves_no_version_is_explained() -> None:
+    inputs = Cached()
+    inputs.kinds[MACHINE_KIND] = machines()
+    assert world(inputs).capi.why.startswith("Machines are served at none;")

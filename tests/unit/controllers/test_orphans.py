@@ -142,3 +142,16 @@ async def test_a_dry_run_deletes_nothing(fivespot_cluster: EmbeddedCluster) -> N
         with pytest.raises(NotFoundError):
             await one.cluster.client.get(infrastructure, Key("default", "other"))
         assert await one.find(infrastructure, key) is not None
+
+
+async def test_a_machine_whose_scheduled_machine_is_gone_is_deleted(fivespot_cluster: EmbeddedCluster) -> None:
+    async with one_machine(fivespot_cluster, on=False) as (one, _):
+        kind = one.system.family.machine
+        reference = {"apiGroup": kind.group, "kind": kind.kind, "name": "late"}
+        spec = {"clusterName": "other", "bootstrap": {"dataSecretName": "given"}, "infrastructureRef": reference}
+        # The garbage collector leaves alone an object whose owner is of a kind that it does not know.
+        owner = {"apiVersion": "example.com/v1", "kind": "ScheduledMachine", "name": "late", "uid": GONE}
+        await leave(one, MACHINES, spec=spec, ownerReferences=[owner])
+        deletions = one.watch("delete", "machines")
+        await asyncio.sleep(LONG)
+        assert deletions.sent

@@ -88,3 +88,7 @@ def test_the_mark_of_another_scheduled_machine_beats_our_label() -> None:
 @pytest.mark.contract("B2.2")
 def test_a_bootstrap_object_is_judged_alike() -> None:
     assert ours(child(labels=LABEL), machine(), BOOTSTRAP.group_kind)
+
+
+def test_an_object_that_a_foreign_machine_owns_without_referring_to_it_is_not_ours() -> None:
+    assert not ours(child(controller("Machine", "m-1"), marks=MARK), machine(ours=False, infrastructure=None))

@@ -7,13 +7,19 @@ import contextlib
 from collections.abc import AsyncIterator
 from datetime import datetime, timedelta
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
+from structlog.testing import capture_logs
 
 from fivespot.api import names
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler, StatusError
-from fivespot.runtime import Key, merge_patch
+from fivespot.controllers.scheduledmachine import MachineSettings
+from fivespot.controllers.scheduledmachine.reconciler import MachineReconciler
+from fivespot.controllers.scheduledmachine.spec import read_spec
+from fivespot.runtime import Key, Result, merge_patch
 from fivespot.runtime.clock import LoopClock
+from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.cluster import START, EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail
@@ -412,3 +418,82 @@ def _switches() -> Any:
     from simulation.fleet import SWITCHES  # noqa: PLC0415
 
     return SWITCHES
+
+
+async def test_a_machine_that_is_off_takes_no_turn_to_be_deleted(fivespot_cluster: EmbeddedCluster) -> None:
+    limit = {"max_deletions_per_minute": 1}
+    async with one_machine(fivespot_cluster, settings=limit, gracefulShutdownTimeout="0s") as (one, _):
+        await add_machine(one.system, "idle", "web", kind="ManualSchedule", enabled=False)
+        await asyncio.sleep(5)
+        deletions = one.watch("delete", "machines")
+        await one.turn(on=False)
+        await asyncio.sleep(5)
+        assert deletions.sent
+
+
+async def test_a_deleted_scheduled_machine_leaves_no_failing_run(fivespot_cluster: EmbeddedCluster) -> None:
+    async with one_machine(fivespot_cluster, on=False) as (one, _):
+        assert (await one.status())["phase"] == "Inactive"
+        with capture_logs() as logs:
+            await one.cluster.client.patch(_scheduled_machines(), KEY, merge_patch({"metadata": {"finalizers": None}}))
+            await one.delete()
+            await asyncio.sleep(60)
+        assert not [entry for entry in logs if entry["log_level"] == "error"]
+
+
+async def test_each_loss_of_the_schedule_is_reported_after_two_seconds(
+    fivespot_cluster: EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with one_machine(fivespot_cluster, on=False) as (one, _):
+        parse = Mock(wraps=read_spec)
+        monkeypatch.setattr("fivespot.controllers.scheduledmachine.snapshot_source.read_spec", parse)
+        for _loss in range(2):
+            switch = await one.cluster.client.get(_switches(), KEY)
+            await one.cluster.client.delete(_switches(), KEY, uid=switch.head.uid)
+            await asyncio.sleep(1)
+            assert (await one.status())["spotSchedule"]["resolved"]
+            await asyncio.sleep(2)
+            assert not (await one.status())["spotSchedule"]["resolved"]
+            await add_switch(one.system, "web", enabled=False)
+            await asyncio.sleep(30)
+        assert not parse.called, "an unchanged spec is not parsed again"
+
+
+async def test_a_refused_preparation_causes_no_run_before_its_back_off_ends(
+    fivespot_cluster: EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    results: list[Result] = []
+    reconcile = MachineReconciler.reconcile
+
+    async def recorded(self: MachineReconciler, key: Key) -> Result:
+        results.append(await reconcile(self, key))
+        return results[-1]
+
+    async with one_machine(fivespot_cluster) as (one, _):
+        monkeypatch.setattr(MachineReconciler, "reconcile", recorded)
+        refused = one.fail(Fail(403), "patch", "machines")
+        marked = merge_patch({"metadata": {"annotations": {names.ANNOTATION_DRAIN_EXCLUDED_BY: "killSwitch"}}})
+        await one.cluster.client.patch(MACHINES, KEY, marked)
+        await asyncio.sleep(5)
+        assert refused.count == 1
+        assert all(result.requeue_after is None or result.requeue_after > 5 for result in results)
+
+
+async def test_a_dry_run_keeps_no_turn_from_other_machines(
+    fivespot_cluster: EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, running):
+        await add_machine(one.system, "other", "web", kind="ManualSchedule", gracefulShutdownTimeout="0s")
+        await asyncio.sleep(5)
+        await running.kill()
+        for key in (KEY, Key("default", "other")):
+            await one.cluster.client.patch(_scheduled_machines(), key, merge_patch({"spec": {"enabled": False}}))
+        limit = MachineSettings(max_deletions_per_minute=1)
+        note = Mock()
+        monkeypatch.setattr("fivespot.runtime.manager.PlanBook.note", note)
+        async with one.system.manager(controllers=ControllerSettings(dry_run=True), machine_settings=limit):
+            await asyncio.sleep(30)
+        assert {key.name for (_, key, plan), _ in note.call_args_list if "DeleteMachine" in plan.get("steps", ())} == {
+            "web",
+            "other",
+        }

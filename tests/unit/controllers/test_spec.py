@@ -131,3 +131,7 @@ def test_no_stored_object_makes_the_reader_raise(changes: dict[str, Any], whole:
     assert isinstance(read(**changes), SpecView)
     body = machine("web-1", "team-a") | {"spec": whole}
     assert read_spec(body).problems
+
+
+def test_a_template_of_the_core_group_names_no_kind_to_watch() -> None:
+    assert read(bootstrapSpec={"apiVersion": "v1", "kind": "Secret", "spec": {}}).bootstrap is None

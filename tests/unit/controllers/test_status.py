@@ -9,13 +9,16 @@ import pytest
 
 from fivespot.api import Phase, ScheduledMachineStatus
 from fivespot.contract import Display, Resolution, Resolved, Unreadable, Unresolved
+from fivespot.controllers.scheduledmachine.cluster_api import Known
 from fivespot.controllers.scheduledmachine.decide import decide
 from fivespot.controllers.scheduledmachine.snapshot import Slot
 from fivespot.controllers.scheduledmachine.status import (
     RefusedStep,
+    after_failure,
     after_refusal,
     build_status,
     provider_text_only,
+    schedule_edited,
     status_events,
 )
 from fivespot.runtime import find_condition, merge_diff
@@ -330,3 +333,21 @@ def test_a_message_of_any_length_is_cut() -> None:
     assert len(stored["message"]) == 1024
     assert all(len(entry["message"]) <= 1024 for entry in stored["conditions"])
     assert all(len(n.message) <= 1024 for n in status_events(s, plan, stored))
+
+
+def test_a_failure_beside_a_running_machine_is_not_reported_as_a_failed_creation() -> None:
+    s = snapshot(machine=ready_machine())
+    assert after_failure(s, decide(s), TimeoutError()).phase is Phase.ACTIVE
+
+
+def test_no_machine_is_named_once_nothing_is_left_even_if_machines_cannot_be_listed() -> None:
+    s = snapshot(DOWN, machine_known=Known.UNKNOWN, stored=stored_status(machineRef=machine_ref()))
+    assert "machineRef" not in build_status(s, replace(decide(snapshot(DOWN)), nothing_left=True))
+
+
+@pytest.mark.parametrize(("observed", "edited"), [(1, False), (2, True)])
+def test_an_edit_of_the_schedule_hurries_a_write_only_once_its_provider_has_seen_it(
+    observed: int, edited: bool
+) -> None:
+    s = snapshot(Resolved(True, Display(generation=2, observed_generation=observed)))
+    assert schedule_edited(s, {"spotSchedule": {"providerGeneration": 1}}) is edited

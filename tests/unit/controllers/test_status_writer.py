@@ -15,7 +15,7 @@ from fivespot.controllers.scheduledmachine.decide import decide
 from fivespot.controllers.scheduledmachine.metrics import MachineMetrics
 from fivespot.controllers.scheduledmachine.plan import Plan
 from fivespot.controllers.scheduledmachine.snapshot import Snapshot
-from fivespot.controllers.scheduledmachine.status import build_status
+from fivespot.controllers.scheduledmachine.status import after_failure, build_status
 from fivespot.controllers.scheduledmachine.status_writer import MachineStatusWriter
 from fivespot.controllers.scheduledmachine.stored_status import StoredStatus
 from fivespot.controllers.scheduledmachine.timings import Timings
@@ -263,3 +263,25 @@ async def test_nothing_of_an_object_that_is_gone_is_kept() -> None:
     await reports.write(snapshot(UP, stored=stored_status(phase="Inactive")))
     reports.writer.forget(KEY)
     assert not reports.plans.snapshot()
+
+
+async def test_a_ready_machine_needs_no_further_run_and_is_no_overdue_deletion() -> None:
+    reports = Reports()
+    assert (await reports.write(UP_AND_READY)).requeue_after is None
+    assert b"fivespot_finalizer_cleanup_timeouts_total 1" not in reports.registry.render()
+
+
+async def test_a_failure_that_repeats_in_other_words_is_not_written_each_time() -> None:
+    reports, s = Reports(), snapshot()
+    for attempt in range(3):
+        plan = after_failure(s, decide(s), OSError(f"request {attempt} failed"))
+        await reports.write(s, plan)
+        s = replace(s, stored=stored_status(build_status(s, plan)))
+        reports.now += 20
+    assert len(reports.server.patches) == 1
+
+
+async def test_a_quiet_plan_is_not_written() -> None:
+    reports = Reports()
+    await reports.write(UP_AND_READY, replace(decide(UP_AND_READY), quiet=True))
+    assert not reports.server.patches

@@ -306,3 +306,10 @@ def test_dates_without_a_gap_are_followed_for_28_years_in_a_zone_that_never_chan
     search = Search(schedule.zone, Pattern(schedule))
     assert search.find(int(z("2027-01-02").timestamp())).active
     assert search.work < 3 * 28 * 366
+
+
+def test_a_rule_does_not_keep_every_month_that_it_was_asked_about() -> None:
+    recurrence = Recurrence.parse("FREQ=MONTHLY;BYDAY=1MO", EPOCH)
+    for month in range(200):
+        recurrence.next(31 * month)
+    assert len(recurrence._known) < 100

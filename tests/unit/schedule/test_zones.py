@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import struct
 import subprocess
 import sys
 from datetime import UTC, datetime, timedelta
@@ -18,7 +19,7 @@ from fivespot.schedule import TZDATA_RELEASE, UnknownZone, Zone, load_zone, zone
 from fivespot.schedule._places import ABBREVIATIONS, PLACES, SEVERAL_ZONES
 from fivespot.schedule._windows_zones import WINDOWS_ZONES
 from fivespot.schedule.civil import CYCLE, FAR
-from fivespot.schedule.tzif import TailRule, read_tail_rule, read_tzif
+from fivespot.schedule.tzif import TailRule, ZoneFile, read_tail_rule, read_tzif
 
 ALL = sorted(zone_names())
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
@@ -270,3 +271,15 @@ def test_a_zone_that_only_ever_had_one_offset_has_no_changes() -> None:
     zone = Zone("X", [], [3600])
     assert list(zone.changes(-CYCLE, CYCLE)) == []
     assert zone.instant_of(3600) == 0
+
+
+def test_leap_seconds_and_indicators_in_a_zone_file_are_skipped() -> None:
+    def block(time: str) -> bytes:
+        header = struct.pack(">4sc15x6l", b"TZif", b"2", 1, 1, 1, 0, 1, 4)
+        return header + struct.pack(f">lBB4s{time}lBB", 3600, 0, 0, b"CET", 78_796_800, 1, 1, 1)
+
+    assert read_tzif(block("l") + block("q") + b"\nCET-1\n") == ZoneFile([], [3600], TailRule(3600))
+
+
+def test_a_city_that_only_a_link_names_gets_a_hint() -> None:
+    assert zone_hint("Timbuktu").nearest == "Africa/Timbuktu"

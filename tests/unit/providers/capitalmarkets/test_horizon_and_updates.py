@@ -145,3 +145,14 @@ async def test_data_that_closes_a_session_under_extend_until_gives_notice() -> N
     await restart(stage, with_data({"2026-12-02": "closed", "2027-07-01": "closed"}), spec)
     assert verdict(stage)[0]
     assert "removes open time on 2026-12-02;" in warnings(stage)["CalendarChanged"]
+
+
+async def test_a_deleted_schedule_leaves_no_end_to_alert_on() -> None:
+    stage, metric = Stage(), b"fivespot_calendar_end_timestamp_seconds{"
+    async with on_stage(stage, with_data(last="2027-01-30")):
+        stage.apply(KIND, "a", SPEC)
+        await asyncio.sleep(1)
+        assert metric in stage.metrics.render()
+        stage.delete(KIND, "a")
+        await asyncio.sleep(1)
+        assert metric not in stage.metrics.render()

@@ -137,3 +137,12 @@ def test_a_read_that_failed_is_decided_again_once_the_cache_can_be_read() -> Non
     dependencies.forget(one)
     synced()
     assert asked == [one, one], "it is gone"
+
+
+def test_reads_of_an_interrupted_decision_are_dropped_by_the_next() -> None:
+    index, one = DependencyIndex(), Key("ns", "one")
+    index.begin(one)
+    index.add(one, dependency("a"))
+    index.begin(one)
+    index.end(one)
+    assert not index.kinds()

@@ -483,3 +483,10 @@ def test_waking_up_when_it_asks_to_is_as_good_as_looking_every_minute(
         assert folded.verdict is not None
         assert said is folded.verdict.active
         assert often == seldom
+
+
+def test_a_recorded_end_is_not_moved_by_a_change_of_the_verdict() -> None:
+    scene = Scene(on(), rule=lambda at: Verdict(False, foreseen=False))
+    scene.run(t(11))
+    scene.records["on"] = replace(scene.records["on"], end=t(12))
+    assert scene.run(t(14), base=Verdict(True, foreseen=False)).records[0].end == t(12)

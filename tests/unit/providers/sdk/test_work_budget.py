@@ -76,3 +76,11 @@ async def test_a_request_of_many_turns_meets_one_stall_of_small_but_expensive_ob
             await asyncio.sleep(0)
         assert len(stalls) == 1
     assert len(stalls) == 32
+
+
+async def test_work_that_used_up_the_turn_lets_others_go_first() -> None:
+    budget, other = WorkBudget(lambda: 0.0, 100), asyncio.Event()
+    await budget.spend(500)
+    asyncio.get_running_loop().call_soon(other.set)
+    await budget.give_way()
+    assert other.is_set()

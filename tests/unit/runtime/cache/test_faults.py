@@ -587,3 +587,25 @@ async def test_after_any_run_of_faults_the_store_is_what_the_server_is(seed: int
         await settle()
         assert not store._own
         assert not store._hidden
+
+
+async def test_a_watch_that_is_being_given_up_can_be_told_to_reconnect_again(server: Server) -> None:
+    async with make_cache(make_client(server)) as cache:
+        informer = cache.informer(WIDGETS)
+        await watching(informer)
+        for _ in range(5):
+            cache.reconnect()
+            await asyncio.sleep(0)
+        server.put(WIDGETS, "b")
+        await asyncio.sleep(10)
+        assert informer.get(Key("ns", "b"))
+
+
+async def test_the_pages_of_a_failed_list_are_freed_during_the_back_off(server: Server) -> None:
+    server.put(WIDGETS, "b")
+    server.fault_while(lambda request: "continue" in request.query, failing(403))
+    async with make_cache(make_client(server), replace(PAGED, page_size=1)) as cache:
+        informer = cache.informer(WIDGETS)
+        await asyncio.sleep(10)
+        assert "continue" in server.sorts()
+        assert informer._parts[0].store._staging is None

@@ -574,3 +574,36 @@ def test_changes_carry_old_and_new_and_share_one_decoded_body(f: Fixture) -> Non
     assert change.old.head.version == 5
     assert change.body is change.body
     assert decode_head(change.object.raw) == change.head
+
+
+def test_events_of_other_objects_arrive_while_an_own_write_awaits_its_echo(f: Fixture) -> None:
+    f.tell(f.store.wrote(obj("a", 15)))
+    assert f.event(obj("b", 12, "u2")) == ["ADDED b"]
+
+
+def test_a_new_object_at_the_version_of_a_bookmark_is_not_outdated(f: Fixture) -> None:
+    f.store.reach(12)
+    assert f.event(obj("b", 12, "u2")) == ["ADDED b"]
+
+
+def test_an_own_write_that_a_restore_undid_stays_undone_in_later_lists(f: Fixture) -> None:
+    f.tell(f.store.wrote(obj("b", 12, "u2")))
+    f.listed(8, obj("a", 5))
+    assert f.listed(9, obj("a", 5)) == []
+
+
+def test_a_list_shows_an_object_that_returned_to_the_selector_after_our_write(f: Fixture) -> None:
+    staging = f.store.begin()
+    f.store.wrote(obj("a", 15), selected=False)
+    staging.put(key("a"), obj("a", 18))
+    f.store.commit(20)
+    assert f.store.get(key("a"))
+
+
+def test_a_repeated_answer_from_before_a_restore_does_not_hide_the_restored_object(f: Fixture) -> None:
+    f.store.wrote(obj("a", 15), selected=False)
+    staging = f.store.begin()
+    f.store.wrote(obj("a", 15), selected=False)
+    staging.put(key("a"), obj("a", 5))
+    f.store.commit(8)
+    assert f.store.get(key("a"))

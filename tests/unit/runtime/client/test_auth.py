@@ -267,3 +267,15 @@ async def test_closing_interrupts_a_load_and_whoever_waits_for_it() -> None:
     assert interrupts[0].is_set()
     with pytest.raises(ConfigError, match="the connection is closed"):
         await credentials.current()
+
+
+async def test_closing_during_a_load_logs_no_traceback(caplog: pytest.LogCaptureFixture) -> None:
+    offload = SlowOffload()
+    offload.gate.clear()
+    credentials = Credentials(Source(), clock=ManualClock(), offload=offload)
+    waiting = asyncio.create_task(credentials.current())
+    await asyncio.sleep(0)
+    await credentials.close()
+    with pytest.raises(ConfigError, match="closed"):
+        await waiting
+    assert "Exception in callback" not in caplog.text

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from typing import Any
 
@@ -22,6 +23,7 @@ from fivespot.runtime.objects import (
     json_patch,
     merge_patch,
 )
+from fivespot.testing.virtual_time import run_virtual
 from support.faulty_servers import FakeStream, FakeTransport, FixedRandom, ManualClock, Step, answer, status_body
 
 MACHINES = Resource("cluster.x-k8s.io", "v1beta2", "machines", "Machine")
@@ -674,3 +676,33 @@ async def test_a_delete_answered_with_a_terminating_object_that_nothing_holds_me
 async def test_a_refused_list_names_its_namespace() -> None:
     with pytest.raises(errors.ForbiddenError, match=" in prod"):
         await Setup(answer(status_body(403, "Forbidden"), 403)).client.list(MACHINES, "prod")
+
+
+def test_retries_are_spread_by_the_given_random_numbers_or_else_by_the_systems() -> None:
+    async def pause(rng: FixedRandom | None) -> float:
+        await Client(FakeTransport(UNREACHABLE, answer(machine())), rng=rng).get(MACHINES, WEB)
+        return asyncio.get_running_loop().time()
+
+    assert run_virtual(pause(FixedRandom())) == run_virtual(pause(FixedRandom())) <= run_virtual(pause(None))
+
+
+async def test_an_object_is_created_in_the_namespace_that_is_given_beside_it() -> None:
+    setup = Setup(answer(machine(), 201))
+    await setup.client.create(MACHINES, {"metadata": {"name": "web"}}, namespace="prod")
+    assert setup.sent[1] == MACHINES.collection_path("prod")
+
+
+async def test_bytes_are_applied_as_they_are() -> None:
+    setup = Setup(answer(machine()))
+    await setup.client.apply(MACHINES, WEB, b"kind: Machine")
+    assert setup.transport.requests[0].body == b"kind: Machine"
+
+
+async def test_warnings_of_watches_are_logged_and_only_a_few_are_remembered(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("fivespot.runtime.client.sender._LOGGED_WARNINGS", 2)
+    setup = Setup(*(FakeStream(headers={"warning": f'299 - "{text}"'}) for text in "aabca"))
+    with capture_logs() as logs:
+        while setup.transport.steps:
+            watch = await setup.client.watch(MACHINES, version="1", server_timeout=60)
+            await watch.close()
+    assert [entry["warning"] for entry in logs if "warning" in entry] == list("abca")

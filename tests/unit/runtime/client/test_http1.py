@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gzip
+import os
 import ssl
 import threading
 import weakref
@@ -517,3 +518,36 @@ async def test_a_stream_that_was_read_to_its_end_leaves_its_connection_for_the_n
         await stream.close()
         await transport.request(GET)
         assert wire.connections == 1
+
+
+async def test_a_damaged_tls_record_is_reported_by_its_reason_alone() -> None:
+    async def damage(exchange: Exchange) -> None:
+        os.write(exchange.writer.get_extra_info("socket").fileno(), b"\x17\x03\x03\x00\x20" + bytes(32))
+        exchange.keep = False
+
+    authority = Authority()
+    async with (
+        serving(damage, authority.server("127.0.0.1")) as wire,
+        transport_to(wire.url, tls=authority.client()) as transport,
+    ):
+        with pytest.raises(TransportError, match=r"before the answer: [A-Z_]+$"):
+            await transport.request(GET)
+
+
+async def test_an_answer_without_a_length_ends_with_the_orderly_end_of_tls() -> None:
+    async def respond(exchange: Exchange) -> None:
+        await exchange.send(OK + b"\r\nall")
+        exchange.writer.close()
+        exchange.keep = False
+
+    authority = Authority()
+    async with (
+        serving(respond, authority.server("127.0.0.1")) as wire,
+        transport_to(wire.url, tls=authority.client()) as transport,
+    ):
+        assert (await transport.request(GET)).body == b"all"
+
+
+async def test_no_value_of_a_repeated_header_is_lost() -> None:
+    async with connected(raw(OK + b"Warning: a\r\nWarning: b\r\nContent-Length: 0\r\n\r\n")) as transport:
+        assert (await transport.request(GET)).headers["warning"] == "a, b"

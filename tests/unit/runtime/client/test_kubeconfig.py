@@ -11,12 +11,14 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import threading
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 import trustme
@@ -24,8 +26,10 @@ import yaml
 from structlog.testing import capture_logs
 
 from fivespot.runtime.client import Connection, connect
-from fivespot.runtime.client.connection import select_source
+from fivespot.runtime.client.auth_plugins import ContextLoader, _is_interactive
+from fivespot.runtime.client.connection import _incluster_server, select_source
 from fivespot.runtime.client.kubeconfig import load_kubeconfig
+from fivespot.runtime.client.kubeconfig_loader import _isolate
 from fivespot.runtime.clock import SystemClock, ThreadOffload
 from fivespot.runtime.errors import ConfigError, TransportError, UnauthorizedError
 from support.faulty_servers import Exchange, FixedRandom, WireServer, serving
@@ -971,3 +975,55 @@ async def test_connecting_needs_no_arguments(tmp_path: Path, pki: Pki) -> None:
             await connection.client.raw("GET", "/version")
         assert wire.seen[0].headers["authorization"] == "Bearer abc"
         assert wire.seen[0].headers["user-agent"].startswith("fivespot")
+
+
+def test_a_plugin_gets_the_terminal_unless_it_declines(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "stdin", Mock(closed=False, isatty=lambda: True))
+    assert _is_interactive({**EXEC, "interactiveMode": "IfAvailable"})
+    assert not _is_interactive({**EXEC, "interactiveMode": "Never"})
+
+
+async def test_only_the_owner_can_read_the_key_from_a_plugin(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    status = {"clientCertificateData": "certificate", "clientKeyData": "key"}
+    monkeypatch.setattr("fivespot.runtime.client.auth_plugins.run_plugin", lambda *_: status)
+    loader = ContextLoader(
+        user(exec=EXEC), str(tmp_path), user_name="u", user_file=None, plugin_seconds=1, interrupt=threading.Event()
+    )
+    await loader.load_from_exec_plugin()
+    assert (tmp_path / "plugin.key").stat().st_mode & 0o777 == 0o600
+
+
+async def test_an_issuer_without_tls_may_have_a_token_endpoint_without_tls(tmp_path: Path, pki: Pki) -> None:
+    token = jwt(datetime.now(UTC) + timedelta(hours=1))
+
+    async def issuer(exchange: Exchange) -> None:
+        await exchange.answer(200, json.dumps({"token_endpoint": f"{idp.url}/token", "id_token": token}).encode())
+
+    async with serving(issuer) as idp:
+        path = write(tmp_path / "k", config("https://x", oidc_user(idp.url, pki), **CA))
+        access = await asyncio.to_thread(load_kubeconfig, datetime.now(UTC), paths=[path])
+    assert access.authorization == f"Bearer {token}"
+
+
+def test_a_mounted_token_without_the_address_of_a_server_leaves_the_choice_to_the_kubeconfig(tmp_path: Path) -> None:
+    write(tmp_path / "token", "abc")
+    write(tmp_path / ".kube" / "config", GOOD)
+    _, in_cluster = select_source(None, None, {}, service_account=tmp_path, home=tmp_path)
+    assert not in_cluster
+
+
+def test_a_pod_reaches_its_server_at_an_ipv6_address() -> None:
+    environ = {"KUBERNETES_SERVICE_HOST": "fd00::1", "KUBERNETES_SERVICE_PORT": "443"}
+    assert _incluster_server(environ) == "https://[fd00::1]:443"
+
+
+def test_a_ca_file_is_not_silently_ignored_when_verification_is_off(tmp_path: Path, pki: Pki) -> None:
+    path = write(tmp_path / "k", config("https://x", None, **CA, **{"insecure-skip-tls-verify": True}))
+    with pytest.raises(ConfigError, match="only one is allowed"):
+        load_kubeconfig(NOW, paths=[path])
+
+
+def test_a_module_of_the_library_is_loaded_apart_from_the_programs_own_copy() -> None:
+    isolated, name = _isolate(), "kubernetes_asyncio.config.config_exception"
+    assert isolated is not None
+    assert isolated.load(name) is not sys.modules.get(name)

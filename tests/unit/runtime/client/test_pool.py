@@ -298,3 +298,18 @@ async def test_answers_within_the_limits_never_cost_a_connection(monkeypatch: py
                     await transport.request(request("POST"))
         assert {exchange.method for exchange in wire.seen} <= {"GET", "POST"}
         assert wire.connections <= 22, "one for each request that was cancelled, and none besides"
+
+
+async def test_a_request_that_is_cancelled_early_casts_no_doubt_on_other_connections(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("fivespot.runtime.client.http._DOUBT", 3600)
+    async with connected(Network()) as (transport, wire):
+        await transport.request(request("POST"))
+        await asyncio.gather(*(transport.request(request("POST")) for _ in range(2)))
+        cancelled = asyncio.create_task(transport.request(request("POST")))
+        await asyncio.sleep(0)
+        cancelled.cancel()
+        await asyncio.wait([cancelled])
+        await transport.request(request("POST"))
+        assert wire.connections == 2

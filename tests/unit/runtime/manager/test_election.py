@@ -26,6 +26,7 @@ from fivespot.runtime.errors import (
     api_error,
 )
 from fivespot.runtime.manager import Election, ElectionSettings, ElectionTimings
+from fivespot.runtime.manager.leader_gate import HEARTBEAT
 
 from .fakes import Fault, LeaseServer, hang, hang_deaf, no_fault
 
@@ -803,3 +804,49 @@ async def test_a_lease_that_vanished_with_its_holder_is_taken_after_the_holders_
         assert "b" not in stage.working
         await asyncio.sleep(6)
         assert stage.working == ["b"]
+
+
+@pytest.mark.looptime
+async def test_a_server_that_never_answered_is_reported_as_silent(stage: Stage) -> None:
+    silence = asyncio.Event()
+    async with stopping(stage.start(stage.process("a", fault=hang, on_silence=silence.set), "a")):
+        await asyncio.sleep(30)
+        assert silence.is_set()
+
+
+@pytest.mark.looptime
+async def test_a_leader_that_was_suspended_during_a_renewal_stops_at_once_and_stands_again(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    renewing = asyncio.Event()
+
+    async def first_renewal_hangs(when: str) -> None:
+        if stage.working and not renewing.is_set():
+            renewing.set()
+            await hang(when)
+
+    async with stopping(stage.start(stage.process("a", fault=first_renewal_hangs), "a")):
+        await renewing.wait()
+        monkeypatch.setattr(LoopClock, "boottime", lambda clock: clock.monotonic() + 3600)
+        await asyncio.sleep(HEARTBEAT * 1.5)
+        assert stage.at("a", "ends")
+        await asyncio.sleep(30)
+        assert stage.working == ["a"]
+
+
+@pytest.mark.looptime
+async def test_an_election_that_is_run_again_has_no_claim_to_the_lease_that_it_failed_to_release(stage: Stage) -> None:
+    broken = False
+
+    async def sometimes(when: str) -> None:
+        if broken:
+            await forbid(when)
+
+    election = stage.process("a", fault=sometimes)
+    async with stopping(stage.start(election, "a")):
+        await asyncio.sleep(1)
+        broken = True
+    broken = False
+    async with stopping(asyncio.create_task(election.run())):
+        await asyncio.sleep(1)
+        assert not stage.working

@@ -915,3 +915,29 @@ async def test_the_first_pass_waits_for_sources_but_not_for_a_kind_that_is_not_i
         assert not waiting.first_pass_done
         assert missing.first_pass_done
         assert not unknown.first_pass_done
+
+
+async def test_one_missing_kind_among_several_sources_ends_the_first_pass() -> None:
+    controller = make(Runs())
+    controller.watches(FakeInformer())
+    controller.watches_kind(FakeKinds(KindAbsent()), WIDGET, lambda resource: FakeInformer(), required=True)
+    async with running(controller):
+        assert controller.first_pass_done
+
+
+async def test_a_run_that_is_cancelled_while_it_is_cut_off_is_reported_as_too_long(
+    logged: list[MutableMapping[str, Any]],
+) -> None:
+    async def slow(key: Key) -> Result:
+        task = asyncio.current_task()
+        assert task is not None
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.sleep(100)
+        task.cancel()
+        return await asyncio.sleep(1, DONE)
+
+    controller = make(Runs(slow), timeout=5)
+    controller.watches(FakeInformer(make_object("a")))
+    async with running(controller):
+        await asyncio.sleep(5.5)
+    assert "the run took longer than 5 s" in str(logged)

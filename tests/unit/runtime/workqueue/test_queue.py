@@ -415,3 +415,16 @@ async def test_somebody_elses_wish_to_wait_counts_up_to_the_cap() -> None:
     assert queue.add_rate_limited(A, at_least=0.5) == 1
     assert queue.add_rate_limited(B, at_least=40) == 40
     assert queue.add_rate_limited(C, at_least=86_400) == 60
+
+
+async def test_a_failure_to_reach_the_server_counts_as_a_failure_of_the_key() -> None:
+    queue = make()
+    queue.add_rate_limited(A, unreached=True)
+    assert queue.failures(A) == 1
+
+
+async def test_getters_that_time_out_on_an_idle_queue_do_not_pile_up() -> None:
+    queue = make()
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(queue.get(), 1)
+    assert not queue._waiters
