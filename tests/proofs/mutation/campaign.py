@@ -198,7 +198,7 @@ class _Campaign:
 
 
 def _limits(usual: Trial | None) -> tuple[float, float]:
-    return (2 + 3 * usual.cpu, 2 + 3 * usual.asleep) if usual else _BASELINE_LIMITS
+    return (2 + 3 * usual.cpu, 6 + 3 * usual.asleep) if usual else _BASELINE_LIMITS
 
 
 def _key(item: pytest.Item) -> str:

@@ -5,7 +5,6 @@
 "c01d1b3a22": the flag is not read without a Lease, and is set anew when one appears
 "070b4a162d": every observation of Cluster API without a version comes with a reason
 "fe6b0b3462": the time of the last replacement is set only together with a count above zero
-"3f2d603399": moving the only key of a line to its end leaves the order as it is
 "f57f6ca404": the source of Machines watches the same group before the controller starts
 "986e8c09d7": the flag is read only with a reason for doubt, which is empty here
 "36bb1dc971": the flag is read only with a reason for doubt, which is empty here

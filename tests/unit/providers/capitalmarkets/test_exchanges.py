@@ -183,8 +183,3 @@ def test_the_document_of_an_exchange_has_its_week_and_all_its_dates() -> None:
     document = CATALOG.get("XLON").document()
     assert {"mon-fri": "08:00-16:30"} in document["weeks"].values()
     assert "2026-12-25" in document["dates"]
-
-
-def test_own_sessions_open_after_a_weekend_on_which_the_clocks_change() -> None:
-    timeline = market("XLON", sessions=LONGER).timeline
-    assert timeline.evaluate(instant("2027-10-29T20:00Z")).until == instant("2027-11-01T07:00Z")

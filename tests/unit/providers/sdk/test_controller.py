@@ -9,6 +9,7 @@ import pytest
 
 from fivespot.providers.sdk import Context, NoVerdict, Provider, Verdict, build_controller
 from fivespot.providers.sdk.context import SCHEDULES, Index
+from fivespot.providers.sdk.controller import _ProviderController
 from fivespot.providers.sdk.dependencies import Dependencies
 from fivespot.providers.sdk.object_state import MESSAGE_WRITE_BURST, MESSAGE_WRITE_INTERVAL
 from fivespot.runtime import Key, Resource
@@ -105,7 +106,8 @@ async def test_a_pure_verdict_is_not_computed_again_while_it_holds(stage: Stage)
         controller = build_controller(Provider("Gauge", spec=GaugeSpec, decide=decide), context)
         async with running(controller):
             await asyncio.sleep(0.1)
-            assert (await controller._reconciler.reconcile(KEY)).phase == "Active"
+            assert isinstance(controller, _ProviderController)
+            assert (await controller.reconcile(KEY)).phase == "Active"
     assert len(asked) == 1
 
 

@@ -52,6 +52,6 @@ def test_an_index_that_is_still_being_filled_looks_at_what_it_never_saw() -> Non
 
 def test_a_function_that_returns_none_for_a_new_object_is_no_error() -> None:
     errors: list[Exception] = []
-    index = Index("team", lambda change: None, lambda what, error: errors.append(error), todo=[])
+    index = StoreIndex("team", lambda change: None, lambda what, error: errors.append(error), todo=[])
     index.put(KEY, Change(ChangeType.ADDED, obj(1, "red")))
     assert not errors

@@ -86,8 +86,8 @@ async def test_the_server_is_paused_each_time_the_reader_falls_behind() -> None:
     send(connection)
     receive(connection, OK)
     for pauses in (1, 2):
-        for _ in range(4):
-            receive(connection, bytes(200_000))
+        for _ in range(50):
+            receive(connection, bytes(16_000))
         assert transport.pause_reading.call_count == pauses
         await connection.read()
 
