@@ -19,7 +19,7 @@ COMMON = {
     "at": {"type": "string", "format": "date-time"},
     "box": {"type": "object", "required": ["a"], "properties": {"a": ANYTHING}},
     "groups": {"type": "object", "additionalProperties": SET},
-    "options": {"type": "object", **ANYTHING},
+    "options": {"type": "object", "properties": {"names": SET}, **ANYTHING},
     "rising": {"type": "integer", "x-kubernetes-validations": [{"rule": "self > oldSelf"}]},
     "note": TEXT,
     "word": {**TEXT, "pattern": r"^\w+$"},
@@ -34,7 +34,8 @@ COMMON = {
 @pytest.fixture(scope="module")
 def kind(target: Target) -> Iterator[Defined]:
     """Version v1, which is stored, has a field ``old``; v2 has ``new``, a status subresource, and other schemas."""
-    spec = {"type": "object", "properties": {**COMMON, "new": TEXT, "names": LIST, "options": COMMON["limits"]}}
+    options = {"type": "object", "properties": {"b": {**TEXT, "default": "b"}}, **ANYTHING}
+    spec = {"type": "object", "properties": {**COMMON, "new": TEXT, "names": LIST, "options": options}}
     [second] = definition("", spec, name="v2", storage=False, subresources={"status": {}})["spec"]["versions"]
     second["schema"]["openAPIV3Schema"]["properties"]["status"] = STATUS
     defined = target.define({"type": "object", "properties": {**COMMON, "old": TEXT, "names": SET}}, versions=[second])
@@ -116,6 +117,11 @@ def test_an_apply_keeps_owned_fields_by_the_schema_of_each_version(kind: Defined
     apply(kind, ns, {"names": ["y"]}, manager="two").ok()
     # The list survives in v1, and is then restored in v2, where it has no parts.
     assert apply(kind, ns, {"note": "x"}, "v2").ok()["spec"] == {"names": ["x", "y"], "note": "x"}
+
+
+def test_an_abandoned_field_is_removed_by_the_schema_that_it_was_applied_with(kind: Defined, ns: str) -> None:
+    apply(kind, ns, {"options": {"names": ["x"]}}).ok()
+    assert apply(kind, ns, {"options": {"b": "x"}}, "v2").ok()["spec"] == {"options": {"b": "x"}}
 
 
 def test_an_applied_null_without_a_type_is_stored_but_not_shown(kind: Defined, ns: str) -> None:
