@@ -24,6 +24,9 @@ quarter of a long run."""
 _TICKS: Final = 2.0**20
 """Ticks in a second, a power of two: sums of whole ticks are exact for centuries."""
 
+_POLL_EVERY: Final = 64
+"""Turns between system calls while only the loop's own socket is registered, which delivers signals."""
+
 
 class StuckError(RuntimeError):
     """A deadlock: all tasks wait, and no timer is scheduled."""
@@ -33,9 +36,12 @@ class _JumpingSelector(selectors.DefaultSelector):
     """Polls for input without waiting; instead of waiting, time jumps to the end of the time-out."""
 
     now = 0.0
+    _turns = 0
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
-        ready: list[tuple[selectors.SelectorKey, int]] = super().select(0)
+        self._turns += 1
+        poll = timeout is None or self._turns % _POLL_EVERY == 0 or len(self.get_map()) > 1
+        ready: list[tuple[selectors.SelectorKey, int]] = super().select(0) if poll else []
         if ready or timeout == 0:
             return ready
         if timeout is None:

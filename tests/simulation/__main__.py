@@ -108,7 +108,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--for", dest="duration", type=float, metavar="SECONDS", help="start no day after this time")
     parser.add_argument("--failures", type=_count, default=10, metavar="N", help="stop after this many failures (10)")
     parser.add_argument(
-        "--limit", type=float, default=120.0, metavar="SECONDS", help="limit of real time for a day (120)"
+        "--limit", type=float, default=120.0, metavar="SECONDS", help="limit of CPU time for a day (120)"
     )
     parser.add_argument("--replay", type=int, metavar="SEED", help="run one day and print its log")
     parser.add_argument(

@@ -47,14 +47,14 @@ class TooLongError(Exception):
 def run_day(seed: int, limit: float, kind: type[RandomDay] = RandomDay) -> DayResult:
     """Run one day.
 
-    :param limit: seconds of real time.
+    :param limit: seconds of CPU time.
     """
     day = kind(seed)
     try:
         with _limited(limit):
             day.play()
     except TooLongError:
-        return DayResult(seed, f"no end within {limit:g} s of real time", day.log)
+        return DayResult(seed, f"no end within {limit:g} s of CPU time", day.log)
     except Exception as error:
         # The result has fields for the seed and the log.
         lines = str(error).removeprefix(f"seed {seed}: ").splitlines()
@@ -70,13 +70,13 @@ def _limited(limit: float) -> Iterator[None]:
     def expire(number: int, frame: FrameType | None) -> NoReturn:
         raise TooLongError
 
-    before = signal.signal(signal.SIGALRM, expire)
-    signal.setitimer(signal.ITIMER_REAL, limit)
+    before = signal.signal(signal.SIGVTALRM, expire)
+    signal.setitimer(signal.ITIMER_VIRTUAL, limit)
     try:
         yield
     finally:
-        signal.setitimer(signal.ITIMER_REAL, 0)
-        signal.signal(signal.SIGALRM, before)
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+        signal.signal(signal.SIGVTALRM, before)
 
 
 def start_worker() -> None:

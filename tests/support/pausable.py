@@ -49,6 +49,8 @@ class PausableLoop(VirtualTimeLoop):
         self, callback: Callable[[Unpack[Ts]], object], *args: *Ts, context: Context | None = None
     ) -> asyncio.Handle:
         context = context if context is not None else copy_context()
+        if PROCESS not in context:
+            return super().call_soon(callback, *args, context=context)
         run = _Step(self, partial(callback, *args), context)
         handle = super().call_soon(run.take, context=context)
         run.handle = handle
@@ -62,6 +64,8 @@ class PausableLoop(VirtualTimeLoop):
         context: Context | None = None,
     ) -> asyncio.TimerHandle:
         context = context if context is not None else copy_context()
+        if PROCESS not in context:
+            return super().call_at(when, callback, *args, context=context)
         run = _Step(self, partial(callback, *args), context)
         handle = super().call_at(when, run.take, context=context)
         run.handle = handle
@@ -77,6 +81,8 @@ class PausableLoop(VirtualTimeLoop):
         if process in self._kept:
             self._kept[process].append(step.run_kept)
             return
+        # The step and its handle refer to each other; the cycle collector would have to free millions of them.
+        del step.handle
         step.callback()
 
     def _resume(self, process: str) -> None:

@@ -26,7 +26,7 @@ from fivespot.runtime.errors import (
 from fivespot.runtime.objects import Key, Object, Resource, rfc3339_micro
 from fivespot.runtime.telemetry.logs import LogLimiter
 
-from .leader_gate import HEARTBEAT, LeaderGate, Term
+from .leader_gate import LeaderGate, Term
 from .lease import Candidate, ElectionTimings, claim, read_lease, released
 from .runnable_group import RunnableGroup
 
@@ -301,7 +301,9 @@ class Election:
 
     async def _lead(self) -> None:
         lost, renew_now = asyncio.Event(), asyncio.Event()
-        term = Term(self._clock, held_until=self._candidate.lead_until, on_gap=renew_now.set)
+        term = Term(
+            self._clock, held_until=self._candidate.lead_until, gap=self._timings.pause_threshold, on_gap=renew_now.set
+        )
         group = RunnableGroup(clock=self._clock, grace=self._grace)
         # Renewal is the first stage, so that it continues while the work stops.
         group.spawn("lease renewal", lambda: self._renew(term, lost, renew_now), may_end=True)
@@ -335,7 +337,7 @@ class Election:
     async def _beat(self, term: Term, lost: asyncio.Event) -> None:
         """Notice pauses of the process early, and step down at once after one that outlasted the hold."""
         while term.beat():  # noqa: ASYNC110 - a clock is watched, which sets no event
-            await asyncio.sleep(HEARTBEAT)
+            await asyncio.sleep(term.heartbeat)
         lost.set()
 
     async def _renew(self, term: Term, lost: asyncio.Event, renew_now: asyncio.Event) -> None:

@@ -23,13 +23,7 @@ from fivespot.runtime.errors import NotLeaderError
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry.logs import LogLimiter
 
-__all__ = ["HEARTBEAT", "LeaderGate", "Term"]
-
-HEARTBEAT: Final = 0.25
-"""Seconds between two calls of :meth:`Term.beat`."""
-
-_GAP: Final = 1.0
-"""Seconds without a heartbeat after which the loop counts as paused. Longer than any turn of a healthy loop."""
+__all__ = ["LeaderGate", "Term"]
 
 _READS: Final = frozenset({"GET", "HEAD", "OPTIONS"})
 _LOG_INTERVAL: Final = 60.0
@@ -41,12 +35,18 @@ class Term:
     """One term of leadership, and the permission to write in it. Instants are :meth:`Clock.boottime`.
 
     :param held_until: until when no other process can take the Lease.
+    :param gap: seconds without a heartbeat after which the loop counts as paused.
     :param on_gap: called when a gap is detected, so that the Lease is renewed at once.
+    :ivar heartbeat: seconds between two calls of :meth:`beat`.
     """
 
-    def __init__(self, clock: Clock, *, held_until: float, on_gap: Callable[[], None] = lambda: None) -> None:
+    def __init__(
+        self, clock: Clock, *, held_until: float, gap: float = 1.0, on_gap: Callable[[], None] = lambda: None
+    ) -> None:
         self._clock = clock
         self._held_until = held_until
+        self._gap = gap
+        self.heartbeat = gap / 4
         self._on_gap = on_gap
         self._last_beat = clock.boottime()
         self._gap_seen_at: float | None = None
@@ -101,7 +101,7 @@ class Term:
             callback()
 
     def _look_for_gap(self, now: float) -> None:
-        if now - self._last_beat <= _GAP:
+        if now - self._last_beat <= self._gap:
             return
         _log.warning("the process was paused", seconds=round(now - self._last_beat, 3))
         self._last_beat = now

@@ -31,6 +31,8 @@ class ElectionTimings:
     :param renew_deadline: how long a leader continues without a successful renewal, counted from before its send.
     :param retry_period: between the sends of two attempts, of a candidate and of a leader.
     :param jitter: a candidate waits up to this fraction longer, so that candidates do not act in step.
+    :param pause_threshold: a leader whose event loop stood still for longer renews the Lease before it writes again.
+        It has to exceed any turn of a healthy loop. client-go has no such setting.
     :raises ValueError: the values cannot keep two leaders apart.
     """
 
@@ -38,6 +40,7 @@ class ElectionTimings:
     renew_deadline: float = 10.0
     retry_period: float = 2.0
     jitter: float = 0.2
+    pause_threshold: float = 1.0
 
     def __post_init__(self) -> None:
         if not 0 < self.retry_period < self.renew_deadline < self.lease_duration < math.inf:
@@ -45,6 +48,8 @@ class ElectionTimings:
                 "leader election needs lease duration > renew deadline > retry period > 0, "
                 f"got {self.lease_duration:g}, {self.renew_deadline:g}, {self.retry_period:g} seconds"
             )
+        if not 0 < self.pause_threshold < math.inf:
+            raise ValueError(f"leader election needs a pause threshold > 0, got {self.pause_threshold:g} seconds")
 
     @property
     def request_timeout(self) -> float:
