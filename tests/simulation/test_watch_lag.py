@@ -9,9 +9,10 @@ import pytest
 from fivespot.runtime import Key, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
-from fivespot.testing.faults import LoseEvents, Rule
+from fivespot.testing.faults import LoseEvents, Reset, Rule
 from fivespot.testing.system import EmbeddedSystem
 
+from .checker import Checker
 from .fleet import SCHEDULED_MACHINES, add_machine, add_switch, phases, turn
 
 
@@ -42,3 +43,31 @@ async def test_a_foreign_object_that_was_met_before_its_watch_event_does_not_del
             await asyncio.sleep(5)
             assert (await client.get(MACHINES, key)).head.deleting is False
             assert set(await phases(system)) == {"Active"}
+
+
+@pytest.mark.contract("B1.11")
+@pytest.mark.parametrize(
+    "change", [{"enabled": False}, {"killSwitch": True}, {"nodeDrainTimeout": "1m"}, None], ids=str
+)
+async def test_a_machine_that_was_created_unnoticed_keeps_its_other_objects(
+    fivespot_cluster: EmbeddedCluster, change: dict[str, object] | None
+) -> None:
+    async with EmbeddedSystem(fivespot_cluster) as system:
+        client, key, checker = system.cluster.client, Key("default", "web"), Checker(system)
+        await system.add_cluster("default")
+        await add_switch(system, "web", enabled=False)
+        # Neither the response nor a watch shows the Machine, and Cluster API has not adopted the other two.
+        fivespot_cluster.faults.add(Rule(LoseEvents("ADDED", "web"), verb="watch", resource=MACHINES.plural))
+        fivespot_cluster.faults.add(Rule(Reset(after=True), verb="create", resource=MACHINES.plural))
+        await system.cluster_api.kill()
+        async with system.manager():
+            await add_machine(system, "web", "web", kind="ManualSchedule")
+            await turn(system, "web", on=True)
+            await asyncio.sleep(5)
+            assert checker.objects(MACHINES)
+            if change is None:
+                await client.delete(SCHEDULED_MACHINES, key, uid=(await client.get(SCHEDULED_MACHINES, key)).head.uid)
+            else:
+                await client.patch(SCHEDULED_MACHINES, key, merge_patch({"spec": change}))
+            await asyncio.sleep(30)
+            assert checker.violations == []

@@ -257,7 +257,7 @@ def _leftovers(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     begun = tuple(child for child in s.ours if not child.deleting)
     if begun and _must_not_begin(s, verdict, want):
         return unreadable(s, _base(s, verdict, want, None))
-    if s.unseen_machines(child.machine_uid for child in begun):
+    if s.may_be_in_use(begun):
         return ask(s, verdict, want, Question.MACHINE_GONE)
     listed = ", ".join(str(child) for child in s.ours)
     return replace(

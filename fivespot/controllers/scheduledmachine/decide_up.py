@@ -221,7 +221,7 @@ def _create(s: Snapshot, verdict: EffectiveVerdict, want: Want, replaced: Replac
         if not verdict.may_begin and s.stored.shutdown_requested is None:
             return unreadable(s, base)
         begun = tuple(child for child in unusable if not child.deleting)
-        if s.unseen_machines(child.machine_uid for child in begun):
+        if s.may_be_in_use(begun):
             return ask(s, verdict, want, Question.MACHINE_GONE)
         listed = ", ".join(str(child) for child in unusable)
         return replace(

@@ -10,7 +10,7 @@ from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import KindState, replace
 
 from .observe import named_kinds
-from .ownership import child_is_ours
+from .ownership import child_is_ours, machine_is_ours
 from .plan import Question
 from .protocols import Inputs
 from .snapshot import Answers, Child, Slot, Snapshot
@@ -74,9 +74,9 @@ class LiveLookup:
         except NotFoundError:
             pass
         else:
-            if found.head.uid in uids:
+            if found.head.uid in uids or machine_is_ours(found.head, s.head.uid):
                 return Unanswered("the cache of Machines is behind")
-        return replace(s.answers, gone=s.answers.gone | uids)
+        return replace(s.answers, gone=s.answers.gone | uids, no_machine=True)
 
     async def _leftovers(self, s: Snapshot) -> Answers | Unanswered:
         """B2.3: list by label every kind that a child can have; asked only where status names no children."""

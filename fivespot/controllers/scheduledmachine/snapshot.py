@@ -88,6 +88,7 @@ class Answers(msgspec.Struct, frozen=True):
     """Answers to live requests that ``decide`` asked for.
 
     :param gone: uids of Machines that do not exist any more, by the API server's own answer.
+    :param no_machine: the API server has no Machine of ours that the cache lacks.
     :param searched: every kind that a child can have was listed by label.
     :param found: what that search found beside the cached objects.
     """
@@ -95,6 +96,7 @@ class Answers(msgspec.Struct, frozen=True):
     gone: frozenset[str] = frozenset()
     searched: bool = False
     found: tuple[Child, ...] = ()
+    no_machine: bool = False
 
 
 class Refusal(msgspec.Struct, frozen=True):
@@ -213,6 +215,14 @@ class Snapshot(msgspec.Struct, frozen=True):
         """
         seen = self.world.machine.head.uid if self.world.machine is not None else ""
         return frozenset(uids) - self.answers.gone - {seen, ""}
+
+    def may_be_in_use(self, leftovers: Iterable[Child]) -> bool:
+        """Whether a Machine that the cache lacks may need one of these objects.
+
+        One that no Machine has adopted may belong to a Machine whose creation was never answered.
+        """
+        uids = {child.machine_uid for child in leftovers}
+        return bool(self.unseen_machines(uids)) or ("" in uids and not self.answers.no_machine)
 
     @property
     def ours(self) -> tuple[Child, ...]:

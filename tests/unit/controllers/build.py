@@ -15,7 +15,7 @@ from fivespot.contract import Reference, Resolution, Resolved, Unreadable, Unres
 from fivespot.controllers.scheduledmachine.cluster_api import ChildRef, ClusterApi, ClusterView, Known, MachineView
 from fivespot.controllers.scheduledmachine.decide import decide
 from fivespot.controllers.scheduledmachine.plan import Plan, Step
-from fivespot.controllers.scheduledmachine.snapshot import Child, Refusal, Slot, Snapshot, World
+from fivespot.controllers.scheduledmachine.snapshot import Answers, Child, Refusal, Slot, Snapshot, World
 from fivespot.controllers.scheduledmachine.spec import SpecView, TemplateKind
 from fivespot.controllers.scheduledmachine.status import build_status
 from fivespot.controllers.scheduledmachine.stored_status import StoredStatus, read_stored_status
@@ -216,6 +216,7 @@ def snapshot(resolution: Resolution = UP, **changes: Any) -> Snapshot:
         stored=stored_status(),
         world=world(resolution, **fields),
         timings=Timings(),
+        answers=Answers(no_machine=True),
     )
     return replace(usual, **changes)
 

@@ -205,7 +205,7 @@ def _head() -> Head:
 
 
 def _answers() -> Answers:
-    return Answers(_one(frozenset(), frozenset({"m-1", "m-0"})), searched=_maybe(0.8))
+    return Answers(_one(frozenset(), frozenset({"m-1", "m-0"})), searched=_maybe(0.8), no_machine=_maybe(0.8))
 
 
 def _world(children_state: tuple[Known, bool], **fields: Any) -> World:
@@ -244,7 +244,7 @@ snapshots: st.SearchStrategy[Snapshot] = st.builds(
         templates=_pool(TemplateState(Known.YES), lambda: TemplateState(_one(*Known, Known.YES), "why"), 40),
     ),
     timings=st.just(Timings()),
-    answers=_pool(Answers(searched=True), _answers, 40),
+    answers=_pool(Answers(searched=True, no_machine=True), _answers, 40),
     refusal=_pool(None, _refusal),
     unreadable_for=st.sampled_from([0.0, 29.9, 30.0, 3600.0]),
     fresh=st.sampled_from([False, False, True]),

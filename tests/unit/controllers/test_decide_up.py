@@ -175,7 +175,7 @@ def test_leftovers_made_from_the_current_template_are_reused(
     ids=["older-template", "no-hash", "controlled", "owned", "another-kind"],
 )
 def test_any_other_leftover_is_deleted_and_waited_for(left: Child) -> None:
-    plan = decide(snapshot(UP, children=(BOTH[0], left), answers=Answers(gone=frozenset({"gone"}))))
+    plan = decide(snapshot(UP, children=(BOTH[0], left), answers=Answers(gone=frozenset({"gone"}), no_machine=True)))
     assert (plan.phase, plan.reason) == (Phase.PENDING, Reason.WAITING_FOR_DELETION)
     assert plan.steps == (DeleteChildren((left,)),)
     assert str(left) in plan.message
