@@ -65,7 +65,8 @@ class Cache:
         self._by_resource: dict[tuple[str, str], tuple[SharedInformer, ...]] = {}
         self._no_streaming: set[str] = set()
         self._group: asyncio.TaskGroup | None = None
-        self._tasks: set[asyncio.Task[None]] = set()
+        # Ordered, so that a seeded run cancels them in the same order.
+        self._tasks: dict[asyncio.Task[None], None] = {}
         self._closed = False
         self.kinds = Kinds(self, client, rng=rng)
         client.add_observer(self)
@@ -225,8 +226,8 @@ class Cache:
         self._adopt(shared.task)
 
     def _adopt(self, task: asyncio.Task[None]) -> None:
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
+        self._tasks[task] = None
+        task.add_done_callback(self._tasks.pop)
 
     def _release(self, shared: SharedInformer) -> None:
         shared.users -= 1

@@ -215,7 +215,7 @@ class RunnableGroup:
                         await member.before_stop(budget / 4)
                 except TimeoutError:
                     _log.warning("preparation for the stop timed out", task=member.name)
-        tasks = {member.task for member in stage if not member.task.done()}
+        tasks = [member.task for member in stage if not member.task.done()]
         for task in tasks:
             task.cancel()
         if tasks:

@@ -56,7 +56,8 @@ class ServerTransport:
     def __init__(self, handle: Handler, *, user_agent: str = "fivespot-testing") -> None:
         self._handle = handle
         self._user_agent = user_agent
-        self._streams: set[_ServerStream] = set()
+        # Ordered, so that a seeded run closes them in the same order.
+        self._streams: dict[_ServerStream, None] = {}
         self._closed = False
 
     async def request(self, request: Request) -> Response:
@@ -67,7 +68,7 @@ class ServerTransport:
         await self._turn()
         answer = await _within(request.limits.read, self._answer(request))
         stream = _ServerStream(answer, request.limits, self._streams)
-        self._streams.add(stream)
+        self._streams[stream] = None
         return stream
 
     async def close(self) -> None:
@@ -101,7 +102,7 @@ class ServerTransport:
 class _ServerStream(LineStream):
     """The lines of a response."""
 
-    def __init__(self, answer: apiserver.ApiResponse, limits: Limits, streams: set[_ServerStream]) -> None:
+    def __init__(self, answer: apiserver.ApiResponse, limits: Limits, streams: dict[_ServerStream, None]) -> None:
         super().__init__(_SERVER, measured=isinstance(answer.body, bytes), longest=limits.size)
         self._body = answer.body
         self._idle = limits.read
@@ -114,7 +115,7 @@ class _ServerStream(LineStream):
 
     async def close(self) -> None:
         self._ended = True
-        self._streams.discard(self)
+        self._streams.pop(self, None)
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
