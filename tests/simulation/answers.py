@@ -7,11 +7,10 @@ plan out), an answer, and whether it comes once or lasts. The call sites are fou
 from __future__ import annotations
 
 import asyncio
-import math
 import re
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import AbstractAsyncContextManager, AsyncExitStack
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
 from dataclasses import dataclass, field
 from itertools import product, zip_longest
 from random import Random
@@ -75,6 +74,13 @@ class Gone:
         return StatusError(404, "NotFound", message, details=details).response()
 
 
+class _AlreadyExists:
+    """409 with the reason AlreadyExists, though the object may not."""
+
+    async def apply(self, request: ApiRequest, handler: Handler) -> ApiResponse:
+        return StatusError(409, "AlreadyExists", f"{RequestInfo.of(request).resource} already exists").response()
+
+
 @dataclass(frozen=True)
 class Body:
     """The request takes effect, and another body comes back.
@@ -99,8 +105,10 @@ class _Endless:
 
 
 class _Spaces:
+    _BLOCK = b" " * 1_048_576
+
     async def read(self) -> bytes:
-        return b" " * 1_048_576
+        return self._BLOCK
 
     def close(self) -> None:
         pass
@@ -123,7 +131,7 @@ ANSWERS: Final[dict[str, Fault]] = {
     _FALSE: Gone(),
     "404": Fail(404, "text"),
     "409 Conflict": Fail(409),
-    "409 AlreadyExists": Fail(409, message="already exists"),
+    "409 AlreadyExists": _AlreadyExists(),
     "410": Fail(410),
     "413": Fail(413, "text"),
     "422": Fail(422),
@@ -139,14 +147,14 @@ ANSWERS: Final[dict[str, Fault]] = {
 class OfManagers:
     """A fault of the manager's requests alone.
 
-    :ivar first: time of the first request, on the loop's clock.
+    :ivar reached: set by the first request.
     :ivar counts: requests by the name of their object.
     :ivar on_failure: called with each request that fails.
     """
 
     fault: Fault
     once: bool
-    first: float = math.inf
+    reached: asyncio.Event = field(default_factory=asyncio.Event)
     counts: Counter[str] = field(default_factory=Counter)
     on_failure: Callable[[RequestInfo], None] = lambda _: None
 
@@ -158,7 +166,7 @@ class OfManagers:
         self.counts[seen.name] += 1
         if self.once and again:
             return await handler(request)
-        self.first = min(self.first, asyncio.get_running_loop().time())
+        self.reached.set()
         self.on_failure(seen)
         return await self.fault.apply(request, handler)
 
@@ -315,8 +323,11 @@ async def _play(case: Case) -> list[str]:
         faults.add(Rule(fault, verb=case.site.verb, resource=case.site.resource))
         await scene.begin()
         if case.lasting:
+            # The minute counts from the first failure, which may follow a grace period.
+            with suppress(TimeoutError):
+                await asyncio.wait_for(fault.reached.wait(), _LASTING)
             await asyncio.sleep(_TOLD + 1.0)
-            problems += await _untold(case, scene, fault)
+            problems += _untold(case, scene)
             await asyncio.sleep(_LASTING - _TOLD)
             problems += _hot_loop(fault)
             faults.clear()
@@ -332,9 +343,9 @@ async def _play(case: Case) -> list[str]:
     return problems
 
 
-async def _untold(case: Case, scene: _Scene, fault: OfManagers) -> list[str]:
+def _untold(case: Case, scene: _Scene) -> list[str]:
     """Return what a user reads that is not true, a minute after the first failure."""
-    if asyncio.get_running_loop().time() - fault.first < _TOLD or scene.exists() is PLANS[case.plan].exists:
+    if scene.exists() is PLANS[case.plan].exists:
         return []
     if case.answer == _FALSE or case.site.resource == "leases":
         # A manager has nothing to report on an object that seems gone, and may not report without the Lease.
@@ -342,13 +353,13 @@ async def _untold(case: Case, scene: _Scene, fault: OfManagers) -> list[str]:
     body = scene.checker.reference.find(SCHEDULED_MACHINES.group, SCHEDULED_MACHINES.plural, KEY.namespace, KEY.name)
     status = (body or {}).get("status") or {}
     ready = next((c["status"] for c in status.get("conditions") or () if c["type"] == "Ready"), "")
-    if ready != "True":
+    if ready in ("False", "Unknown"):
         return []
     # What fills caches, the status itself, and what a provider meets cannot be in the status of the machine.
     elsewhere = case.site.verb in _UNSEEN or case.site.resource.endswith("/status")
     if elsewhere and (scene.errors() > 0 or scene.unready()):
         return []
-    return [f"untold after a minute: {status.get('phase')}, Ready, {status.get('message')!r}"]
+    return [f"untold after a minute: {status.get('phase')}, Ready={ready}, {status.get('message')!r}"]
 
 
 def _hot_loop(fault: OfManagers) -> list[str]:

@@ -26,6 +26,7 @@ from fivespot.controllers.scheduledmachine import (
 from fivespot.controllers.scheduledmachine import decide as deciding
 from fivespot.controllers.scheduledmachine.decide import decide
 from fivespot.controllers.scheduledmachine.decide_down import DRAIN_AGAIN
+from fivespot.controllers.scheduledmachine.orphans import OrphanSearch
 from fivespot.controllers.scheduledmachine.plan import (
     DeleteChildren,
     DeleteMachine,
@@ -358,6 +359,14 @@ def a_provider_reports_once(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(StatusWriter, "write", first)
 
 
+def every_child_is_an_orphan(patch: pytest.MonkeyPatch) -> None:
+    async def confirm(self: OrphanSearch, *_: Any) -> bool:
+        return True
+
+    patch.setattr(OrphanSearch, "_may_be_orphan", lambda _, __, head: names.ANNOTATION_UID in head.annotations)
+    patch.setattr(OrphanSearch, "_is_orphan", confirm)
+
+
 MUTANTS: tuple[tuple[Mutant, Invariant, int], ...] = (
     (machines_are_created_twice, Invariant.ONE_MACHINE, 2),
     (disabled_is_ignored, Invariant.WANTED, 6),
@@ -398,5 +407,6 @@ MUTANTS: tuple[tuple[Mutant, Invariant, int], ...] = (
     (the_next_cleanup_is_not_taken_back, Invariant.SETTLED, 2),
     (another_leaders_lease_is_released, Invariant.LEASE, 1),
     (a_provider_reports_once, Invariant.LATE, 2),
+    (every_child_is_an_orphan, Invariant.ORDER, 2),
 )
 """Each mutant with the invariant that it violates and one of the tests' seeds that shows it."""

@@ -12,6 +12,8 @@ from fivespot.runtime import Result
 from fivespot.runtime.cache.store import Store
 
 from .answers import PLANS, Case, Site, cases_of, play
+from .invariants import Invariant
+from .mutants import grace_is_skipped
 
 SEED = 1
 """The part is the same in every run, so that a failure belongs to the change under test."""
@@ -76,6 +78,12 @@ def test_a_failure_that_is_not_reported_is_detected(monkeypatch: pytest.MonkeyPa
 
 async def _announce_nothing(writer: object, obj: object, *rest: object) -> object:
     return obj
+
+
+def test_a_deletion_against_the_spec_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    grace_is_skipped(monkeypatch)
+    problems = play(Case("shut down with grace", DELETE, "500", lasting=False))
+    assert any(Invariant.GRACE.value in problem for problem in problems)
 
 
 def test_a_hot_loop_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -248,7 +248,11 @@ def _check_own_status(write: Write, reference: ReferenceModel) -> Iterator[Viola
     phase, machine_uid = status.get("phase"), (status.get("machineRef") or {}).get("uid")
     if phase in _NOTHING_LEFT and not history.left.was(moment, False):
         yield Invariant.STATUS, f"{history.name} reports {phase} and still has {history.left}"
-    if phase == "Active" and not any(history.machines.lately(moment)):
+    # A manager that cannot read says so, and keeps what it last knew (B8.5).
+    kept = ((before or {}).get("status") or {}) if condition(after, "Ready") == "Unknown" else {}
+    if machine_uid == (kept.get("machineRef") or {}).get("uid"):
+        machine_uid = None
+    if phase == "Active" != kept.get("phase") and not any(history.machines.lately(moment)):
         yield Invariant.STATUS, f"{history.name} reports Active and has no Machine"
     if status.get("ready") and not history.ready.was(moment, True):
         yield Invariant.STATUS, f"{history.name} reports ready"
