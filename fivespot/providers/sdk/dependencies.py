@@ -83,7 +83,7 @@ class DependencyIndex:
     def dependents(self, dependency: Dependency) -> Iterable[Key]:
         """The objects whose decision read it."""
         found, awaited = self._dependents.get(dependency, ()), self._awaited
-        return tuple(each for each in found if each not in awaited or dependency.key in awaited[each])
+        return sorted(each for each in found if each not in awaited or dependency.key in awaited[each])
 
     def dependents_of_kind(self, group_kind: GroupKind) -> Iterable[Key]:
         """The objects whose decision read any object of that kind."""
@@ -93,7 +93,7 @@ class DependencyIndex:
         for dependency, dependents in self._dependents.items():
             if dependency.group_kind == group_kind:
                 found |= dependents
-        return found
+        return sorted(found)
 
     def kinds(self) -> frozenset[GroupKind]:
         """The kinds that any decision read."""
