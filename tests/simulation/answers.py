@@ -28,6 +28,7 @@ from fivespot.testing.virtual_time import run_virtual
 
 from .checker import Checker
 from .fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch, turn
+from .histories import LAG
 
 __all__ = ["ANSWERS", "PLANS", "Case", "OfManagers", "Site", "cases", "cases_of", "play"]
 
@@ -387,7 +388,8 @@ class _Scene:
             if self._plan.made:
                 await _make(self.system, **self._plan.spec)
             self._running = await stack.enter_async_context(self._manager())
-            await asyncio.sleep(90)
+            # Within the lag, the checker would accept acting on a state of the set-up.
+            await asyncio.sleep(LAG + 30)
             if self._plan.restart:
                 await self._running.kill()
             self._stack = stack.pop_all()
