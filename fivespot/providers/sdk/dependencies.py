@@ -83,7 +83,7 @@ class DependencyIndex:
     def dependents(self, dependency: Dependency) -> Iterable[Key]:
         """The objects whose decision read it."""
         found, awaited = self._dependents.get(dependency, ()), self._awaited
-        return sorted(each for each in found if each not in awaited or dependency.key in awaited[each])
+        return tuple(sorted(each for each in found if each not in awaited or dependency.key in awaited[each]))
 
     def dependents_of_kind(self, group_kind: GroupKind) -> Iterable[Key]:
         """The objects whose decision read any object of that kind."""
