@@ -26,7 +26,6 @@ from fivespot.runtime.errors import (
     api_error,
 )
 from fivespot.runtime.manager import Election, ElectionSettings, ElectionTimings
-from fivespot.runtime.manager.leader_gate import HEARTBEAT
 
 from .fakes import Fault, LeaseServer, hang, hang_deaf, no_fault
 
@@ -828,7 +827,7 @@ async def test_a_leader_that_was_suspended_during_a_renewal_stops_at_once_and_st
     async with stopping(stage.start(stage.process("a", fault=first_renewal_hangs), "a")):
         await renewing.wait()
         monkeypatch.setattr(LoopClock, "boottime", lambda clock: clock.monotonic() + 3600)
-        await asyncio.sleep(HEARTBEAT * 1.5)
+        await asyncio.sleep(ElectionTimings().pause_threshold / 4 * 1.5)
         assert stage.at("a", "ends")
         await asyncio.sleep(30)
         assert stage.working == ["a"]
