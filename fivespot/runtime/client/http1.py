@@ -195,10 +195,15 @@ class Http1Connection(asyncio.BufferedProtocol):
         self._whole, response = True, self._response
         if self._paused:
             self._resume()
-        while not response.complete:
-            await self._progress()
-        if response.buffered > self._size_limit:
-            raise self._too_long()
+        try:
+            while not response.complete:
+                await self._progress()
+            if response.buffered > self._size_limit:
+                raise self._too_long()
+        except BaseException:
+            # The error keeps the connection alive, and each retry would add another body.
+            response.discard()
+            raise
         self._finish()
         return response.status, response.headers, response.take()
 

@@ -44,6 +44,10 @@ class LineSplitter:
         """Remove and return the next whole line; b"" if there is none yet."""
         return self._lines.popleft() if self._lines else b""
 
+    def discard_unfinished(self) -> None:
+        """Free the bytes of a line that will never be read; they stay counted in :attr:`unfinished`."""
+        self._pieces = []
+
     def take_rest(self) -> bytes:
         """Remove and return everything: whole lines with their newlines, and the unfinished one."""
         rest = b"".join(line + b"\n" for line in self._lines) + b"".join(self._pieces)
@@ -78,6 +82,7 @@ class LineStream:
             if line or self._ended:
                 return line
             if self._lines.unfinished > self._longest:
+                self._lines.discard_unfinished()
                 raise ProtocolError(f"{self._server}: a line is longer than {self._longest} bytes")
             block = await self._read()
             if block:

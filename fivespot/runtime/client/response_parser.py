@@ -76,9 +76,13 @@ class ResponseParser:
     def take(self) -> bytes:
         """Remove and return the body received so far."""
         body = b"".join(self._blocks)
+        self.discard()
+        return body
+
+    def discard(self) -> None:
+        """Drop the body received so far."""
         self._blocks.clear()
         self.buffered = 0
-        return body
 
     def close(self) -> None:
         """Break the reference cycle with llhttp. The body can still be taken."""

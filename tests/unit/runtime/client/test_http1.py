@@ -7,6 +7,7 @@ import gzip
 import os
 import ssl
 import threading
+import tracemalloc
 import weakref
 import zlib
 from collections.abc import AsyncIterator
@@ -509,6 +510,28 @@ async def test_a_failed_request_does_not_keep_the_tls_state_of_its_connection() 
             await transport.request(GET)
     assert "before the answer" in str(failed.value)
     await eventually_async(lambda: not alive, what="the TLS state is freed")
+
+
+@pytest.mark.parametrize("streamed", [False, True], ids=["body", "line"])
+async def test_the_error_of_an_oversized_response_does_not_keep_what_was_received(streamed: bool) -> None:
+    size = 8_000_000
+    request, block = Request("GET", "/x", Limits(connect=30, read=30, total=60, size=size)), b"a" * 50_000
+
+    async def respond(exchange: Exchange) -> None:
+        await exchange.send(OK + b"Content-Length: %d\r\n\r\n" % (2 * size))
+        for _ in range(size // len(block) + 1):
+            await exchange.send(block)
+
+    tracemalloc.start()
+    try:
+        async with connected(respond) as transport:
+            reading = (await transport.stream(request)).readline() if streamed else transport.request(request)
+            with pytest.raises((TransportError, ProtocolError)) as failed:
+                await reading
+        assert tracemalloc.get_traced_memory()[0] < size / 4
+    finally:
+        tracemalloc.stop()
+    assert "longer than" in str(failed.value)
 
 
 async def test_a_stream_that_was_read_to_its_end_leaves_its_connection_for_the_next_request() -> None:
