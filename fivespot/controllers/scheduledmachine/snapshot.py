@@ -216,13 +216,19 @@ class Snapshot(msgspec.Struct, frozen=True):
         seen = self.world.machine.head.uid if self.world.machine is not None else ""
         return frozenset(uids) - self.answers.gone - {seen, ""}
 
-    def may_be_in_use(self, leftovers: Iterable[Child]) -> bool:
+    def may_be_in_use(self, leftovers: tuple[Child, ...]) -> bool:
         """Whether a Machine that the cache lacks may need one of these objects.
 
-        One that no Machine has adopted may belong to a Machine whose creation was never answered.
+        One that no Machine has adopted may belong to a Machine whose creation was never answered, unless status
+        shows it as part of a Machine that was shut down: an ordinary shutdown needs no read (B5.2).
         """
-        uids = {child.machine_uid for child in leftovers}
-        return bool(self.unseen_machines(uids)) or ("" in uids and not self.answers.no_machine)
+        if self.unseen_machines(child.machine_uid for child in leftovers):
+            return True
+        unadopted = {child.head.uid for child in leftovers if not child.machine_uid}
+        stored = self.stored
+        if stored.machine_uid and stored.shutdown_requested is not None:
+            unadopted -= {ref.uid for ref in (stored.bootstrap, stored.infrastructure) if ref is not None}
+        return bool(unadopted) and not self.answers.no_machine
 
     @property
     def ours(self) -> tuple[Child, ...]:
