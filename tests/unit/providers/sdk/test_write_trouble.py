@@ -124,7 +124,8 @@ async def test_a_conflict_that_passes_is_not_reported(stage: Stage) -> None:
 @pytest.mark.contract("C10")
 @pytest.mark.parametrize("where", ["spec", "status"])
 async def test_an_object_that_cannot_be_decoded_is_invalid_and_affects_no_other(stage: Stage, where: str) -> None:
-    depth = 2 * sys.getrecursionlimit()
+    # From Python 3.12 on, decoders written in C have a limit of their own, which is higher.
+    depth = 200 * sys.getrecursionlimit()
     nested = msgspec.Raw(b"[" * depth + b"]" * depth)
     stage.apply(GATES, "noon", opens(hours=-1))
     stage.apply(GATES, "good", opens(seconds=10))
