@@ -32,6 +32,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--seed", type=int, default=1, metavar="N", help="where random choices start (1)")
     parser.add_argument("--for", dest="seconds", type=float, metavar="SECONDS", help="time for each proof")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, metavar="N", help="processes (one per CPU)")
+    parser.add_argument("--cases", type=int, metavar="N", help="stop early after this many days, answers or freezes")
     return parser
 
 
@@ -45,7 +46,7 @@ def main(argv: list[str] | None = None) -> int:
     failed = False
     for name in arguments.names or known:
         proof = known[name]
-        budget = Budget(arguments.seed, proof.seconds, arguments.jobs)
+        budget = Budget(arguments.seed, proof.seconds, arguments.jobs, arguments.cases)
         if arguments.seconds is not None:
             budget = replace(budget, seconds=arguments.seconds)
         sys.stderr.write(f"{name}: {budget.seconds:g} s\n")

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
-from itertools import count
+from itertools import count, islice
 from random import Random
 from typing import Any, Final
 
@@ -277,14 +277,16 @@ def freezes(budget: Budget) -> Result:
     end = time.monotonic() + budget.seconds
     order = list(POINTS)
     Random(budget.seed).shuffle(order)
-    numbers = count()
+    numbers = islice(count(), budget.cases)
     tried: Counter[str] = Counter()
     harm = {work: Harm() for work in _SETUPS}
     failures: list[str] = []
 
     def work_on(pair: Pair) -> None:
-        while time.monotonic() < end:
-            point = order[next(numbers) % len(order)]
+        for number in numbers:
+            if time.monotonic() >= end:
+                return
+            point = order[number % len(order)]
             try:
                 done = freeze(pair, point)
             except (AssertionError, LookupError, OSError, RuntimeError) as error:

@@ -21,11 +21,13 @@ class Budget:
     """The limits of one run.
 
     :param seconds: of real time; nothing is started afterwards.
+    :param cases: the most days, answers or freezes to run; None for as many as the time allows.
     """
 
     seed: int
     seconds: float
     jobs: int
+    cases: int | None = None
 
 
 @dataclass(frozen=True)
@@ -59,6 +61,8 @@ class Proof:
 def page(proof: Proof, budget: Budget, result: Result) -> str:
     """Return the page of a result."""
     command = f"./dev prove {proof.name} --seed {budget.seed} --for {budget.seconds:g} --jobs {budget.jobs}"
+    if budget.cases is not None:
+        command += f" --cases {budget.cases}"
     rows = [
         ("Result", f"{len(result.failures)} failures" if result.failures else "passed"),
         *result.facts,

@@ -40,16 +40,18 @@ C = TypeVar("C")
 T = TypeVar("T")
 
 _DAY_LIMIT = 120.0
-"""Seconds of real time for one random day."""
+"""Seconds of CPU time for one random day."""
 
 
 def simulation(budget: Budget, kind: type[RandomDay] = RandomDay) -> Result:
     """Run random days from the seed on."""
-    results = list(_parallel(budget, count(budget.seed), partial(run_day, limit=_DAY_LIMIT, kind=kind)))
-    failed = [day for day in results if day.failure]
-    failures = [f"seed {day.seed}: {day.failure} (`{kind.command} --replay {day.seed}`)" for day in failed]
-    last = max((day.seed for day in results), default=budget.seed)
-    return Result([("Days", f"{len(results)}, seeds {budget.seed} to {last}")], failures)
+    days, failures = 0, []
+    for day in _parallel(budget, count(budget.seed), partial(run_day, limit=_DAY_LIMIT, kind=kind)):
+        days += 1
+        if day.failure:
+            failures.append(f"seed {day.seed}: {day.failure} (`{kind.command} --replay {day.seed}`)")
+            sys.stderr.write(f"{failures[-1]}\n")
+    return Result([("Days", f"{days}, seeds {budget.seed} to {budget.seed + days - 1}")], failures)
 
 
 def answers(budget: Budget) -> Result:
@@ -184,7 +186,7 @@ def _mutant(case: tuple[int, int]) -> tuple[str, bool]:
 def _parallel(budget: Budget, cases: Iterator[C], work: Callable[[C], T]) -> Iterator[T]:
     """Yield the results of all cases, or of as many as the budget allows."""
     end = time.monotonic() + budget.seconds
-    context = get_context("spawn")
+    context, cases, finished = get_context("spawn"), islice(cases, budget.cases), 0
     with ProcessPoolExecutor(budget.jobs, mp_context=context, initializer=start_worker) as pool:
         under_way: set[Future[T]] = {pool.submit(work, case) for case in islice(cases, 2 * budget.jobs)}
         while under_way:
@@ -192,6 +194,8 @@ def _parallel(budget: Budget, cases: Iterator[C], work: Callable[[C], T]) -> Ite
             for future in done:
                 if time.monotonic() < end:
                     under_way |= {pool.submit(work, case) for case in islice(cases, 1)}
+                if (finished := finished + 1) % 100 == 0:
+                    sys.stderr.write(f"{finished} cases done\n")
                 yield future.result()
 
 
