@@ -21,7 +21,7 @@ from fivespot.providers.sdk import NoVerdict
 from fivespot.runtime import ConfigError
 from fivespot.schedule.market.catalog import ALIASES, Catalog
 from fivespot.schedule.market.exchange import format_hours
-from unit.cli.timeline.samples import manual, run, schedule, shown, write
+from unit.cli.timeline.samples import manual, schedule, shown, write
 
 pytestmark = pytest.mark.contract("C2")
 
@@ -147,7 +147,7 @@ def test_timeline_draws_the_horizon_of_a_schedule_and_of_those_that_follow_it(tm
         found = json.loads(shown(*given, "--name", name, "-o", "json"))
         assert (len(found["transitions"]), found["horizon"]["at"]) == (6, "2027-01-01T00:00:00Z")
     assert "the calendar ends" in shown(*given, "--name", "a", "--ics", "-")
-    assert "CalendarExhausted" in str(run(*given, "--from", "2027-01-04").exception)
+    assert "no calendar from Fri 2027-01-01 00:00" in shown(*given, "--name", "a", "--from", "2027-01-04")
 
 
 def test_the_command_writes_what_the_flag_reads_and_reports_removals(tmp_path: Path) -> None:
