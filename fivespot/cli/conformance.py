@@ -7,10 +7,11 @@ import json
 import logging
 import os
 import sys
+import tempfile
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import IO, TYPE_CHECKING, Any
 
 import click
 
@@ -55,27 +56,32 @@ class Command:
         )
 
     async def _run(self, variables: dict[str, str]) -> None:
+        # Not a pipe, which a provider that the command starts in the background would keep open.
+        with tempfile.TemporaryFile() as output:
+            if code := await self._exit_code(variables, output):
+                output.seek(0)
+                shown = " ".join(output.read().decode(errors="replace").split())[-_OUTPUT_SHOWN:]
+                raise ConfigError(f"{self._option}: exited with {code}: {shown}")
+
+    async def _exit_code(self, variables: dict[str, str], output: IO[bytes]) -> int:
         process = await asyncio.create_subprocess_exec(
             "/bin/sh",
             "-c",
             self._text,
             stdin=asyncio.subprocess.DEVNULL,
-            stdout=asyncio.subprocess.PIPE,
+            stdout=output,
             stderr=asyncio.subprocess.STDOUT,
             env={**os.environ, **variables},
         )
         try:
             async with asyncio.timeout(_COMMAND_TIMEOUT):
-                output, _ = await process.communicate()
+                return await process.wait()
         except TimeoutError as error:
             raise ConfigError(f"{self._option}: it did not exit within {_COMMAND_TIMEOUT:g} s") from error
         finally:
             if process.returncode is None:
                 process.kill()
                 await process.wait()
-        if process.returncode:
-            shown = " ".join(output.decode(errors="replace").split())[-_OUTPUT_SHOWN:]
-            raise ConfigError(f"{self._option}: exited with {process.returncode}: {shown}")
 
 
 @click.command(context_settings={"show_default": True})

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from pathlib import Path
 from typing import Any, Self
@@ -145,3 +146,13 @@ async def test_a_flip_command_gets_the_schedule_in_its_environment(tmp_path: Pat
 async def test_a_failed_command_is_reported_with_its_output() -> None:
     with pytest.raises(ConfigError, match="--restart-command: exited with 3: no such deployment"):
         await Command("--restart-command", "echo no such deployment; exit 3").restart()
+
+
+async def test_a_restart_command_may_leave_the_provider_running_in_the_background(tmp_path: Path) -> None:
+    running = tmp_path / "running"
+    running.touch()
+    try:
+        async with asyncio.timeout(30):
+            await Command("--restart-command", f"while [ -e {running} ]; do sleep 0.05; done &").restart()
+    finally:
+        running.unlink()
