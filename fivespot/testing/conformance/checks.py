@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from fivespot.providers.sdk.status import stored_instant
 from fivespot.runtime import InvalidError, Key
-from fivespot.runtime.objects import parse_rfc3339, rfc3339
+from fivespot.runtime.objects import rfc3339
 
 from .harness import FINALIZER, Harness, InconclusiveError, NoVerdictError, ViolationError
 from .history import ObjectHistory, Observation, StatusWrite, brief
@@ -118,7 +119,8 @@ async def check_boundary(harness: Harness) -> str | None:
         raise ViolationError(f"it became inactive {late:+.1f} s from {rfc3339(ends)}, by the local clock")
     if announced is None:
         return "the boundary was not announced in nextTransitionTime"
-    if abs(parse_rfc3339(announced).timestamp() - ends.timestamp()) > 1.0:
+    instant = stored_instant(before.status, "nextTransitionTime")
+    if instant is None or abs(instant.timestamp() - ends.timestamp()) > 1.0:
         raise ViolationError(f"the boundary at {rfc3339(ends)} was announced as {announced}")
     return f"{late * 1000:.0f} ms after the boundary"
 
@@ -175,7 +177,7 @@ async def check_foreign_conditions(harness: Harness) -> None:
     await harness.edit(key, active=False)
     await harness.verdict(key, False)
     for write in harness.record(key).writes(version):
-        found = [entry for entry in write.after.status.get("conditions") or () if entry.get("type") == _FOREIGN["type"]]
+        found = [entry for entry in write.after.conditions if entry.get("type") == _FOREIGN["type"]]
         if not found:
             raise ViolationError("a condition of another controller was lost when the provider wrote its own")
         if dict(found[0]) != _FOREIGN:
@@ -199,8 +201,7 @@ def _at(seen: Sequence[Observation], version: int) -> Observation | None:
 
 
 def _condition_types(seen: Observation) -> set[object]:
-    conditions = seen.status.get("conditions")
-    return {entry.get("type") for entry in conditions} if isinstance(conditions, list) else set()
+    return {entry.get("type") for entry in seen.conditions}
 
 
 def _describe_write(write: StatusWrite) -> str:

@@ -68,6 +68,7 @@ class Harness:
     :ivar suffix: letters of the run, for names that must not be taken.
     :ivar refusal: the message with which admission refuses the invalid spec; "" if it is admitted or not given.
     :ivar definition: the kind's CustomResourceDefinition; None if it cannot be read.
+    :ivar verdict_missed: whether a check has waited for a verdict in vain.
     """
 
     def __init__(
@@ -89,6 +90,7 @@ class Harness:
         self.recorder = Recorder(client, resource, namespace, clock)
         self.refusal = ""
         self.definition: dict[str, Any] | None = None
+        self.verdict_missed = False
         self.client = client
         self.suffix = suffix
 
@@ -201,6 +203,7 @@ class Harness:
         """
         found = await self.until(key, lambda seen: seen.active is active)
         if found is None:
+            self.verdict_missed = True
             raise NoVerdictError(
                 f"no verdict {str(active).lower()} within {self.timing.settle:g} s; {self.describe(key)}"
             )

@@ -60,13 +60,15 @@ class Observation:
         return found if isinstance(found, bool) else None
 
     @property
+    def conditions(self) -> list[Mapping[str, Any]]:
+        """The entries of ``status.conditions`` that are objects."""
+        found = self.status.get("conditions")
+        return [entry for entry in found if isinstance(entry, Mapping)] if isinstance(found, list) else []
+
+    @property
     def ready(self) -> Mapping[str, Any] | None:
         """The first condition Ready, or None."""
-        conditions = self.status.get("conditions")
-        for entry in conditions if isinstance(conditions, list) else ():
-            if isinstance(entry, Mapping) and entry.get("type") == "Ready":
-                return entry
-        return None
+        return next((entry for entry in self.conditions if entry.get("type") == "Ready"), None)
 
     @property
     def authoritative(self) -> bool:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any, Final
 
 from fivespot.runtime import CRDS, Client, Clock, ConfigError, Discovery, Key, NotFoundError, Resource, find_condition
-from fivespot.runtime.errors import KindNotServedError, NotServedError
+from fivespot.runtime.errors import FivespotError, KindNotServedError, NotServedError
 
 __all__ = ["SERVED_LIMIT", "apply_definition", "remove_definition"]
 
@@ -19,6 +20,8 @@ _POLL: Final = 0.1
 async def apply_definition(client: Client, clock: Clock, resource: Resource, definition: Mapping[str, Any]) -> bool:
     """Install a definition and wait until the kind is served; returns whether it existed before.
 
+    A new definition is removed again if the wait is cancelled or in vain.
+
     :raises ConfigError: it is not served in time.
     """
     key = Key("", resource.qualified)
@@ -27,7 +30,19 @@ async def apply_definition(client: Client, clock: Clock, resource: Resource, def
         await client.get(CRDS, key, metadata_only=True)
     except NotFoundError:
         before = False
-    await client.apply(CRDS, key, definition, force=True)
+    try:
+        await client.apply(CRDS, key, definition, force=True)
+        await _until_served(client, clock, resource)
+    except (asyncio.CancelledError, ConfigError):
+        if not before:
+            with suppress(FivespotError):
+                await remove_definition(client, resource)
+        raise
+    return before
+
+
+async def _until_served(client: Client, clock: Clock, resource: Resource) -> None:
+    key = Key("", resource.qualified)
     deadline = clock.monotonic() + SERVED_LIMIT
     while clock.monotonic() < deadline:
         conditions = ((await client.get(CRDS, key)).decode().get("status") or {}).get("conditions")
@@ -37,7 +52,7 @@ async def apply_definition(client: Client, clock: Clock, resource: Resource, def
                 # Discovery and the request handlers follow a moment later, independently.
                 await client.page(resource, limit=1, metadata_only=True)
                 await Discovery(client).resource(resource.group_kind)
-                return before
+                return
             except (NotServedError, KindNotServedError):
                 pass
         await asyncio.sleep(_POLL)

@@ -200,7 +200,7 @@ def timestamps(record: ObjectHistory) -> Iterator[str]:
     for write in record.reports():
         status = write.after.status
         times = {name: value for name, value in status.items() if name.endswith("Time") and value is not None}
-        for number, entry in enumerate(_entries(write.after)):
+        for number, entry in enumerate(write.after.conditions):
             if entry.get("lastTransitionTime") is not None:
                 times[f"conditions[{number}].lastTransitionTime"] = entry["lastTransitionTime"]
         for where, value in times.items():
@@ -252,13 +252,8 @@ def _condition_problems(entries: Sequence[Mapping[str, Any]]) -> Iterator[str]:
             yield f"condition {entry['type']} has the reason {brief(entry['reason'])}, which is not one CamelCase word"
 
 
-def _entries(seen: Observation) -> list[Mapping[str, Any]]:
-    conditions = seen.status.get("conditions")
-    return [entry for entry in conditions if isinstance(entry, Mapping)] if isinstance(conditions, list) else []
-
-
 def _texts(seen: Observation) -> Iterator[tuple[str, str]]:
-    for entry in _entries(seen):
+    for entry in seen.conditions:
         for field in ("reason", "message"):
             if isinstance(entry.get(field), str):
                 yield f"the {field} of condition {entry.get('type')}", entry[field]

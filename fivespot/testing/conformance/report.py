@@ -117,7 +117,7 @@ class ConformanceReport:
         counts = ", ".join(f"{len(self.of(outcome))} {outcome.value}" for outcome in RuleOutcome if self.of(outcome))
         verdict = "conforms" if self.passed else "does not conform"
         lines.append(f"{self.kind} {verdict}: {counts} ({self.seconds:.1f} s)")
-        return "\n".join(lines)
+        return _printable("\n".join(lines))
 
     def to_junit(self) -> str:
         """JUnit XML for CI systems; a warning is a passed test with output."""
@@ -147,5 +147,5 @@ def _label(outcome: RuleOutcome) -> str:
 
 
 def _printable(text: str) -> str:
-    """Remove the characters that XML 1.0 cannot hold."""
+    """Remove the characters that XML 1.0 cannot hold, or that control a terminal."""
     return "".join(character for character in text if character.isprintable() or character == "\n")

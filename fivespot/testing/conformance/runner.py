@@ -117,7 +117,7 @@ async def _in_namespace(
     try:
         for body in subject.prerequisites:
             made.append(await _make(client, namespace, body))  # noqa: PERF401 - objects created before a failure are removed
-        await _try_samples(harness, client)
+        await _try_samples(harness, client, skip)
         harness.definition = await _definition(client, resource)
         return await _run_phases(harness, skip, progress)
     finally:
@@ -157,10 +157,12 @@ async def _run_phases(
                     for result in _unanswered(harness, outcomes):
                         finished(result)
                     break
-                if phase is CheckPhase.HISTORY and any(
-                    result.outcome is RuleOutcome.FAILED for result in outcomes.values()
-                ):
+                failed = any(result.outcome is RuleOutcome.FAILED for result in outcomes.values())
+                if phase is CheckPhase.HISTORY and (failed or harness.verdict_missed):
                     note = await _stopped(harness)
+                    if note and not failed:
+                        # Rules that get no verdict are skipped, which must not let a dead provider conform.
+                        finished(_result(outcomes["verdict"].rule, ViolationError(_silent(harness))))
                 async with asyncio.TaskGroup() as inner:
                     for rule in RULES:
                         if rule.phase is phase:
@@ -252,13 +254,15 @@ async def _definition(client: Client, resource: Resource) -> dict[str, Any] | No
         return None
 
 
-async def _try_samples(harness: Harness, client: Client) -> None:
+async def _try_samples(harness: Harness, client: Client, skip: Collection[str]) -> None:
     """Create each sample with a dry run.
 
-    :raises ConfigError: admission refuses the active or the inactive one.
+    :raises ConfigError: admission refuses one that should be valid.
     """
     subject = harness.subject
     samples: dict[str, Spec | None] = {"active": subject.active, "inactive": subject.inactive}
+    if subject.boundary is not None and "boundary" not in skip:
+        samples["soon"] = subject.boundary(harness.clock.now())[0]
     for name, spec in samples.items():
         refusal = await _refusal(harness, client, f"conformance-{name}", spec) if spec is not None else ""
         if refusal:

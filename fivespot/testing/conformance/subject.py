@@ -187,7 +187,10 @@ def read_samples(text: str, *, source: str, kind: str) -> Samples:
     specs: dict[str, Spec] = {}
     others = []
     for document in _documents(text, source):
-        name = (document.get("metadata") or {}).get("name")
+        metadata = document.get("metadata") or {}
+        if not isinstance(metadata, dict):
+            raise ConfigError(f"{source}: metadata must be a mapping such as {{name: active}}")
+        name = metadata.get("name")
         if document.get("kind") == kind and name in _STATES:
             if name in specs:
                 raise ConfigError(f"{source}: there is more than one {kind} {name}")

@@ -175,6 +175,7 @@ def test_an_unusable_spec_file_is_refused(text: str, words: str) -> None:
     ("text", "words"),
     [
         (MANIFESTS.replace("inactive", "active"), "there is more than one OfficeHours active"),
+        ("kind: OfficeHours\nmetadata:\n  name:active", "f: metadata must be a mapping"),
         ("kind: OfficeHours\nmetadata: {name: mine}\nspec: {}", "there is no OfficeHours named active, inactive, in"),
     ],
 )
@@ -208,3 +209,7 @@ def test_a_note_comes_before_everything_else() -> None:
     assert noted.to_json()["note"] == "the provider has stopped"
     assert "note" not in report().to_json()
     assert ET.fromstring(noted.to_junit().partition("\n")[2]).findtext("system-out") == "the provider has stopped"
+
+
+def test_a_providers_message_cannot_control_the_terminal() -> None:
+    assert "\x1b" not in report().to_text()
