@@ -73,11 +73,20 @@ def _edit_files(migrated: Sequence[MigratedObject]) -> None:
         raise ConfigError("one file is given under two names; name it once")
     try:
         # All edits come first, so that a file that is refused leaves the others unchanged.
-        texts = {file: edit(Path(file).read_bytes().decode(), file, objects) for file, objects in by_file.items()}
+        texts = {file: edit(_read_utf8(file), file, objects) for file, objects in by_file.items()}
         for file, text in texts.items():
             _write_atomically(Path(file).resolve(), text)
     except OSError as error:
         raise ConfigError(f"cannot edit in place: {error}") from error
+
+
+def _read_utf8(file: str) -> str:
+    try:
+        return Path(file).read_bytes().decode()
+    except UnicodeDecodeError:
+        raise ConfigError(
+            f"{file}: only UTF-8 can be edited in place; run without --in-place. No file was changed"
+        ) from None
 
 
 def _write_atomically(path: Path, text: str) -> None:

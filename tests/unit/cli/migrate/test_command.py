@@ -128,3 +128,11 @@ def test_a_file_that_cannot_be_edited_leaves_all_files_unchanged(tmp_path: Path,
     with pytest.raises(ConfigError, match=r"bad\.yaml: cannot be edited in place"):
         migrate("--in-place", *files)
     assert {file: file.read_text() for file in files} == files
+
+
+def test_a_file_in_utf_16_is_converted_but_not_edited(tmp_path: Path) -> None:
+    file = tmp_path / "web.yaml"
+    file.write_text(OLD, encoding="utf-16")
+    assert migrate(file).exit_code == 0
+    with pytest.raises(ConfigError, match=r"web\.yaml: only UTF-8 can be edited in place"):
+        migrate("--in-place", file)
