@@ -437,12 +437,17 @@ Process:
     labels: [version, instance_id]
     meaning: Always 1.
     alerts:
+      # With several Deployments, those that still run must not hide one that is gone.
       - name: FivespotDown
-        expr: absent($metric)
+        expr: >-
+          absent($metric) or
+          (max by (job, namespace) (max_over_time($metric[1d])) unless on (job, namespace) $metric and on () $metric)
         for: 5m
         severity: critical
         summary: No manager is scraped.
-        description: Prometheus has had no metrics of fivespot for 5 minutes. Machines may not follow their schedules.
+        description: >-
+          Prometheus has had no metrics of {{ or $labels.job "fivespot" }} for 5 minutes.
+          Machines may not follow their schedules.
 
   - name: fivespot_is_leader
     type: gauge

@@ -9,6 +9,15 @@
   quiet: [5, 14, 21]
   fires: {15: Prometheus has had no metrics of fivespot for 5 minutes. Machines may not follow their schedules.}
 
+- alert: FivespotDown
+  series: # One Deployment of the split layout is gone, and the other replaces its pod.
+    fivespot_controller_info: 1x2 stale
+    fivespot_controller_info{instance="b"}: _x4 1x22
+    fivespot_controller_info{job="providers"}: 1x9 stale _x9 1x5
+  quiet: [9, 14, 21]
+  fires: {15: Prometheus has had no metrics of providers for 5 minutes. Machines may not follow their schedules.}
+  labels: {job: providers}
+
 - alert: FivespotNoLeader
   series:
     fivespot_is_leader: 1x4 0x20

@@ -201,13 +201,15 @@ spec:
         description: '{{ $value | humanizePercentage }} of the requests of {{ $labels.instance }} fail.'
         runbook: docs/runbooks.md#fivespotapirequestsfailing
     - alert: FivespotDown
-      expr: absent(fivespot_controller_info)
+      expr: absent(fivespot_controller_info) or (max by (job, namespace) (max_over_time(fivespot_controller_info[1d])) unless
+        on (job, namespace) fivespot_controller_info and on () fivespot_controller_info)
       for: 5m
       labels:
         severity: critical
       annotations:
         summary: No manager is scraped.
-        description: Prometheus has had no metrics of fivespot for 5 minutes. Machines may not follow their schedules.
+        description: Prometheus has had no metrics of {{ or $labels.job "fivespot" }} for 5 minutes. Machines may not follow
+          their schedules.
         runbook: docs/runbooks.md#fivespotdown
     - alert: FivespotNoLeader
       expr: max by (job, namespace) (fivespot_is_leader) == 0
