@@ -34,7 +34,7 @@ docs *ARGS:
     @python tests/support/doc_commands.py
     @exec python -m docsite "$@"
 
-# Everything that has to pass (about 21 minutes on two cores); --order-seed N changes the order, arguments go to pytest
+# Everything that has to pass (about 14 minutes on two cores); --order-seed N changes the order, arguments go to pytest
 test *ARGS:
     #!/usr/bin/env bash
     set -euo pipefail
@@ -71,7 +71,7 @@ lint:
     mypy fivespot tests tools benchmarks examples hatch_build.py
     lint-imports --no-cache
 
-# Tests that need no server (four minutes)
+# Tests that need no server (three minutes)
 unit *ARGS:
     pytest tests/unit tests/simulation -n {{ jobs }} --dist worksteal "$@"
 
@@ -84,7 +84,7 @@ embedded *ARGS:
     pytest tests/server --server embedded -n {{ jobs }} --dist loadfile "$@"
 
 # Not sorted by size: files with a single test would come last, and they take longest.
-# Tests on the real control plane, those with the real Cluster API included (12 minutes; --long adds slow ones)
+# Tests on the real control plane, those with the real Cluster API included (9 minutes; --long adds slow ones)
 server *ARGS: build-controlplane
     pytest tests/server -m alone "$@" || test $? = 5 # no tests selected
     pytest tests/e2e tests/server tests/apiserver -m "not alone" -n {{ server_jobs }} --dist loadfile --no-loadscope-reorder "$@"
