@@ -9,7 +9,7 @@ import pytest
 from fivespot.runtime import Key, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
-from fivespot.testing.faults import LoseEvents, Reset, Rule
+from fivespot.testing.faults import Fail, LoseEvents, Reset, Rule
 from fivespot.testing.system import EmbeddedSystem
 
 from .checker import Checker
@@ -71,3 +71,23 @@ async def test_a_machine_that_was_created_unnoticed_keeps_its_other_objects(
                 await client.patch(SCHEDULED_MACHINES, key, merge_patch({"spec": change}))
             await asyncio.sleep(30)
             assert checker.violations == []
+
+
+@pytest.mark.contract("B7.1")
+@pytest.mark.parametrize("code", [400, 409, 500])
+async def test_lost_machines_are_replaced_with_a_delay_while_no_status_can_count_them(
+    fivespot_cluster: EmbeddedCluster, code: int
+) -> None:
+    async with EmbeddedSystem(fivespot_cluster) as system:
+        checker = Checker(system)
+        await system.add_cluster("default")
+        await add_switch(system, "web", enabled=True)
+        await system.cluster_api.kill()
+        fivespot_cluster.faults.add(Rule(Fail(code), verb="patch", resource="scheduledmachines/status"))
+        async with system.manager():
+            await add_machine(system, "web", "web", kind="ManualSchedule")
+            for _ in range(120):
+                await asyncio.sleep(0.5)
+                for machine in await system.cluster.client.list(MACHINES):
+                    await system.cluster.client.delete(MACHINES, machine.key, uid=machine.head.uid)
+        assert 2 <= checker.writes["create", MACHINES.plural] <= 7

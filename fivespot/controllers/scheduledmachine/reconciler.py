@@ -50,6 +50,7 @@ from .status import after_refusal, build_status
 from .status_writer import MachineStatusWriter
 from .stored_status import ReplacementCount, StoredStatus, read_stored_status, stored_status_of
 from .timings import Timings
+from .unrecorded_machines import UnrecordedMachines
 
 __all__ = ["MachineReconciler"]
 
@@ -93,6 +94,7 @@ class MachineReconciler:
         self._activations = CreationGate(settings.activations, informers, context.clock, enqueue)
         self._housekeeper = Housekeeper(context, informers, timings, holds)
         self._snapshots = SnapshotSource(informers, self._refusals, holds, context.clock, timings, settings)
+        self._unrecorded = UnrecordedMachines()
         self._unfinished: dict[Key, float] = {}
 
     def begin_term(self) -> None:
@@ -149,6 +151,7 @@ class MachineReconciler:
         self._unfinished.pop(key, None)
         self._lookup.forget(key)
         self._writer.forget(key)
+        self._unrecorded.forget(key)
         self._refusals.forget(key)
         self._limiter.release(key, self._clock.monotonic())
         self._activations.release(key)
@@ -215,11 +218,11 @@ class MachineReconciler:
         """Return the plan; the administrator's limits are consulted only for one that would create a machine, or begin
         a deletion by schedule.
         """
-        plan = decide(s)
+        plan, delayed = decide(s), self._unrecorded.hold(key, s)
         if not any(isinstance(step, CreateChildren) for step in plan.steps):
             self._activations.release(key)
         else:
-            hold = self._holds.creation or self._activations.hold(key, s.now, s.monotonic)
+            hold = self._holds.creation or delayed or self._activations.hold(key, s.now, s.monotonic)
             if hold is not None:
                 return decide(replace(s, creation_hold=hold))
         limited = plan.want in (Want.INACTIVE, Want.DISABLED) and not s.head.deleting
@@ -261,6 +264,8 @@ class MachineReconciler:
         if reports:
             end = reports[0].result()
         self._settle_turn(key, results)
+        if results.machine is not None:
+            self._unrecorded.created(key, s, results.machine.head.uid)
         s = end.snapshot or s
         if results.failure is not None:
             after = self._snapshots.refreshed(s)
