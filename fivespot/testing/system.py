@@ -25,6 +25,8 @@ from .clusterapi.core import CLUSTERS, CoreSettings, add_core, core_definitions
 __all__ = ["EmbeddedSystem"]
 
 _USABLE_SECONDS: Final = 120.0
+_CLUSTER_API: Final = ManagerSettings(look_interval=3600.0)
+"""Nobody asks whether the simulated Cluster API is ready."""
 
 
 class EmbeddedSystem:
@@ -72,7 +74,7 @@ class EmbeddedSystem:
             simulated = [each for family in self._families for each in family.definitions()]
             await self.cluster.install(*own, *core_definitions(), *simulated)
             self.cluster_api = await stack.enter_async_context(
-                self.cluster.manager(name="cluster-api", setup=self._add_cluster_api)
+                self.cluster.manager(name="cluster-api", settings=_CLUSTER_API, setup=self._add_cluster_api)
             )
             self._stack = stack.pop_all()
         return self

@@ -21,14 +21,13 @@ from fivespot.runtime import (
     ensure_finalizer,
     merge_diff,
     merge_patch,
-    owner_of,
     owner_reference,
     remove_finalizer,
 )
 from fivespot.runtime.reconcile import KindSource
 from fivespot.testing.clusterapi.kinds import CORE_GROUP
 from fivespot.testing.clusterapi.lifecycle import Waits
-from fivespot.testing.clusterapi.views import CLUSTER_KIND, CLUSTER_LABEL, MACHINE_KIND, PAUSED_ANNOTATION
+from fivespot.testing.clusterapi.views import CLUSTER_KIND, CLUSTER_LABEL, PAUSED_ANNOTATION
 from fivespot.testing.clusterapi.workload import NODES, PODS
 
 from .deletion import DeletionAction, DeletionStep, drain, next_deletion_step
@@ -50,6 +49,7 @@ FINALIZER: Final = "machine.cluster.x-k8s.io"
 
 _BY_PROVIDER_ID: Final = "core: providerID"
 _BY_CLUSTER: Final = "core: cluster"
+_BY_REFERENCE: Final = "core: reference"
 _BY_NODE: Final = "core: node"
 _DRAIN: Final = "drain"
 
@@ -79,6 +79,7 @@ class MachineCore:
         self._machines = cache.informer(MACHINES)
         self._machines.add_index(_BY_PROVIDER_ID, _MACHINES_BY_PROVIDER_ID)
         self._machines.add_index(_BY_CLUSTER, _MACHINES_BY_CLUSTER)
+        self._machines.add_index(_BY_REFERENCE, _MACHINES_BY_REFERENCE)
         self._nodes = cache.informer(NODES)
         self._nodes.add_index(_BY_PROVIDER_ID, _provider_ids)
         self._pods = cache.informer(PODS)
@@ -109,11 +110,7 @@ class MachineCore:
             machine = self._snapshot(obj.head, body, cluster, ExternalState(), ExternalState())
             await self._write_status(obj, machine, machine_status(machine, now=self._clock.now(), paused=True))
             return DONE
-        spec = body["spec"]
-        bootstrap = self._tracker.find(
-            key.namespace, ExternalReference.read((spec.get("bootstrap") or {}).get("configRef"))
-        )
-        infrastructure = self._tracker.find(key.namespace, ExternalReference.read(spec.get("infrastructureRef")))
+        bootstrap, infrastructure = (self._tracker.find(key.namespace, each) for each in _references(body["spec"]))
         if obj.head.deleting:
             return await self._reconcile_delete(obj, body, cluster, bootstrap, infrastructure)
         return await self._reconcile_normal(obj, body, cluster, bootstrap, infrastructure)
@@ -142,7 +139,7 @@ class MachineCore:
         await self._write_status(obj, machine, machine_status(machine, now=self._clock.now()))
         if machine.node is not None:
             await self._annotate_node(obj, machine)
-        return Result(requeue_after=bootstrap.retry or infrastructure.retry)
+        return _retry_unreadable(bootstrap, infrastructure)
 
     async def _label(self, obj: Object, name: str, cluster: Mapping[str, Any] | None) -> Object:
         """Set the Cluster label, and the Cluster as owner of a Machine that has none."""
@@ -211,9 +208,7 @@ class MachineCore:
         await self._execute(obj, machine, step, bootstrap, infrastructure, message)
         if step.slow:
             return Result(requeue_after=self._settings.drain_interval)
-        # An object that cannot be read is not taken for gone; no event tells when it can be read again.
-        unknown = [found.retry for found in (infrastructure, bootstrap) if found.problem]
-        return Result(requeue_after=next(iter(unknown), None))
+        return _retry_unreadable(bootstrap, infrastructure)
 
     async def _execute(
         self,
@@ -275,13 +270,24 @@ class MachineCore:
         return await self._client.patch_status(MACHINES, obj.head, change)
 
     def _on_external(self, change: Change) -> Iterable[Key]:
-        return owner_of(MACHINE_KIND)(change)
+        # By reference, not by owner: an object may come or go before its Machine has adopted it.
+        return list(self._machines.keys_by_index(_BY_REFERENCE, str(change.key)))
 
     def _on_node(self, change: Change) -> Iterable[Key]:
         return [key for value in _provider_ids(change) for key in self._machines.keys_by_index(_BY_PROVIDER_ID, value)]
 
     def _on_cluster(self, change: Change) -> Iterable[Key]:
         return list(self._machines.keys_by_index(_BY_CLUSTER, str(change.key)))
+
+
+def _references(spec: Mapping[str, Any]) -> tuple[ExternalReference | None, ExternalReference | None]:
+    bootstrap = (spec.get("bootstrap") or {}).get("configRef")
+    return ExternalReference.read(bootstrap), ExternalReference.read(spec.get("infrastructureRef"))
+
+
+def _retry_unreadable(*externals: ExternalObject) -> Result:
+    """Requeue for an object whose kind cannot be read: no event tells when it can be read again."""
+    return Result(requeue_after=next((found.retry for found in externals if found.problem), None))
 
 
 def _external(found: ExternalObject, read: Any, problem: str = "") -> ExternalState:
@@ -313,6 +319,11 @@ def _cluster_names(change: Change) -> list[str]:
     return [str(Key(change.key.namespace, name))] if name else []
 
 
+def _referenced_names(change: Change) -> list[str]:
+    references = _references(change.body.get("spec") or {})
+    return sorted({str(Key(change.key.namespace, each.name)) for each in references if each is not None})
+
+
 def _node_names(change: Change) -> list[str]:
     name = (change.body.get("spec") or {}).get("nodeName")
     return [name] if name else []
@@ -320,6 +331,7 @@ def _node_names(change: Change) -> list[str]:
 
 _MACHINES_BY_PROVIDER_ID: Final = _indexed(_provider_ids)
 _MACHINES_BY_CLUSTER: Final = _indexed(_cluster_names)
+_MACHINES_BY_REFERENCE: Final = _indexed(_referenced_names)
 
 
 def build_core_machines(settings: CoreSettings, context: ManagerContext) -> Controller:
