@@ -220,6 +220,7 @@ def _as_held(s: Snapshot, plan: Plan) -> tuple[Snapshot, Plan]:
 _QUESTIONS: Final = {
     Question.MACHINE_GONE: "whether the Machine that status or a leftover names is gone",
     Question.LEFTOVERS: "whether anything is left of an earlier machine",
+    Question.UNSEEN_CHILDREN: "whether a creation that failed left objects behind",
 }
 
 

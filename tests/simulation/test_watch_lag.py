@@ -91,3 +91,52 @@ async def test_lost_machines_are_replaced_with_a_delay_while_no_status_can_count
                 for machine in await system.cluster.client.list(MACHINES):
                     await system.cluster.client.delete(MACHINES, machine.key, uid=machine.head.uid)
         assert 2 <= checker.writes["create", MACHINES.plural] <= 7
+
+
+@pytest.mark.contract("B3.2")
+async def test_the_finalizer_stays_for_children_that_were_created_unnoticed(fivespot_cluster: EmbeddedCluster) -> None:
+    async with EmbeddedSystem(fivespot_cluster) as system:
+        client, key, checker = system.cluster.client, Key("default", "web"), Checker(system)
+        await system.add_cluster("default")
+        await add_switch(system, "web", enabled=True)
+        for resource in (system.family.bootstrap, system.family.machine):
+            fivespot_cluster.faults.add(Rule(LoseEvents("", "web"), verb="watch", resource=resource.plural))
+            fivespot_cluster.faults.add(Rule(Reset(after=True), verb="create", resource=resource.plural))
+        async with system.manager():
+            await add_machine(system, "web", "web", kind="ManualSchedule")
+            await asyncio.sleep(5)
+            assert checker.objects(system.family.bootstrap)
+            await client.delete(SCHEDULED_MACHINES, key, uid=(await client.get(SCHEDULED_MACHINES, key)).head.uid)
+            await asyncio.sleep(30)
+            assert (checker.violations, checker.objects(SCHEDULED_MACHINES)) == ([], [])
+
+
+@pytest.mark.contract("B1.11")
+async def test_leftovers_of_a_shutdown_are_kept_for_a_machine_that_was_created_unnoticed(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    async with EmbeddedSystem(fivespot_cluster) as system:
+        checker, faults = Checker(system), fivespot_cluster.faults
+        await system.add_cluster("default")
+        await add_switch(system, "web", enabled=True)
+        await system.cluster_api.kill()
+        faults.add(Rule(LoseEvents("ADDED", "web"), verb="watch", resource=MACHINES.plural))
+        async with system.manager():
+            await add_machine(system, "web", "web", kind="ManualSchedule", gracefulShutdownTimeout="1m")
+            await asyncio.sleep(5)
+            await turn(system, "web", on=False)
+            await asyncio.sleep(5)
+            # Status stays that of the shutdown, and the two objects outlive the Machine.
+            no_status = Rule(Fail(403), verb="patch", resource="scheduledmachines/status")
+            parts = (system.family.bootstrap, system.family.machine)
+            faults.replace([no_status, *(Rule(Fail(500), verb="delete", resource=part.plural) for part in parts)])
+            await asyncio.sleep(60)
+            assert not checker.objects(MACHINES)
+            faults.add(Rule(Reset(after=True), verb="create", resource=MACHINES.plural))
+            await turn(system, "web", on=True)
+            await asyncio.sleep(10)
+            assert checker.objects(MACHINES)
+            faults.replace([no_status])
+            await turn(system, "web", on=False)
+            await asyncio.sleep(30)
+            assert checker.violations == []

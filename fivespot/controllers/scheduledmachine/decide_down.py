@@ -250,6 +250,9 @@ def _leftovers(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     if search_needed(s):
         return ask(s, verdict, want, Question.LEFTOVERS)
     if not s.ours:
+        if s.head.deleting and s.creation_in_doubt and not world.children_error and not s.answers.templates_listed:
+            # B3.2: once the finalizer is gone, an object that a watch brings late is an orphan.
+            return ask(s, verdict, want, Question.UNSEEN_CHILDREN)
         return _settled(s, verdict, want)
     refused = known_refusal(s, verdict, want)
     if refused is not None:

@@ -7,9 +7,9 @@ import msgspec
 from fivespot.api import names
 from fivespot.runtime import ApiError, Client, Key, KindUnknown, NotFoundError, Resource, Selector, TransportError
 from fivespot.runtime.errors import ProtocolError
-from fivespot.runtime.objects import KindState, replace
+from fivespot.runtime.objects import replace
 
-from .observe import named_kinds
+from .observe import named_kinds, template_resources
 from .ownership import child_is_ours, machine_is_ours
 from .plan import Question
 from .protocols import Inputs
@@ -60,6 +60,8 @@ class LiveLookup:
         try:
             if question is Question.MACHINE_GONE:
                 return await self._machine_gone(s, machines)
+            if question is Question.UNSEEN_CHILDREN:
+                return await self._unseen_children(s)
             return await self._leftovers(s)
         except (ApiError, TransportError, ProtocolError) as error:
             return Unanswered(str(error), error)
@@ -78,10 +80,15 @@ class LiveLookup:
                 return Unanswered("the cache of Machines is behind")
         return replace(s.answers, gone=s.answers.gone | uids, no_machine=True)
 
+    async def _unseen_children(self, s: Snapshot) -> Answers:
+        found = list(s.answers.found)
+        for slot, resource in template_resources(self._inputs, s.spec).items():
+            found += await self._list_ours(s, slot, resource)
+        return replace(s.answers, templates_listed=True, found=tuple(found))
+
     async def _leftovers(self, s: Snapshot) -> Answers | Unanswered:
         """B2.3: list by label every kind that a child can have; asked only where status names no children."""
         known = {named.group_kind for named in named_kinds(s.spec, s.stored, None)}
-        selector = Selector.labels({names.LABEL_MACHINE: s.head.name})
         found: list[Child] = []
         for slot, groups in (
             (Slot.BOOTSTRAP, names.BOOTSTRAP_GROUPS),
@@ -94,15 +101,15 @@ class LiveLookup:
                     return Unanswered(f"{group} cannot be searched for leftovers: {states.why}")
                 for state in states:
                     if state.namespaced and state.served and state.resource().group_kind not in known:
-                        found += await self._list_ours(s, slot, state, selector)
+                        found += await self._list_ours(s, slot, state.resource())
         seen = {(child.group_kind, child.head.uid) for child in s.world.children}
         extra = tuple(child for child in found if (child.group_kind, child.head.uid) not in seen)
         if not extra:
             self._nothing_left[Key(s.head.namespace, s.head.name)] = s.head.uid
         return replace(s.answers, searched=True, found=extra)
 
-    async def _list_ours(self, s: Snapshot, slot: Slot, state: KindState, selector: Selector) -> list[Child]:
-        resource = state.resource()
+    async def _list_ours(self, s: Snapshot, slot: Slot, resource: Resource) -> list[Child]:
+        selector = Selector.labels({names.LABEL_MACHINE: s.head.name})
         objects = await self._client.list(resource, s.head.namespace, selector=selector, metadata_only=True)
         return [
             Child(slot, resource, found.head, ours=True)

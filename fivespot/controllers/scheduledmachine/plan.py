@@ -96,6 +96,7 @@ class Question(Enum):
 
     MACHINE_GONE = "is the Machine that status or a leftover names gone?"
     LEFTOVERS = "does any kind have leftovers?"
+    UNSEEN_CHILDREN = "did a creation that failed leave objects behind?"
 
 
 class Plan(msgspec.Struct, frozen=True):

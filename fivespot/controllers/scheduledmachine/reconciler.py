@@ -252,6 +252,8 @@ class MachineReconciler:
             s = end.snapshot or s
         machines = machine_resource(self._informers, s.world.capi.version) if s.world.capi.version else None
         templates = template_resources(self._informers, s.spec)
+        if any(isinstance(step, CreateChildren) for step in plan.steps):
+            self._snapshots.creation_begun(key)
         reports: list[asyncio.Task[RunEnd]] = []
         async with asyncio.TaskGroup() as group:
             slow = asyncio.get_running_loop().call_later(
@@ -265,6 +267,7 @@ class MachineReconciler:
             end = reports[0].result()
         self._settle_turn(key, results)
         if results.machine is not None:
+            self._snapshots.creation_confirmed(key)
             self._unrecorded.created(key, s, results.machine.head.uid)
         s = end.snapshot or s
         if results.failure is not None:

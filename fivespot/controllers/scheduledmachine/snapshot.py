@@ -90,13 +90,15 @@ class Answers(msgspec.Struct, frozen=True):
     :param gone: uids of Machines that do not exist any more, by the API server's own answer.
     :param no_machine: the API server has no Machine of ours that the cache lacks.
     :param searched: every kind that a child can have was listed by label.
-    :param found: what that search found beside the cached objects.
+    :param templates_listed: the kinds of the two templates were listed by label, although they are cached.
+    :param found: what those lists found beside the cached objects.
     """
 
     gone: frozenset[str] = frozenset()
     searched: bool = False
     found: tuple[Child, ...] = ()
     no_machine: bool = False
+    templates_listed: bool = False
 
 
 class Refusal(msgspec.Struct, frozen=True):
@@ -155,6 +157,8 @@ class Snapshot(msgspec.Struct, frozen=True):
     :param creation_hold: the reason for which nothing is created for this machine yet.
     :param cancelled_uid: the Machine whose shutdown this process cancelled a moment ago: a deletion that another
         process had sent before may still arrive.
+    :param creation_in_doubt: the last creation of children failed, perhaps after it took effect, so that objects may
+        exist which neither status nor the caches show.
     """
 
     now: datetime
@@ -175,6 +179,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     stopped: str = ""
     creation_hold: CreationHold | None = None
     cancelled_uid: str = ""
+    creation_in_doubt: bool = False
 
     @property
     def machine(self) -> MachineView | None:
@@ -226,7 +231,7 @@ class Snapshot(msgspec.Struct, frozen=True):
             return True
         unadopted = {child.head.uid for child in leftovers if not child.machine_uid}
         stored = self.stored
-        if stored.machine_uid and stored.shutdown_requested is not None:
+        if stored.machine_uid and stored.shutdown_requested is not None and not self.creation_in_doubt:
             unadopted -= {ref.uid for ref in (stored.bootstrap, stored.infrastructure) if ref is not None}
         return bool(unadopted) and not self.answers.no_machine
 
