@@ -33,6 +33,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--for", dest="seconds", type=float, metavar="SECONDS", help="time for each proof")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, metavar="N", help="processes (one per CPU)")
     parser.add_argument("--cases", type=int, metavar="N", help="stop early after this many days, answers or freezes")
+    parser.add_argument("--resume", action="store_true", help="skip the days and answers that passed in the last run")
     return parser
 
 
@@ -46,7 +47,7 @@ def main(argv: list[str] | None = None) -> int:
     failed = False
     for name in arguments.names or known:
         proof = known[name]
-        budget = Budget(arguments.seed, proof.seconds, arguments.jobs, arguments.cases)
+        budget = Budget(arguments.seed, proof.seconds, arguments.jobs, arguments.cases, arguments.resume)
         if arguments.seconds is not None:
             budget = replace(budget, seconds=arguments.seconds)
         sys.stderr.write(f"{name}: {budget.seconds:g} s\n")

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
 
-__all__ = ["PAGES", "Budget", "Proof", "Result", "page", "table"]
+__all__ = ["PAGES", "Budget", "Proof", "Result", "current_commit", "page", "table"]
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 PAGES = REPOSITORY / "docs" / "proofs"
@@ -22,12 +22,14 @@ class Budget:
 
     :param seconds: of real time; nothing is started afterwards.
     :param cases: the most days, answers or freezes to run; None for as many as the time allows.
+    :param resume: skip the days and answers that passed in the last run.
     """
 
     seed: int
     seconds: float
     jobs: int
     cases: int | None = None
+    resume: bool = False
 
 
 @dataclass(frozen=True)
@@ -66,7 +68,7 @@ def page(proof: Proof, budget: Budget, result: Result) -> str:
     rows = [
         ("Result", f"{len(result.failures)} failures" if result.failures else "passed"),
         *result.facts,
-        ("Commit", _commit()),
+        ("Commit", current_commit()),
         ("Date", f"{datetime.now(UTC):%Y-%m-%d}"),
         ("Machine", f"{os.cpu_count()} CPUs, Python {platform.python_version()}"),
     ]
@@ -82,7 +84,8 @@ def table(heads: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
     return "\n".join([lines[0], "|---" * len(heads) + "|", *lines[1:]])
 
 
-def _commit() -> str:
+def current_commit() -> str:
+    """Name the checkout's commit, as Markdown."""
     commit = _git("rev-parse", "--short=12", "HEAD")
     changed = [line for line in _git("status", "--porcelain").splitlines() if "docs/proofs/" not in line]
     return f"`{commit}` with local changes" if changed else f"`{commit}`"

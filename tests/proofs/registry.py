@@ -10,8 +10,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
-from functools import partial
-from itertools import count, islice
+from itertools import count, islice, takewhile
 from multiprocessing import get_context
 from random import Random
 from typing import TypeVar
@@ -23,15 +22,16 @@ from simulation.answers import Case, cases, play
 from simulation.disaster_day import DisasterDay
 from simulation.mutants import MUTANTS
 from simulation.random_day import RandomDay
-from simulation.runner import run_day, start_worker
+from simulation.runner import kind_of, run_day, start_worker
 
+from .case_log import CaseLog
 from .comparison.proof import comparison
 from .controller_runtime import controller_runtime
 from .freezes import freezes
 from .fuzz.proof import fuzz
 from .install import IMAGE, INSTALL, UPGRADE
 from .mutation.proof import mutation
-from .proof import REPOSITORY, Budget, Proof, Result
+from .proof import REPOSITORY, Budget, Proof, Result, current_commit
 from .soak.proof import soak
 
 __all__ = ["PROOFS"]
@@ -43,30 +43,30 @@ _DAY_LIMIT = 120.0
 """Seconds of CPU time for one random day."""
 
 
-def simulation(budget: Budget, kind: type[RandomDay] = RandomDay) -> Result:
+def simulation(budget: Budget) -> Result:
     """Run random days from the seed on."""
-    days, failures = 0, []
-    for day in _parallel(budget, count(budget.seed), partial(run_day, limit=_DAY_LIMIT, kind=kind)):
-        days += 1
-        if day.failure:
-            failures.append(f"seed {day.seed}: {day.failure} (`{kind.command} --replay {day.seed}`)")
-            sys.stderr.write(f"{failures[-1]}\n")
-    return Result([("Days", f"{days}, seeds {budget.seed} to {budget.seed + days - 1}")], failures)
+    log = _run_cases("simulation", budget, count(budget.seed), _day)
+    seeds = list(takewhile(lambda seed: str(seed) in log, count(budget.seed)))
+    facts = [
+        ("Days", f"{len(seeds)}, seeds {budget.seed} to {budget.seed + len(seeds) - 1}"),
+        ("Days with restores and clock steps", str(sum(kind_of(seed) is DisasterDay for seed in seeds))),
+    ]
+    return log.result(facts)
 
 
 def answers(budget: Budget) -> Result:
     """Run plans with one request that gets a bad answer, in random order, until every case was run."""
     with capture_logs():
         begun = list(cases(Random(budget.seed)))
-    results = list(_parallel(budget, iter(begun), _answer))
-    ran = [case for case, _ in results]
+    log = _run_cases("answers", budget, iter(begun), _answer)
+    ran = [case for case in begun if str(case) in log]
     facts = [
         ("Cases", f"{len(ran)} of {len(begun)}"),
         ("Plans", str(len({case.plan for case in ran}))),
         ("Call sites of plans", str(len({(case.plan, case.site) for case in ran}))),
         ("Answers", str(len({case.answer for case in ran}))),
     ]
-    return Result(facts, [f"{case}: {'; '.join(problems)}" for case, problems in results if problems])
+    return log.result(facts)
 
 
 def mutants(budget: Budget) -> Result:
@@ -119,14 +119,9 @@ PROOFS = (
     Proof("ui", "The web UI shows every state, passes axe, and keeps up with 5,000 machines, in Chromium.", ui, 300.0),
     Proof(
         "simulation",
-        "No random day (faults of the server, killed managers, edits by users) violates an invariant of the contract.",
+        "No random day (bad answers, killed and frozen managers, hostile objects, edits by users) violates an invariant "
+        "of the contract. After restores of etcd and steps of the clock, managers converge and touch nothing foreign.",
         simulation,
-        600.0,
-    ),
-    Proof(
-        "disasters",
-        "After restores of etcd and steps of the clock, running managers converge and touch nothing foreign.",
-        partial(simulation, kind=DisasterDay),
         600.0,
     ),
     Proof(
@@ -167,12 +162,28 @@ PROOFS = (
 )
 
 
-def _answer(case: Case) -> tuple[Case, list[str]]:
+def _run_cases(name: str, budget: Budget, cases: Iterator[C], work: Callable[[C], tuple[C, str]]) -> CaseLog:
+    """Run the cases that have not passed yet; ``work`` returns its case and the failure, if any."""
+    log = CaseLog(REPOSITORY / ".cache" / "proofs" / f"{name}.jsonl", current_commit(), resume=budget.resume)
+    left = (case for case in islice(cases, budget.cases) if str(case) not in log.passed)
+    for case, failure in _parallel(budget, left, work):
+        log.add(str(case), failure)
+        if failure:
+            sys.stderr.write(f"{case}: {failure}\n")
+    return log
+
+
+def _day(seed: int) -> tuple[int, str]:
+    failure = run_day(seed, _DAY_LIMIT).failure
+    return seed, failure and f"{failure} (`./dev simulate --replay {seed}`)"
+
+
+def _answer(case: Case) -> tuple[Case, str]:
     try:
-        return case, play(case)
+        return case, "; ".join(play(case))
     except Exception as error:
         # A manager that ends is a failure of the case, not of the proof.
-        return case, [f"{type(error).__name__}: {error}"]
+        return case, f"{type(error).__name__}: {error}"
 
 
 def _mutant(case: tuple[int, int]) -> tuple[str, bool]:
@@ -180,7 +191,7 @@ def _mutant(case: tuple[int, int]) -> tuple[str, bool]:
     mutant, invariant, _ = MUTANTS[number]
     with pytest.MonkeyPatch.context() as patch:
         mutant(patch)
-        return mutant.__name__, invariant.value in run_day(seed, _DAY_LIMIT).failure
+        return mutant.__name__, invariant.value in run_day(seed, _DAY_LIMIT, RandomDay).failure
 
 
 def _parallel(budget: Budget, cases: Iterator[C], work: Callable[[C], T]) -> Iterator[T]:

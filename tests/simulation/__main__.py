@@ -12,14 +12,13 @@ from itertools import islice
 from multiprocessing import get_context
 from typing import Final
 
-from simulation.disaster_day import DisasterDay
-from simulation.random_day import RandomDay
 from simulation.runner import DayResult, run_day, start_worker
 
 DESCRIPTION: Final = """\
 Run random days of the whole system in virtual time: fivespot's managers, a simulated Cluster API, random edits by
-users, managers that are killed, and faults of the API server. A checker inside the server reports every violated
-invariant. A day follows from its seed and can be replayed. About a second of CPU time each.
+users, managers that are killed and frozen, faults of the API server, and hostile objects. On every fifth day etcd is
+also restored from backups and the clock is stepped. A checker inside the server reports every violated invariant.
+A day follows from its seed and can be replayed. About a second of CPU time each.
 
   ./dev simulate --seeds 1000 --from 1 --jobs 2   a thousand days on two cores
   ./dev simulate --for 600                        as many as fit in ten minutes
@@ -80,19 +79,19 @@ def run(seeds: Iterator[int], progress: Progress, arguments: argparse.Namespace)
         # Two per worker, so that no worker waits for the parent.
         waiting = deque(islice(seeds, 2 * arguments.jobs))
         while waiting or under_way:
-            under_way |= {pool.submit(run_day, seed, arguments.limit, arguments.kind) for seed in waiting}
+            under_way |= {pool.submit(run_day, seed, arguments.limit) for seed in waiting}
             waiting.clear()
             done, under_way = wait(under_way, return_when=FIRST_COMPLETED)
             for future in done:
                 day = future.result()
-                progress.add(day, f"{arguments.kind.command} --replay {day.seed}")
+                progress.add(day, f"./dev simulate --replay {day.seed}")
             if time.monotonic() < end and len(progress.failed) < arguments.failures:
                 waiting.extend(islice(seeds, len(done)))
 
 
-def replay(seed: int, limit: float, kind: type[RandomDay]) -> int:
+def replay(seed: int, limit: float) -> int:
     """Run one day and print its log."""
-    day = run_day(seed, limit, kind)
+    day = run_day(seed, limit)
     log = "\n".join(day.log)
     sys.stdout.write(f"{log}\nseed {seed}: {day.failure or 'passed'}\n")
     return 1 if day.failure else 0
@@ -111,14 +110,6 @@ def _parser() -> argparse.ArgumentParser:
         "--limit", type=float, default=120.0, metavar="SECONDS", help="limit of CPU time for a day (120)"
     )
     parser.add_argument("--replay", type=int, metavar="SEED", help="run one day and print its log")
-    parser.add_argument(
-        "--disasters",
-        dest="kind",
-        action="store_const",
-        const=DisasterDay,
-        default=RandomDay,
-        help="also restore etcd from backups and step the clock",
-    )
     return parser
 
 
@@ -133,7 +124,7 @@ def main(argv: list[str] | None = None) -> int:
     """Run the command and return its exit code."""
     arguments = _parser().parse_args(argv)
     if arguments.replay is not None:
-        return replay(arguments.replay, arguments.limit, arguments.kind)
+        return replay(arguments.replay, arguments.limit)
     count = arguments.seeds or (None if arguments.duration is not None else 100)
     seeds = iter(range(arguments.first, arguments.first + count) if count is not None else _endless(arguments.first))
     progress = Progress(count)

@@ -30,7 +30,7 @@ from .checker import Checker
 from .fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch, turn
 from .histories import LAG
 
-__all__ = ["ANSWERS", "PLANS", "Case", "OfManagers", "Site", "cases", "cases_of", "play"]
+__all__ = ["ANSWERS", "FALSE_NOT_FOUND", "PLANS", "Case", "OfManagers", "Site", "cases", "cases_of", "play"]
 
 Json = dict[str, Any]
 
@@ -115,7 +115,7 @@ class _Spaces:
         pass
 
 
-_FALSE: Final = "404 NotFound"
+FALSE_NOT_FOUND: Final = "404 NotFound"
 
 ANSWERS: Final[dict[str, Fault]] = {
     "lost": Reset(after=True),
@@ -129,7 +129,7 @@ ANSWERS: Final[dict[str, Fault]] = {
     "400": Fail(400),
     "401": Fail(401),
     "403": Fail(403),
-    _FALSE: Gone(),
+    FALSE_NOT_FOUND: Gone(),
     "404": Fail(404, "text"),
     "409 Conflict": Fail(409),
     "409 AlreadyExists": _AlreadyExists(),
@@ -348,7 +348,7 @@ def _untold(case: Case, scene: _Scene) -> list[str]:
     """Return what a user reads that is not true, a minute after the first failure."""
     if scene.exists() is PLANS[case.plan].exists:
         return []
-    if case.answer == _FALSE or case.site.resource == "leases":
+    if case.answer == FALSE_NOT_FOUND or case.site.resource == "leases":
         # A manager has nothing to report on an object that seems gone, and may not report without the Lease.
         return []
     body = scene.checker.reference.find(SCHEDULED_MACHINES.group, SCHEDULED_MACHINES.plural, KEY.namespace, KEY.name)

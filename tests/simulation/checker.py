@@ -22,7 +22,7 @@ from fivespot.testing.faults import RequestInfo
 from fivespot.testing.system import EmbeddedSystem
 
 from .end_state import overdue, unsettled
-from .fleet import SCHEDULED_MACHINES
+from .fleet import HOSTILE_NAMESPACE, SCHEDULED_MACHINES
 from .histories import LAG, Moment
 from .invariants import Invariant
 from .reference import ReferenceModel, controller
@@ -90,6 +90,8 @@ class Checker:
             self.violations.append(f"{self.reference.at:.1f} s: {invariant.value}: {what}")
 
     def _changed(self, group: str, plural: str, event: Any) -> None:
+        if event.new.namespace == HOSTILE_NAMESPACE:
+            return
         self.reference.follow(group, plural, event)
         if event.deleted and (group, plural) == (SCHEDULED_MACHINES.group, SCHEDULED_MACHINES.plural):
             left = self.reference.children_of(event.new.uid)
@@ -99,6 +101,9 @@ class Checker:
     async def _handle(self, request: ApiRequest, handler: Handler) -> ApiResponse:
         seen = RequestInfo.of(request)
         if seen.verb not in _WRITES or request.parameter("dryRun"):
+            return await handler(request)
+        if seen.namespace == HOSTILE_NAMESPACE:
+            self.writes[seen.verb, seen.resource] += 1
             return await handler(request)
         plural = seen.resource.partition("/")[0]
         before = self.reference.find(seen.group, plural, seen.namespace, seen.name)

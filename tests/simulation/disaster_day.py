@@ -5,13 +5,14 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import Final
 
+from fivespot.api import names
 from fivespot.apiserver.store import Entry, ObjectStore
 from fivespot.runtime.clock import LoopClock
-from fivespot.testing.faults import Rule
 
-from .answers import ANSWERS, OfManagers
+from .answers import FALSE_NOT_FOUND
+from .hostile_day import HostileDay
 from .invariants import Invariant
-from .random_day import RandomDay, Step
+from .random_day import LEASES, Step
 
 __all__ = ["Backup", "DisasterDay"]
 
@@ -54,14 +55,14 @@ class _SteppedClock(LoopClock):
         return super().now() + timedelta(seconds=self.offset)
 
 
-class DisasterDay(RandomDay):
-    """A random day with restored backups, clock steps, and the answers of ``answers.py`` among its faults.
+class DisasterDay(HostileDay):
+    """A hostile day that also has restored backups, clock steps, a deleted Lease and false answers of NotFound.
 
     A restore or a wrong clock invalidates the history that timing is judged by. The checks are therefore those that
     need none: no foreign object or spec is touched, and the system converges and then stops writing.
     """
 
-    command = "./dev simulate --disasters"
+    answers = (*HostileDay.answers, FALSE_NOT_FOUND)
     invariants = frozenset(
         {
             Invariant.FOREIGN,
@@ -82,7 +83,13 @@ class DisasterDay(RandomDay):
         await self._back_up("")
 
     def _steps(self) -> list[tuple[int, Step]]:
-        return [*super()._steps(), (5, self._back_up), (5, self._restore), (4, self._step_clock), (3, self._answer)]
+        return [
+            *super()._steps(),
+            (5, self._back_up),
+            (5, self._restore),
+            (4, self._step_clock),
+            (1, self._delete_lease),
+        ]
 
     async def _back_up(self, _: str) -> None:
         self._log("etcd is backed up")
@@ -98,12 +105,8 @@ class DisasterDay(RandomDay):
         self._clock.offset = self._random.choice(_CLOCK_OFFSETS)
         self._log(f"the managers' clock is off by {self._clock.offset:g} s")
 
-    async def _answer(self, _: str) -> None:
-        # An endless body is read up to the size limit each time, which would take most of the day's CPU.
-        answer = self._random.choice([answer for answer in ANSWERS if answer != "endless"])
-        verb = self._random.choice(("create", "patch", "delete", "get", "watch"))
-        self._log(f"half of the requests to {verb} get the answer {answer}")
-        self.cluster.faults.replace([Rule(OfManagers(ANSWERS[answer], once=False), verb=verb, probability=0.5)])
+    async def _delete_lease(self, _: str) -> None:
+        await self._delete(LEASES, names.LEADER_LEASE)
 
     async def _end_faults(self) -> None:
         self._clock.offset = 0.0

@@ -12,6 +12,7 @@ from fivespot.testing.system import EmbeddedSystem
 
 __all__ = [
     "DAY",
+    "HOSTILE_NAMESPACE",
     "SCHEDULED_MACHINES",
     "SCHEDULES",
     "SWITCHES",
@@ -27,6 +28,8 @@ __all__ = [
 Json = dict[str, Any]
 
 DAY = 86_400.0
+HOSTILE_NAMESPACE = "hostile"
+"""Its objects may be too deep to decode, so the checker only counts the writes to them."""
 SCHEDULES = Resource("spotschedules.5spot.finos.org", "v1alpha1", "timebasedspotschedules", "TimeBasedSpotSchedule")
 SWITCHES = Resource("spotschedules.5spot.finos.org", "v1alpha1", "manualschedules", "ManualSchedule")
 SCHEDULED_MACHINES = Resource("5spot.finos.org", "v1beta1", "scheduledmachines", "ScheduledMachine")

@@ -30,7 +30,7 @@ from .fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES, add_machine, add_sch
 from .invariants import Invariant
 from .managers import Managers
 
-__all__ = ["RandomDay", "Step"]
+__all__ = ["LEASES", "RandomDay", "Step"]
 
 Step = Callable[[str], Awaitable[None]]
 """One event of a day; it gets the name of a random machine."""
@@ -51,7 +51,7 @@ _PAIR: Final = ("5spot-one", "5spot-two")
 _ON_MACHINES: Final = {*_PAIR, "5spot-all", "5spot-machines"}
 _PAUSES: Final = (8.0, 45.0, 75.0, 130.0)
 """Seconds: below the retry period of the election, beyond its renew deadline, beyond the Lease, and two terms."""
-_LEASES: Final = Resource("coordination.k8s.io", "v1", "leases", "Lease")
+LEASES: Final = Resource("coordination.k8s.io", "v1", "leases", "Lease")
 
 
 class RandomDayCluster(EmbeddedCluster):
@@ -92,7 +92,6 @@ class RandomDay:
     :ivar log: the events, for people.
     """
 
-    command = "./dev simulate"
     invariants = frozenset(Invariant)
 
     def __init__(self, seed: int) -> None:
@@ -405,7 +404,7 @@ class RandomDay:
         written = {
             what: count - before.get(what, 0)
             for what, count in self.checker.writes.items()
-            if what[1] != _LEASES.plural and count != before.get(what, 0)
+            if what[1] != LEASES.plural and count != before.get(what, 0)
         }
         if written:
             self.checker.report(Invariant.REST, str(written))

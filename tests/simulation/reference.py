@@ -12,7 +12,7 @@ from fivespot.runtime import Resource
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
 from fivespot.testing.system import EmbeddedSystem
 
-from .fleet import SCHEDULED_MACHINES
+from .fleet import HOSTILE_NAMESPACE, SCHEDULED_MACHINES
 from .histories import LAG, PROMPT, History, MachineHistory, Moment
 from .schedules import edges, verdict_of
 
@@ -98,7 +98,8 @@ class ReferenceModel:
 
     def objects(self, resource: Resource) -> list[Json]:
         """All stored objects of a kind."""
-        return [entry.decode() for entry in self._store.collection(resource.group, resource.plural).snapshot("")]
+        entries = self._store.collection(resource.group, resource.plural).snapshot("")
+        return [entry.decode() for entry in entries if entry.namespace != HOSTILE_NAMESPACE]
 
     def find(self, group: str, plural: str, namespace: str, name: str) -> Json | None:
         key = f"{namespace}/{name}" if namespace else name

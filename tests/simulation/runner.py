@@ -13,18 +13,20 @@ from typing import Final, NoReturn
 
 import structlog
 
+from simulation.disaster_day import DisasterDay
+from simulation.hostile_day import HostileDay
 from simulation.random_day import RandomDay
 
-__all__ = ["TEST_SEEDS", "DayResult", "chosen_seeds", "run_day", "start_worker"]
+__all__ = ["TEST_SEEDS", "DayResult", "chosen_seeds", "kind_of", "run_day", "start_worker"]
 
 TEST_SEEDS: Final = tuple(range(1, 7))
 """The seeds that the tests run: two for each arrangement of managers, and those that the mutants need."""
 
 
 def chosen_seeds() -> tuple[int, ...]:
-    """Return the seeds for the tests, or the one in ``FIVESPOT_SIMULATION_SEED``."""
+    """Return the seeds for the test of hostile days, or the one in ``FIVESPOT_SIMULATION_SEED``."""
     one = os.environ.get("FIVESPOT_SIMULATION_SEED")
-    return (int(one),) if one else TEST_SEEDS
+    return (int(one),) if one else (2, 3)
 
 
 @dataclass(frozen=True)
@@ -44,12 +46,18 @@ class TooLongError(Exception):
     """A day does not end: work goes on while virtual time stands still."""
 
 
-def run_day(seed: int, limit: float, kind: type[RandomDay] = RandomDay) -> DayResult:
+def kind_of(seed: int) -> type[RandomDay]:
+    """Return the kind of day for a seed. Most are of the kind for which all invariants are checked."""
+    return HostileDay if seed % 5 else DisasterDay
+
+
+def run_day(seed: int, limit: float, kind: type[RandomDay] | None = None) -> DayResult:
     """Run one day.
 
     :param limit: seconds of CPU time.
+    :param kind: by default that of the seed.
     """
-    day = kind(seed)
+    day = (kind or kind_of(seed))(seed)
     try:
         with _limited(limit):
             day.play()

@@ -23,7 +23,7 @@ class Endless(RandomDay):
 def test_a_failed_day_is_reported_with_its_seed_and_log(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr("simulation.__main__.RandomDay", Broken)
+    monkeypatch.setattr("simulation.runner.HostileDay", Broken)
     assert main(["--replay", "7"]) == 1
     assert capsys.readouterr().out == "it rains\nseed 7: nobody came\n"
 
@@ -31,7 +31,7 @@ def test_a_failed_day_is_reported_with_its_seed_and_log(
 def test_a_day_that_does_not_end_is_reported_as_failed(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr("simulation.__main__.RandomDay", Endless)
+    monkeypatch.setattr("simulation.runner.HostileDay", Endless)
     assert main(["--replay", "7", "--limit", "0.1"]) == 1
     assert "seed 7: no end within 0.1 s" in capsys.readouterr().out
 

@@ -8,9 +8,14 @@ from __future__ import annotations
 import pytest
 
 from .random_day import RandomDay
-from .runner import chosen_seeds
+from .runner import TEST_SEEDS, chosen_seeds, kind_of
+
+
+@pytest.mark.parametrize("seed", TEST_SEEDS)
+def test_a_random_day_violates_no_invariant_and_settles(seed: int) -> None:
+    RandomDay(seed).play()
 
 
 @pytest.mark.parametrize("seed", chosen_seeds())
-def test_a_random_day_violates_no_invariant_and_settles(seed: int) -> None:
-    RandomDay(seed).play()
+def test_a_day_with_hostile_input_violates_no_invariant_and_settles(seed: int) -> None:
+    kind_of(seed)(seed).play()

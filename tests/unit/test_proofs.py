@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 import proofs.__main__ as command
+from proofs.case_log import CaseLog
 from proofs.proof import PAGES, Budget, Proof, Result
 from proofs.registry import PROOFS
 
@@ -60,3 +61,15 @@ def test_an_unknown_proof_is_refused_before_anything_runs(
 
 def test_every_page_in_the_folder_belongs_to_a_proof() -> None:
     assert {path.stem for path in PAGES.glob("*.md")} <= {proof.name for proof in PROOFS}
+
+
+def test_a_resumed_proof_names_each_commit_and_each_case_that_ever_failed(tmp_path: Path) -> None:
+    first = CaseLog(tmp_path / "log", "old", resume=True)
+    for case, failure in (("1", ""), ("2", "late"), ("3", "lost")):
+        first.add(case, failure)
+    second = CaseLog(tmp_path / "log", "new", resume=True)
+    second.add("2", "")
+    result = second.result([])
+    assert (result.facts, result.failures) == ([("Passed", "1 on old, 1 on new")], ["3: lost"])
+    assert "| 2 | old | new |" in result.sections["Cases that failed at first"]
+    assert "1" not in CaseLog(tmp_path / "log", "new", resume=False)
