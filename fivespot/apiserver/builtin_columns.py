@@ -191,8 +191,13 @@ COLUMNS: Final[Mapping[str, tuple[TableColumn, ...]]] = {
         _column("RequestedDuration", lambda body: _duration(body.get("spec", {}).get("expirationSeconds"))),
         _column("Condition", _signing_state),
     ),
-    "CustomResourceDefinition": (
-        NAME,
-        _column("Created At", lambda body: body["metadata"].get("creationTimestamp", ""), "date"),
+    "StatefulSet": (NAME, _column("Ready", _ready_replicas), AGE, *_WORKLOAD[:2]),
+    **dict.fromkeys(
+        ("RoleBinding", "ClusterRoleBinding"),
+        (NAME, _column("Role", lambda body: "{kind}/{name}".format_map(body["roleRef"])), AGE),
+    ),
+    **dict.fromkeys(
+        ("Role", "ClusterRole", "CustomResourceDefinition"),
+        (NAME, _column("Created At", lambda body: body["metadata"].get("creationTimestamp", ""), "date")),
     ),
 }

@@ -19,8 +19,9 @@ from .builtin_strategies import (
 from .certificates import SigningRequestStrategy
 from .events import EventStrategy, NewEventStrategy, from_core_event, to_core_event
 from .kinds import Served, ServedKind, Strategy
+from .roles import RBAC_GROUP, RoleBindingStrategy, RoleStrategy
 from .services import ServiceStrategy
-from .workloads import DeploymentStrategy, ReplicaSetStrategy
+from .workloads import DeploymentStrategy, ReplicaSetStrategy, StatefulSetStrategy
 
 __all__ = ["built_in_kinds"]
 
@@ -92,6 +93,7 @@ def built_in_kinds(definitions: Strategy) -> list[ServedKind]:
             for kind, plural, short, strategy in (
                 ("Deployment", "deployments", "deploy", DeploymentStrategy()),
                 ("ReplicaSet", "replicasets", "rs", ReplicaSetStrategy()),
+                ("StatefulSet", "statefulsets", "sts", StatefulSetStrategy()),
             )
         ),
         _kind("", "v1", "Service", "services", ServiceStrategy(), "svc", status=True, categories=_ALL),
@@ -105,6 +107,10 @@ def built_in_kinds(definitions: Strategy) -> list[ServedKind]:
             namespaced=False,
             status=True,
         ),
+        _kind(RBAC_GROUP, "v1", "Role", "roles", RoleStrategy()),
+        _kind(RBAC_GROUP, "v1", "RoleBinding", "rolebindings", RoleBindingStrategy()),
+        _kind(RBAC_GROUP, "v1", "ClusterRole", "clusterroles", RoleStrategy(), namespaced=False),
+        _kind(RBAC_GROUP, "v1", "ClusterRoleBinding", "clusterrolebindings", RoleBindingStrategy(), namespaced=False),
         _kind("coordination.k8s.io", "v1", "Lease", "leases", LeaseStrategy()),
         _kind(
             "policy",

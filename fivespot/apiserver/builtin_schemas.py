@@ -91,6 +91,14 @@ _SELECTOR: Final = {
 }
 _CHOICE: Final[Schema] = {"x-kubernetes-int-or-string": True}
 _COUNTS: Final = ("availableReplicas", "readyReplicas", "replicas", "terminatingReplicas")
+_RULES: Final = _list(
+    _object(**dict.fromkeys(("apiGroups", "nonResourceURLs", "resourceNames", "resources", "verbs"), _list(_TEXT)))
+)
+_BINDING: Final = _object(
+    "A binding gives the permissions of a role to users, groups and ServiceAccounts.",
+    roleRef={**_object(apiGroup=_TEXT, kind=_TEXT, name=_TEXT), "x-kubernetes-map-type": "atomic"},
+    subjects=_list(_object(apiGroup=_TEXT, kind=_TEXT, name=_TEXT, namespace=_TEXT)),
+)
 
 SCHEMAS: Final[Mapping[str, Schema]] = {
     "Namespace": _object(
@@ -175,15 +183,22 @@ SCHEMAS: Final[Mapping[str, Schema]] = {
     ),
     "Node": _object(
         "Node is a worker node in Kubernetes.",
-        spec=_open(_object(podCIDR=_TEXT, providerID=_TEXT, taints=_list(_TAINT), unschedulable=_FLAG)),
-        status=_open(
-            _object(
-                addresses=_list(_object(address=_TEXT, type=_TEXT), "type"),
-                allocatable=_QUANTITIES,
-                capacity=_QUANTITIES,
-                conditions=_CONDITIONS,
-                nodeInfo=_ANY,
-            )
+        spec=_object(
+            podCIDRs=_list(_TEXT, unique=True),
+            taints=_list(_TAINT),
+            unschedulable=_FLAG,
+            **dict.fromkeys(("externalID", "podCIDR", "providerID"), _TEXT),
+            **dict.fromkeys(("configSource", "podPreemptionPolicy"), _ANY),
+        ),
+        status=_object(
+            addresses=_list(_object(address=_TEXT, type=_TEXT), "type"),
+            allocatable=_QUANTITIES,
+            capacity=_QUANTITIES,
+            conditions=_CONDITIONS,
+            phase=_TEXT,
+            **dict.fromkeys(("config", "daemonEndpoints", "features", "nodeInfo"), _ANY),
+            **dict.fromkeys(("images", "runtimeHandlers", "volumesAttached"), _list(_ANY)),
+            **dict.fromkeys(("declaredFeatures", "volumesInUse"), _list(_TEXT)),
         ),
     ),
     "Pod": _object(
@@ -237,6 +252,36 @@ SCHEMAS: Final[Mapping[str, Schema]] = {
             **dict.fromkeys(_COUNTS, _INT32),
         ),
     ),
+    "StatefulSet": _object(
+        "A StatefulSet runs pods that keep their names and volumes.",
+        spec=_object(
+            ordinals=_object(start=_INT32),
+            persistentVolumeClaimRetentionPolicy=_object(whenDeleted=_TEXT, whenScaled=_TEXT),
+            podManagementPolicy=_TEXT,
+            selector=_SELECTOR,
+            serviceName=_TEXT,
+            template=_TEMPLATE,
+            updateStrategy=_object(rollingUpdate=_object(maxUnavailable=_CHOICE, partition=_INT32), type=_TEXT),
+            volumeClaimTemplates=_list(_ANY),
+            **dict.fromkeys(("minReadySeconds", "replicas", "revisionHistoryLimit"), _INT32),
+        ),
+        status=_object(
+            conditions=_CONDITIONS,
+            currentRevision=_TEXT,
+            observedGeneration=_INT,
+            updateRevision=_TEXT,
+            **dict.fromkeys(("availableReplicas", "collisionCount", "currentReplicas"), _INT32),
+            **dict.fromkeys(("readyReplicas", "replicas", "updatedReplicas"), _INT32),
+        ),
+    ),
+    "Role": _object("A Role lists permissions in one namespace.", rules=_RULES),
+    "ClusterRole": _object(
+        "A ClusterRole lists permissions in any namespace, or outside of them.",
+        aggregationRule=_object(clusterRoleSelectors=_list(_SELECTOR)),
+        rules=_RULES,
+    ),
+    "RoleBinding": _BINDING,
+    "ClusterRoleBinding": _BINDING,
     "Service": _object(
         "Service is a named abstraction of a software service, such as a port that a proxy listens on.",
         spec=_object(

@@ -25,6 +25,7 @@ __all__ = [
     "PodStrategy",
     "SecretStrategy",
     "ServiceAccountStrategy",
+    "pod_defaults",
 ]
 
 Object = dict[str, Any]
@@ -48,6 +49,10 @@ _SECRET_DOCUMENTS: Final[Mapping[str, str]] = {
     "kubernetes.io/dockerconfigjson": ".dockerconfigjson",
 }
 _EFFECTS: Final = ("NoSchedule", "PreferNoSchedule", "NoExecute")
+_NODE_INFO: Final = (
+    "architecture", "bootID", "containerRuntimeVersion", "kernelVersion", "kubeProxyVersion", "kubeletVersion",
+    "machineID", "operatingSystem", "osImage", "systemUUID",
+)  # fmt: skip
 _PERCENT: Final = re.compile(r"[0-9]+%")
 
 
@@ -88,6 +93,28 @@ def _taint_problems(taints: list[Object]) -> list[FieldCause]:
             causes.append(FieldCause(path, "FieldValueDuplicate", words))
         seen.add((key, effect))
     return causes
+
+
+def pod_defaults(pod: Object) -> None:
+    """Set the defaults that a pod and a template of pods have in common."""
+    spec = pod.setdefault("spec", {})
+    for name in ("containers", "initContainers"):
+        for container in spec.get(name) or ():
+            image = container.get("image", "")
+            tag = image.rpartition("/")[2].partition(":")[2]
+            latest = "@" not in image and tag in {"", "latest"}
+            container.setdefault("resources", {})
+            container.setdefault("terminationMessagePath", "/dev/termination-log")
+            container.setdefault("terminationMessagePolicy", "File")
+            container.setdefault("imagePullPolicy", "Always" if latest else "IfNotPresent")
+            for port in container.get("ports") or ():
+                if isinstance(port, dict):
+                    port.setdefault("protocol", "TCP")
+    spec.setdefault("restartPolicy", "Always")
+    spec.setdefault("terminationGracePeriodSeconds", 30)
+    spec.setdefault("dnsPolicy", "ClusterFirst")
+    spec.setdefault("securityContext", {})
+    spec.setdefault("schedulerName", "default-scheduler")
 
 
 class StatusStrategy(Strategy):
@@ -229,6 +256,22 @@ class NodeStrategy(StatusStrategy):
 
     def prepare_create(self, new: Object) -> None:
         """Keep the status: a kubelet registers its Node with it."""
+        self._add_zero_values(new)
+
+    def prepare_update(self, new: Object, old: Object, subresource: str) -> None:
+        super().prepare_update(new, old, subresource)
+        self._add_zero_values(new)
+
+    @staticmethod
+    def _add_zero_values(new: Object) -> None:
+        """Add the members that the Go type shows even when they are empty."""
+        status = new.get("status", {})
+        new.setdefault("spec", {})
+        new["status"] = {
+            **status,
+            "daemonEndpoints": status.get("daemonEndpoints") or {"kubeletEndpoint": {"Port": 0}},
+            "nodeInfo": {**dict.fromkeys(_NODE_INFO, ""), **status.get("nodeInfo", {})},
+        }
 
     def default(self, new: Object) -> None:
         status = new.get("status", {})
@@ -262,9 +305,8 @@ class PodStrategy(StatusStrategy):
     selectable = ("spec.nodeName", "spec.restartPolicy", "spec.serviceAccountName", "status.phase", "status.podIP")
 
     def default(self, new: Object) -> None:
-        spec = new.setdefault("spec", {})
-        spec.setdefault("restartPolicy", "Always")
-        spec.setdefault("terminationGracePeriodSeconds", 30)
+        pod_defaults(new)
+        new["spec"].setdefault("enableServiceLinks", True)
 
     def prepare_create(self, new: Object) -> None:
         new["status"] = {"phase": "Pending"}

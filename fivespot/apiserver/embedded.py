@@ -88,7 +88,7 @@ def _problems(resource: dict[str, Any], path: str) -> list[FieldCause]:
         except StatusError as fault:
             return [*causes, FieldCause(f"{path}.metadata", "FieldValueInvalid", _undecodable(metadata, fault))]
         named = {"name": "name", **metadata}
-        found = metadata_problems(named, namespaced=bool(metadata.get("namespace")), path_names=True)
+        found = metadata_problems(named, namespaced=bool(metadata.get("namespace")), embedded=True)
         causes += [FieldCause(f"{path}.{each.field}", each.reason, each.message) for each in found]
     return causes
 

@@ -67,6 +67,8 @@ class Strategy:
     """Whether the kind supports deletecollection."""
     label_names = False
     """Whether names are DNS labels instead of subdomains."""
+    path_names = False
+    """Whether names are any path segments."""
     parts: tuple[str, ...] = ()
     """Subresources that are parts of the object, beside ``status``."""
     actions: ClassVar[Mapping[str, Mapping[str, str]]] = MappingProxyType({})

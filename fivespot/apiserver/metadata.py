@@ -186,14 +186,16 @@ def metadata_problems(
     label_names: bool = False,
     core: bool = False,
     path_names: bool = False,
+    embedded: bool = False,
 ) -> list[FieldCause]:
     """Validate the metadata of an object before it is stored.
 
     :param core: a kind of the core group, whose finalizers without a prefix must be standard ones.
-    :param path_names: names are any path segments (embedded resources).
+    :param path_names: names are any path segments (roles).
+    :param embedded: the object is part of another; its name is any path segment.
     :param label_names: names of this kind are DNS labels (namespaces), not subdomains.
     """
-    problem_of = is_path_segment if path_names else label_problem if label_names else subdomain_problem
+    problem_of = is_path_segment if path_names or embedded else label_problem if label_names else subdomain_problem
     causes: list[FieldCause] = []
     generated = metadata.get("generateName", "")
     if generated and (problem := problem_of(generated.rstrip("-.") or "-")):
@@ -207,10 +209,10 @@ def metadata_problems(
     namespace = metadata.get("namespace")
     if namespaced and not namespace:
         causes.append(FieldCause("metadata.namespace", "FieldValueRequired", "Required value"))
-    elif path_names and namespace and (problem := label_problem(namespace)):
+    elif embedded and namespace and (problem := label_problem(namespace)):
         causes.append(invalid_value("metadata.namespace", namespace, problem))
     causes += _words_problems(metadata)
-    causes += _owner_problems(metadata, embedded=path_names)
+    causes += _owner_problems(metadata, embedded=embedded)
     causes += _finalizer_problems(metadata, core=core)
     return causes
 

@@ -15,6 +15,7 @@ from typing import Any, Final
 import msgspec
 
 from .clock import micro_time, timestamp
+from .roles import RBAC_GROUP
 
 __all__ = ["MEDIA_TYPE", "ProtobufError", "decode_protobuf"]
 
@@ -125,8 +126,8 @@ _KINDS: Final[Mapping[tuple[str, str], str]] = {
     ("events.k8s.io/v1", "Event"): "EventsEvent",
     **{("v1", kind): kind for kind in ("Namespace", "ConfigMap", "Secret", "ServiceAccount", "Node", "Pod", "Service")},
     **{("v1", kind): kind for kind in ("Event", "Binding", "DeleteOptions")},
-    ("apps/v1", "Deployment"): "Deployment",
-    ("apps/v1", "ReplicaSet"): "ReplicaSet",
+    **{("apps/v1", kind): kind for kind in ("Deployment", "ReplicaSet", "StatefulSet")},
+    **{(f"{RBAC_GROUP}/v1", kind): kind for kind in ("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding")},
     ("authentication.k8s.io/v1", "TokenRequest"): "TokenRequest",
     ("autoscaling/v1", "Scale"): "Scale",
     ("certificates.k8s.io/v1", "CertificateSigningRequest"): "CertificateSigningRequest",

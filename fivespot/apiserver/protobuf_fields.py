@@ -15,6 +15,7 @@ __all__ = ["MESSAGES"]
 MESSAGES: Final = """
 AWSElasticBlockStoreVolumeSource 1:volumeID:!text 2:fsType:text 3:partition:int 4:readOnly:flag
 Affinity 1:nodeAffinity:*NodeAffinity 2:podAffinity:*PodAffinity 3:podAntiAffinity:*PodAntiAffinity
+AggregationRule 1:clusterRoleSelectors:+LabelSelector
 AppArmorProfile 1:type:!text 2:localhostProfile:*text
 AttachedVolume 1:name:!text 2:devicePath:!text
 AzureDiskVolumeSource 1:diskName:!text 2:diskURI:!text 3:cachingMode:*text 4:fsType:*text 5:readOnly:*flag
@@ -36,6 +37,8 @@ CertificateSigningRequestSpec 1:request:bytes 7:signerName:!text 8:expirationSec
 CertificateSigningRequestStatus 1:conditions:+CertificateSigningRequestCondition 2:certificate:bytes
 CinderVolumeSource 1:volumeID:!text 2:fsType:text 3:readOnly:flag 4:secretRef:*LocalObjectReference
 ClientIPConfig 1:timeoutSeconds:*int
+ClusterRole 1:metadata:ObjectMeta 2:rules:+PolicyRule 3:aggregationRule:*AggregationRule
+ClusterRoleBinding 1:metadata:ObjectMeta 2:subjects:+Subject 3:roleRef:RoleRef
 ClusterTrustBundleProjection 1:name:*text 2:signerName:*text 3:labelSelector:*LabelSelector 5:optional:*flag
   4:path:!text 6:user:*int
 Condition 1:type:!text 2:status:!text 3:observedGeneration:int 4:lastTransitionTime:time 5:reason:!text
@@ -245,6 +248,7 @@ PodStatus 17:observedGeneration:int 1:phase:text 2:conditions:+PodCondition 3:me
   22:volumeHealth:+PodVolumeHealth
 PodTemplateSpec 1:metadata:ObjectMeta 2:spec:PodSpec
 PodVolumeHealth 1:name:!text 2:healthConditions:+VolumeHealthCondition 3:lastTransitionTime:time
+PolicyRule 1:verbs:+text 2:apiGroups:+text 3:resources:+text 4:resourceNames:+text 5:nonResourceURLs:+text
 PortStatus 1:port:!int 2:protocol:!text 3:error:*text
 PortworxVolumeSource 1:volumeID:!text 2:fsType:text 3:readOnly:flag
 Preconditions 1:uid:*text 2:resourceVersion:*text
@@ -266,7 +270,11 @@ ResourceFieldSelector 1:containerName:text 2:resource:!text 3:divisor:quantity
 ResourceHealth 1:resourceID:!text 2:health:text 6:message:*text
 ResourceRequirements 1:limits:%quantity 2:requests:%quantity 3:claims:+ResourceClaim
 ResourceStatus 1:name:!text 2:resources:+ResourceHealth
+Role 1:metadata:ObjectMeta 2:rules:+PolicyRule
+RoleBinding 1:metadata:ObjectMeta 2:subjects:+Subject 3:roleRef:RoleRef
+RoleRef 1:apiGroup:!text 2:kind:!text 3:name:!text
 RollingUpdateDeployment 1:maxUnavailable:*choice 2:maxSurge:*choice
+RollingUpdateStatefulSetStrategy 1:partition:*int 2:maxUnavailable:*choice
 SELinuxOptions 1:user:text 2:role:text 3:type:text 4:level:text
 Scale 1:metadata:ObjectMeta 2:spec:ScaleSpec 3:status:ScaleStatus
 ScaleIOVolumeSource 1:gateway:!text 2:system:!text 3:secretRef:*LocalObjectReference 4:sslEnabled:flag
@@ -297,8 +305,22 @@ ServiceSpec 1:ports:+ServicePort 2:selector:%text 3:clusterIP:text 18:clusterIPs
 ServiceStatus 1:loadBalancer:LoadBalancerStatus 2:conditions:+Condition
 SessionAffinityConfig 1:clientIP:*ClientIPConfig
 SleepAction 1:seconds:!int
+StatefulSet 1:metadata:ObjectMeta 2:spec:StatefulSetSpec 3:status:StatefulSetStatus
+StatefulSetCondition 1:type:!text 2:status:!text 3:lastTransitionTime:time 4:reason:text 5:message:text
+StatefulSetOrdinals 1:start:!int
+StatefulSetPersistentVolumeClaimRetentionPolicy 1:whenDeleted:text 2:whenScaled:text
+StatefulSetSpec 1:replicas:*int 2:selector:*LabelSelector 3:template:PodTemplateSpec
+  4:volumeClaimTemplates:+PersistentVolumeClaimTemplate 5:serviceName:!text 6:podManagementPolicy:text
+  7:updateStrategy:StatefulSetUpdateStrategy 8:revisionHistoryLimit:*int 9:minReadySeconds:int
+  10:persistentVolumeClaimRetentionPolicy:*StatefulSetPersistentVolumeClaimRetentionPolicy
+  11:ordinals:*StatefulSetOrdinals
+StatefulSetStatus 1:observedGeneration:int 2:replicas:!int 3:readyReplicas:int 4:currentReplicas:int
+  5:updatedReplicas:int 6:currentRevision:text 7:updateRevision:text 9:collisionCount:*int
+  10:conditions:+StatefulSetCondition 11:availableReplicas:!int
+StatefulSetUpdateStrategy 1:type:text 2:rollingUpdate:*RollingUpdateStatefulSetStrategy
 StorageOSVolumeSource 1:volumeName:text 2:volumeNamespace:text 3:fsType:text 4:readOnly:flag
   5:secretRef:*LocalObjectReference
+Subject 1:kind:!text 2:apiGroup:text 3:name:!text 4:namespace:text
 Sysctl 1:name:!text 2:value:!text
 TCPSocketAction 1:port:choice 2:host:text
 Taint 1:key:!text 2:value:text 3:effect:!text 4:timeAdded:*time

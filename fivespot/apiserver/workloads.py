@@ -1,11 +1,11 @@
-"""Deployments and ReplicaSets, as stored objects: no controller makes pods of them."""
+"""Deployments, ReplicaSets and StatefulSets, as stored objects: no controller makes pods of them."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Any, Final
 
-from .builtin_strategies import StatusStrategy
+from .builtin_strategies import StatusStrategy, pod_defaults
 from .field_errors import invalid_value, required_value, unsupported_value
 from .names import label_problem, qualified_problem, value_problem
 from .status import FieldCause
@@ -13,38 +13,16 @@ from .status import FieldCause
 __all__ = [
     "DeploymentStrategy",
     "ReplicaSetStrategy",
+    "StatefulSetStrategy",
     "selector_matches",
     "selector_problems",
     "selector_text",
-    "template_defaults",
 ]
 
 Object = dict[str, Any]
 
 _NOT_NEGATIVE: Final = "must be greater than or equal to 0"
 _OPERATORS: Final = ("In", "NotIn", "Exists", "DoesNotExist")
-
-
-def template_defaults(template: Object) -> None:
-    """Set the defaults of the pods in a template."""
-    spec = template.setdefault("spec", {})
-    for name in ("containers", "initContainers"):
-        for container in spec.get(name) or ():
-            image = container.get("image", "")
-            tag = image.rpartition("/")[2].partition(":")[2]
-            latest = "@" not in image and tag in {"", "latest"}
-            container.setdefault("resources", {})
-            container.setdefault("terminationMessagePath", "/dev/termination-log")
-            container.setdefault("terminationMessagePolicy", "File")
-            container.setdefault("imagePullPolicy", "Always" if latest else "IfNotPresent")
-            for port in container.get("ports") or ():
-                if isinstance(port, dict):
-                    port.setdefault("protocol", "TCP")
-    spec.setdefault("restartPolicy", "Always")
-    spec.setdefault("terminationGracePeriodSeconds", 30)
-    spec.setdefault("dnsPolicy", "ClusterFirst")
-    spec.setdefault("securityContext", {})
-    spec.setdefault("schedulerName", "default-scheduler")
 
 
 def selector_text(selector: Any) -> str:
@@ -136,7 +114,7 @@ class ReplicaSetStrategy(StatusStrategy):
     def default(self, new: Object) -> None:
         spec = new.setdefault("spec", {})
         spec.setdefault("replicas", 1)
-        template_defaults(spec.setdefault("template", {}))
+        pod_defaults(spec.setdefault("template", {}))
 
     def prepare_create(self, new: Object) -> None:
         new["status"] = {"replicas": 0}
@@ -213,4 +191,44 @@ class DeploymentStrategy(ReplicaSetStrategy):
             causes.append(
                 invalid_value("spec.progressDeadlineSeconds", deadline, "must be greater than minReadySeconds")
             )
+        return causes
+
+
+class StatefulSetStrategy(ReplicaSetStrategy):
+    """The strategy of StatefulSets."""
+
+    word = "statefulset"
+    label_names = True
+    selectable = ()
+
+    def default(self, new: Object) -> None:
+        super().default(new)
+        spec = new["spec"]
+        spec.setdefault("serviceName", "")
+        spec.setdefault("podManagementPolicy", "OrderedReady")
+        spec.setdefault("revisionHistoryLimit", 10)
+        strategy = spec.setdefault("updateStrategy", {})
+        if "type" not in strategy:
+            strategy["type"] = "RollingUpdate"
+            strategy.setdefault("rollingUpdate", {})
+        if "rollingUpdate" in strategy:
+            strategy["rollingUpdate"] = {"partition": 0, "maxUnavailable": 1, **strategy["rollingUpdate"]}
+        for event in ("whenDeleted", "whenScaled"):
+            spec.setdefault("persistentVolumeClaimRetentionPolicy", {}).setdefault(event, "Retain")
+
+    def prepare_create(self, new: Object) -> None:
+        new["status"] = {"replicas": 0, "availableReplicas": 0}
+
+    def fields(self, body: Object) -> Mapping[str, str]:
+        return {}
+
+    def validate(self, new: Object, old: Object | None) -> list[FieldCause]:
+        spec, causes = new["spec"], super().validate(new, old)
+        if (policy := spec["podManagementPolicy"]) not in {"OrderedReady", "Parallel"}:
+            causes.append(invalid_value("spec.podManagementPolicy", policy, "must be 'OrderedReady' or 'Parallel'"))
+        if (strategy := spec["updateStrategy"])["type"] not in {"RollingUpdate", "OnDelete"}:
+            causes.append(invalid_value("spec.updateStrategy", strategy, "must be 'RollingUpdate' or 'OnDelete'"))
+        for name in ("podManagementPolicy", "serviceName", "volumeClaimTemplates"):
+            if old is not None and old["spec"].get(name) != spec.get(name):
+                causes.append(invalid_value(f"spec.{name}", spec.get(name), "field is immutable"))
         return causes

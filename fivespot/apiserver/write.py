@@ -306,7 +306,11 @@ def _is_version(text: str) -> bool:
 
 def _metadata_causes(kind: ServedKind, metadata: Object) -> list[FieldCause]:
     causes = metadata_problems(
-        metadata, namespaced=kind.namespaced, label_names=kind.strategy.label_names, core=kind.group == ""
+        metadata,
+        namespaced=kind.namespaced,
+        label_names=kind.strategy.label_names,
+        path_names=kind.strategy.path_names,
+        core=kind.group == "",
     )
     if kind.custom and metadata.get("name") and (problem := custom_name_problem(metadata["name"])):
         causes = [cause for cause in causes if cause.field != "metadata.name"]

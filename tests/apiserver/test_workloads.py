@@ -1,4 +1,4 @@
-"""Deployments, ReplicaSets, Services and CertificateSigningRequests, and the subresources of built-in kinds."""
+"""Workloads, Services and CertificateSigningRequests, and the subresources of built-in kinds."""
 
 from __future__ import annotations
 
@@ -70,6 +70,34 @@ def test_a_deployment_gets_its_defaults(target: Target, deployments: str) -> Non
     assert made["metadata"]["generation"] == 1
 
 
+def test_a_stateful_set_gets_its_defaults_and_keeps_its_identity(target: Target, ns: str) -> None:
+    path = f"/apis/apps/v1/namespaces/{ns}/statefulsets"
+    made = target.create(path, workload("StatefulSet", "s", SPEC)).ok()
+    assert {name: value for name, value in made["spec"].items() if name not in SPEC} == {
+        "replicas": 1,
+        "serviceName": "",
+        "podManagementPolicy": "OrderedReady",
+        "revisionHistoryLimit": 10,
+        "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": 0, "maxUnavailable": 1}},
+        "persistentVolumeClaimRetentionPolicy": {"whenDeleted": "Retain", "whenScaled": "Retain"},
+    }
+    assert made["status"] == {"replicas": 0, "availableReplicas": 0}
+    changed = target.patch(f"{path}/s", {"spec": {"serviceName": "a", "podManagementPolicy": "Parallel"}})
+    assert changed.causes == {("FieldValueInvalid", f"spec.{name}") for name in ("serviceName", "podManagementPolicy")}
+    wrong = {"podManagementPolicy": "X", "updateStrategy": {"type": "X"}}
+    refused = target.create(path, workload("StatefulSet", "t", SPEC | wrong))
+    assert refused.causes == {("FieldValueInvalid", f"spec.{name}") for name in wrong}
+
+
+def test_a_node_has_the_members_of_its_go_type_and_no_others(target: Target, ns: str) -> None:
+    body = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": ns}, "spec": {"x": 1}, "status": {"x": 1}}
+    made = target.create("/api/v1/nodes", body).ok()
+    target.delete(f"/api/v1/nodes/{ns}")
+    assert "x" not in made["spec"]
+    assert list(made["status"].pop("nodeInfo").values()) == [""] * 10
+    assert made["status"] == {"daemonEndpoints": {"kubeletEndpoint": {"Port": 0}}}
+
+
 def test_only_the_spec_of_a_deployment_counts_as_a_generation(target: Target, deployments: str) -> None:
     target.create(deployments, workload("Deployment", "d", SPEC)).ok()
     changed = target.patch(f"{deployments}/d", {"spec": {"replicas": 3}, "status": {"replicas": 7}}).ok()
@@ -134,7 +162,7 @@ def test_deployments_that_are_refused(target: Target, deployments: str, spec: An
     assert (answer.status, answer.causes) == (422, causes), answer.message
 
 
-@pytest.mark.parametrize("kind", ["Deployment", "ReplicaSet"])
+@pytest.mark.parametrize("kind", ["Deployment", "ReplicaSet", "StatefulSet"])
 def test_the_selector_of_a_workload_is_immutable(target: Target, ns: str, kind: str) -> None:
     path = f"/apis/apps/v1/namespaces/{ns}/{kind.lower()}s"
     target.create(path, workload(kind, "d", SPEC)).ok()
@@ -143,7 +171,7 @@ def test_the_selector_of_a_workload_is_immutable(target: Target, ns: str, kind: 
     assert (answer.status, answer.causes) == (422, {("FieldValueInvalid", "spec.selector")})
 
 
-@pytest.mark.parametrize("kind", ["Deployment", "ReplicaSet"])
+@pytest.mark.parametrize("kind", ["Deployment", "ReplicaSet", "StatefulSet"])
 def test_workloads_are_scaled(target: Target, ns: str, kind: str) -> None:
     path = f"/apis/apps/v1/namespaces/{ns}/{kind.lower()}s"
     selector = {"matchLabels": {"a": "b"}, "matchExpressions": [{"key": "x", "operator": "DoesNotExist"}]}

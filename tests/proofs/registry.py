@@ -119,7 +119,7 @@ PROOFS = (
     Proof("ui", "The web UI shows every state, passes axe, and keeps up with 5,000 machines, in Chromium.", ui, 300.0),
     Proof(
         "simulation",
-        "No random day (bad answers, killed and frozen managers, hostile objects, edits by users) violates an invariant "
+        "No random day (bad answers, killed and frozen managers, hostile objects, user edits) violates an invariant "
         "of the contract. After restores of etcd and steps of the clock, managers converge and touch nothing foreign.",
         simulation,
         600.0,
