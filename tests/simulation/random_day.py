@@ -4,27 +4,24 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from contextvars import Context
 from dataclasses import replace
-from datetime import UTC, datetime
 from functools import partial
 from random import Random
 from typing import Any, Final
 
 from fivespot.api import names
-from fivespot.apiserver import ApiRequest, ApiResponse
 from fivespot.controllers import scheduledmachine as machine_controller
 from fivespot.providers.registry import REQUIRED, shipped_controller
 from fivespot.runtime import ElectionSettings, Key, ManagerSettings, NotFoundError, Object, Resource, merge_patch
 from fivespot.runtime.manager import ElectionTimings
-from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
-from fivespot.testing.faults import Fail, RequestInfo, Rule
+from fivespot.testing.faults import Fail, Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop, run_virtual
 from support.pausable import PausableLoop
 
 from .checker import Checker
+from .day_cluster import RandomDayCluster
 from .faults import random_faults
 from .fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES, add_machine, add_schedule, add_switch
 from .invariants import Invariant
@@ -35,7 +32,6 @@ __all__ = ["LEASES", "RandomDay", "Step"]
 Step = Callable[[str], Awaitable[None]]
 """One event of a day; it gets the name of a random machine."""
 
-_START: Final = datetime(2026, 3, 2, 7, 50, tzinfo=UTC)
 _HOUR: Final = 3600.0
 _END: Final = 2 * _HOUR
 """The time of the last change of a schedule."""
@@ -52,38 +48,6 @@ _ON_MACHINES: Final = {*_PAIR, "5spot-all", "5spot-machines"}
 _PAUSES: Final = (8.0, 45.0, 75.0, 130.0)
 """Seconds: below the retry period of the election, beyond its renew deadline, beyond the Lease, and two terms."""
 LEASES: Final = Resource("coordination.k8s.io", "v1", "leases", "Lease")
-
-
-class RandomDayCluster(EmbeddedCluster):
-    """A cluster that handles requests in separate tasks: a sent request arrives while its sender is paused.
-
-    :ivar failed_patches: the time of the last failed patch of each Machine, by name.
-    """
-
-    def __init__(self, seed: int, *, separate: bool) -> None:
-        super().__init__(seed=seed, start=_START)
-        self._separate = separate
-        self.failed_patches: dict[str, float] = {}
-
-    @property
-    def elapsed(self) -> float:
-        """Seconds since the start by the server's clock, which stays correct when the managers' is stepped."""
-        return (self.server.cluster.clock.now() - _START).total_seconds()
-
-    async def _scripted(self, request: ApiRequest) -> ApiResponse:
-        work = super()._scripted(request)
-        handled: Awaitable[ApiResponse] = work
-        if self._separate:
-            handled = asyncio.get_running_loop().create_task(work, context=Context())
-        code = 0
-        try:
-            response = await handled
-            code = response.status
-        finally:
-            seen = RequestInfo.of(request)
-            if (seen.verb, seen.resource) == ("patch", MACHINES.plural) and not 200 <= code < 300:
-                self.failed_patches[seen.name] = self.elapsed
-        return response
 
 
 class RandomDay:

@@ -149,11 +149,14 @@ class EmbeddedCluster:
 
     def connect(self, user_agent: str = "fivespot-testing") -> Connection:
         """Open another connection, to which faults apply; it is closed with the cluster."""
-        transport = ServerTransport(self._scripted, user_agent=user_agent)
+        transport = self._transport(user_agent)
         client = Client(transport, field_manager=user_agent, clock=self.clock, rng=self.rng)
         connection = Connection(client, transport, "default", False, "in-process", "the embedded API server")
         self._connections.append(connection)
         return connection
+
+    def _transport(self, user_agent: str) -> ServerTransport:
+        return ServerTransport(self._scripted, user_agent=user_agent)
 
     async def _scripted(self, request: ApiRequest) -> ApiResponse:
         return await self.faults(request, self.server.handle)
