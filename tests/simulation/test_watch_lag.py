@@ -11,7 +11,9 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, LoseEvents, Reset, Rule
 from fivespot.testing.system import EmbeddedSystem
+from unit.controllers.one_machine import one_machine
 
+from .answers import ANSWERS, OfManagers
 from .checker import Checker
 from .fleet import SCHEDULED_MACHINES, add_machine, add_switch, phases, turn
 
@@ -140,3 +142,21 @@ async def test_leftovers_of_a_shutdown_are_kept_for_a_machine_that_was_created_u
             await turn(system, "web", on=False)
             await asyncio.sleep(30)
             assert checker.violations == []
+
+
+@pytest.mark.contract("B8.5")
+@pytest.mark.parametrize("answer", ["lost", "endless"])
+async def test_the_echo_of_a_status_without_a_response_does_not_end_the_back_off(
+    fivespot_cluster: EmbeddedCluster, answer: str
+) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
+        fault = OfManagers(ANSWERS[answer], once=False)
+        fivespot_cluster.faults.add(Rule(fault, verb="patch", resource="scheduledmachines/status", times=200))
+        await one.turn(on=False)
+        await asyncio.sleep(120)
+        assert fault.counts["web"] < 50
+        # An edit of the spec does end it.
+        await one.edit(killSwitch=True)
+        await asyncio.sleep(0.1)
+        machine = await one.machine()
+        assert machine is None or machine.head.deleting

@@ -148,6 +148,7 @@ class MachineReconciler:
     def forget(self, key: Key) -> None:
         """Forget an object that is gone."""
         self._snapshots.forget(key)
+        self._informers.unseen.forget(key)
         self._unfinished.pop(key, None)
         self._lookup.forget(key)
         self._writer.forget(key)
@@ -393,6 +394,8 @@ class MachineReconciler:
             error = error or failure
         self._count(result, begun, error, lasting)
         if error is not None:
+            if not isinstance(error, ConflictError | StaleReadError):
+                self._informers.unseen.back_off(key)
             raise error
         if ending is Ending.WAITING:
             left = self._timings.unreadable_limit - lasting

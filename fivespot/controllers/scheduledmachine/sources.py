@@ -28,6 +28,7 @@ __all__ = [
     "child_changed",
     "kept_part_changed",
     "kinds_of",
+    "only_status_changed",
     "own_spec_changed",
     "phase_of",
     "schedule_changed",
@@ -114,9 +115,12 @@ def _children(obj: Object) -> _Refs:
 
 def own_spec_changed(change: Change) -> bool:
     """Whether a change of a ScheduledMachine needs a run: any but a write of this controller."""
-    return (
-        change.writer != CONTROLLER or change.type is not ChangeType.MODIFIED or _meta(change.head) != _meta_of(change)
-    )
+    return change.writer != CONTROLLER or not only_status_changed(change)
+
+
+def only_status_changed(change: Change) -> bool:
+    """Whether a ScheduledMachine has the same spec and metadata after a change."""
+    return change.type is ChangeType.MODIFIED and _meta(change.head) == _meta_of(change)
 
 
 def kept_part_changed(change: Change) -> bool:

@@ -2,6 +2,9 @@
 
 Most of them are the run's own doing: the watch often reports a write before its response arrives, and a run that has
 deleted leftovers takes another snapshot anyway. Enqueueing the key for each would add a run that finds nothing to do.
+
+A status write whose response was lost comes back on the watch like another writer's. If that ended the back-off, a
+run that fails would trigger the next one at once, for ever.
 """
 
 from __future__ import annotations
@@ -12,7 +15,7 @@ from typing import NamedTuple
 from fivespot.runtime import Change, ChangeType, Key, Object, Resource
 from fivespot.runtime.objects import Write
 
-from .sources import CONTROLLER
+from .sources import CONTROLLER, only_status_changed
 
 __all__ = ["UnseenChanges"]
 
@@ -24,6 +27,7 @@ class _Held(NamedTuple):
     state: tuple[str, int] | None
     """The uid and version that the watch reported; None if no response can account for the change."""
     of_child: bool
+    status_only: bool
 
 
 class UnseenChanges:
@@ -35,22 +39,32 @@ class UnseenChanges:
     def __init__(self, enqueue: Callable[[Key], None]) -> None:
         self._enqueue = enqueue
         self._running: dict[Key, list[_Held]] = {}
+        self._backing_off: set[Key] = set()
 
     def begin_run(self, key: Key) -> None:
         self._running[key] = []
+        self.forget(key)
+
+    def back_off(self, key: Key) -> None:
+        """Note that the run has failed and will be retried: until then, changes of status alone are ignored."""
+        self._backing_off.add(key)
+        self._running[key] = [change for change in self._running[key] if not change.status_only]
 
     def end_run(self, key: Key) -> None:
         """Enqueue the key if a change is left; to be called however the run ends."""
         if self._running.pop(key):
             self._enqueue(key)
 
+    def forget(self, key: Key) -> None:
+        self._backing_off.discard(key)
+
     def hold(self, key: Key, change: Change, *, of_child: bool) -> bool:
         """Hold back a change of a ScheduledMachine or of a child; False if the caller has to enqueue the key."""
-        held = self._running.get(key)
+        held, status_only = self._running.get(key), not of_child and only_status_changed(change)
         if held is None or len(held) >= _MOST:
-            return False
+            return status_only and key in self._backing_off
         echo = not change.own and change.type is not ChangeType.DELETED
-        held.append(_Held((change.head.uid, change.head.version) if echo else None, of_child))
+        held.append(_Held((change.head.uid, change.head.version) if echo else None, of_child, status_only))
         return True
 
     def observed(self, key: Key) -> None:
