@@ -22,7 +22,7 @@ from simulation.answers import Case, cases, play
 from simulation.disaster_day import DisasterDay
 from simulation.mutants import MUTANTS
 from simulation.random_day import RandomDay
-from simulation.runner import kind_of, run_day, start_worker
+from simulation.runner import TooLongError, cpu_limit, kind_of, run_day, start_worker
 
 from .case_log import CaseLog
 from .comparison.proof import comparison
@@ -39,8 +39,8 @@ __all__ = ["PROOFS"]
 C = TypeVar("C")
 T = TypeVar("T")
 
-_DAY_LIMIT = 120.0
-"""Seconds of CPU time for one random day."""
+_CPU_LIMIT = 30.0
+"""Seconds of CPU time for one random day or one answer."""
 
 
 def simulation(budget: Budget) -> Result:
@@ -174,13 +174,16 @@ def _run_cases(name: str, budget: Budget, cases: Iterator[C], work: Callable[[C]
 
 
 def _day(seed: int) -> tuple[int, str]:
-    failure = run_day(seed, _DAY_LIMIT).failure
+    failure = run_day(seed, _CPU_LIMIT).failure
     return seed, failure and f"{failure} (`./dev simulate --replay {seed}`)"
 
 
 def _answer(case: Case) -> tuple[Case, str]:
     try:
-        return case, "; ".join(play(case))
+        with cpu_limit(_CPU_LIMIT):
+            return case, "; ".join(play(case))
+    except TooLongError:
+        return case, f"no end within {_CPU_LIMIT:g} s of CPU time"
     except Exception as error:
         # A manager that ends is a failure of the case, not of the proof.
         return case, f"{type(error).__name__}: {error}"
@@ -191,7 +194,7 @@ def _mutant(case: tuple[int, int]) -> tuple[str, bool]:
     mutant, invariant, _ = MUTANTS[number]
     with pytest.MonkeyPatch.context() as patch:
         mutant(patch)
-        return mutant.__name__, invariant.value in run_day(seed, _DAY_LIMIT, RandomDay).failure
+        return mutant.__name__, invariant.value in run_day(seed, _CPU_LIMIT, RandomDay).failure
 
 
 def _parallel(budget: Budget, cases: Iterator[C], work: Callable[[C], T]) -> Iterator[T]:

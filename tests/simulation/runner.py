@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import logging
 import os
 import signal
@@ -17,7 +18,7 @@ from simulation.disaster_day import DisasterDay
 from simulation.hostile_day import HostileDay
 from simulation.random_day import RandomDay
 
-__all__ = ["TEST_SEEDS", "DayResult", "chosen_seeds", "kind_of", "run_day", "start_worker"]
+__all__ = ["TEST_SEEDS", "DayResult", "TooLongError", "chosen_seeds", "cpu_limit", "kind_of", "run_day", "start_worker"]
 
 TEST_SEEDS: Final = tuple(range(1, 7))
 """The seeds that the tests run: two for each arrangement of managers, and those that the mutants need."""
@@ -42,8 +43,11 @@ class DayResult:
     log: list[str] = field(default_factory=list)
 
 
-class TooLongError(Exception):
-    """A day does not end: work goes on while virtual time stands still."""
+class TooLongError(SystemExit):
+    """A run does not end: work goes on while virtual time stands still.
+
+    It is a SystemExit because a controller would catch an ordinary exception and retry.
+    """
 
 
 def kind_of(seed: int) -> type[RandomDay]:
@@ -59,7 +63,7 @@ def run_day(seed: int, limit: float, kind: type[RandomDay] | None = None) -> Day
     """
     day = (kind or kind_of(seed))(seed)
     try:
-        with _limited(limit):
+        with cpu_limit(limit):
             day.play()
     except TooLongError:
         return DayResult(seed, f"no end within {limit:g} s of CPU time", day.log)
@@ -74,7 +78,9 @@ def run_day(seed: int, limit: float, kind: type[RandomDay] | None = None) -> Day
 
 
 @contextmanager
-def _limited(limit: float) -> Iterator[None]:
+def cpu_limit(limit: float) -> Iterator[None]:
+    """Raise :class:`TooLongError` in the body once it has taken ``limit`` seconds of CPU time."""
+
     def expire(number: int, frame: FrameType | None) -> NoReturn:
         raise TooLongError
 
@@ -90,5 +96,7 @@ def _limited(limit: float) -> Iterator[None]:
 def start_worker() -> None:
     """Prepare a worker process: no logs, and interrupts are left to the parent."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
+    # Modules live as long as the worker; every full collection would scan them again.
+    gc.freeze()
     logging.disable(logging.CRITICAL)
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
