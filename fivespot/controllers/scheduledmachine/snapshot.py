@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable
 from datetime import datetime, timedelta
-from enum import StrEnum
+from enum import Enum
 
 import msgspec
 
@@ -32,7 +32,7 @@ __all__ = [
 ]
 
 
-class Slot(StrEnum):
+class Slot(Enum):
     """The two children beside the Machine."""
 
     BOOTSTRAP = "bootstrap"
