@@ -26,18 +26,19 @@ class LineSplitter:
 
     def feed(self, block: bytes) -> None:
         """Add a block."""
-        # ``find`` scans with memchr, many times as fast as ``split`` where lines have kilobytes.
-        start = 0
-        while (end := block.find(b"\n", start)) >= 0:
-            line, start = block[start:end], end + 1
-            if self.unfinished:
-                line = b"".join([*self._pieces, line])
-                self._pieces, self.unfinished = [], 0
-            if line:
-                self._lines.append(line)
-        if start < len(block):
-            self._pieces.append(block[start:])
-            self.unfinished += len(block) - start
+        first, *others = block.split(b"\n")
+        if not others:
+            self._pieces.append(block)
+            self.unfinished += len(block)
+            return
+        self._pieces.append(first)
+        rest = others.pop()
+        line = b"".join(self._pieces)
+        self._pieces = [rest] if rest else []
+        self.unfinished = len(rest)
+        if line:
+            self._lines.append(line)
+        self._lines.extend(filter(None, others))
 
     def pop(self) -> bytes:
         """Remove and return the next whole line; b"" if there is none yet."""
