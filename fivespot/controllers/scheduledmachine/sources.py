@@ -120,7 +120,7 @@ def own_spec_changed(change: Change) -> bool:
 
 def only_status_changed(change: Change) -> bool:
     """Whether a ScheduledMachine has the same spec and metadata after a change."""
-    return change.type is ChangeType.MODIFIED and _meta(change.head) == _meta_of(change)
+    return change.same_generation and _meta(change.head) == _meta_of(change)
 
 
 def kept_part_changed(change: Change) -> bool:
