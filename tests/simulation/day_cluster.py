@@ -26,7 +26,7 @@ _WHOLE_DAY: Final = 86_400
 class _ClusterApiTransport(ServerTransport):
     """Keeps faults from the simulated Cluster API's watches of kinds that fivespot does not write.
 
-    Those watches then need no bookmarks and no restarts, which are a tenth of a day's work and test nothing.
+    Those watches then need no bookmarks and no restarts, which makes a day cheaper.
     """
 
     def __init__(self, scripted: Handler, direct: Handler) -> None:
@@ -40,6 +40,10 @@ class _ClusterApiTransport(ServerTransport):
         query = {**request.query, "allowWatchBookmarks": "false", "timeoutSeconds": str(_WHOLE_DAY)}
         limits = Limits(request.limits.connect, read=_WHOLE_DAY, total=None)
         return await self._direct.stream(replace(request, query=query, limits=limits))
+
+    async def close(self) -> None:
+        await self._direct.close()
+        await super().close()
 
 
 class RandomDayCluster(EmbeddedCluster):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import logging
 import os
 import signal
@@ -96,7 +95,5 @@ def cpu_limit(limit: float) -> Iterator[None]:
 def start_worker() -> None:
     """Prepare a worker process: no logs, and interrupts are left to the parent."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    # Modules live as long as the worker; every full collection would scan them again.
-    gc.freeze()
     logging.disable(logging.CRITICAL)
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
