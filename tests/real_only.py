@@ -2,6 +2,8 @@
 
 ``--server embedded`` runs these too, and they have to fail there: what passes is no entry of this list. Those that need
 real time are not run, since they may pass by chance; of a file that is listed as a whole the first test is enough.
+
+The server in memory stores roles and enforces none, so only the real server shows that a role is sufficient.
 """
 
 from __future__ import annotations
@@ -33,14 +35,8 @@ REAL_ONLY: dict[str, str] = {
         "test_metrics_are_for_accounts_that_may_get_them",
     ),
     **_of(
-        "test_calendars.py",
-        "RBAC",
-        "test_a_schedule_follows_its_config_map_and_holds_while_that_is_unreadable",
-    ),
-    **_of(
         "test_rights.py",
         "RBAC, and options of kube-apiserver",
-        "test_the_roles_without_wildcards_are_enough",
         "test_a_server_that_does_not_stream_lists_is_asked_for_lists",
         "test_the_right_on_finalizers_is_needed_where_owner_references_are_enforced",
     ),
@@ -106,12 +102,6 @@ REAL_ONLY: dict[str, str] = {
         "test_the_policies_type_check_against_the_definitions",
         "test_the_service_account_may_do_its_work_and_no_more",
     ),
-    **_of("test_provider_examples.py", "RBAC: the manifests of the examples"),
-    **_of(
-        "test_new_provider.py",
-        "RBAC: the manifests of a new provider",
-        "test_it_works_under_the_rights_of_its_own_manifests",
-    ),
     **_of(
         "test_why.py",
         "certificates of people, and RBAC",
@@ -131,6 +121,7 @@ LONG: dict[str, str] = {
         "the tests of a new project, as a person runs them",
         "test_its_tests_pass_as_generated_and_every_rule_is_kept",
     ),
+    **_of("test_provider_examples.py", "programs that run in real time"),
     **_of("test_provider_guide.py", "every command of the page, the kit's among them"),
     **_of("test_idle_cost.py", "two thousand machines rest for a minute"),
     **_of("faults/test_half_open.py", "the idle limit of a watch passes in real time"),
