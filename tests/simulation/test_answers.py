@@ -39,11 +39,17 @@ def test_every_answer_is_reported_and_all_is_well_when_it_ends(plan: str) -> Non
         Case("shut down", DELETE, "404 NotFound", lasting=True),
         Case("shut down", REPORT, "404 NotFound", lasting=False),
         Case("begin", Site("patch", "scheduledmachines"), "404 NotFound", lasting=False),
+        Case("delete", Site("patch", "scheduledmachines"), "404 NotFound", lasting=False),
     ],
     ids=str,
 )
 def test_an_object_that_exists_though_the_server_denied_it_is_found_again(case: Case) -> None:
     assert play(case) == []
+
+
+@pytest.mark.contract("B8.5")
+def test_a_shutdown_whose_status_is_never_answered_shows_in_the_metrics_within_a_minute() -> None:
+    assert play(Case("shut down", REPORT, "time-out", lasting=True)) == []
 
 
 # What the checks detect ----------------------------------------------------------------------------------------------

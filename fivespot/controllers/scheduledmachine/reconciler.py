@@ -29,6 +29,7 @@ from fivespot.runtime.objects import replace
 from .act import StepResults, StepRunner, changed_world
 from .common_plans import is_our_status
 from .creation_gate import CreationGate
+from .creations import Creations
 from .decide import decide
 from .deletion_limiter import DeletionLimiter
 from .evaluate import evaluate
@@ -50,7 +51,6 @@ from .status import after_refusal, build_status
 from .status_writer import MachineStatusWriter
 from .stored_status import ReplacementCount, StoredStatus, read_stored_status, stored_status_of
 from .timings import Timings
-from .unrecorded_machines import UnrecordedMachines
 
 __all__ = ["MachineReconciler"]
 
@@ -93,8 +93,10 @@ class MachineReconciler:
         self._holds = holds
         self._activations = CreationGate(settings.activations, informers, context.clock, enqueue)
         self._housekeeper = Housekeeper(context, informers, timings, holds)
-        self._snapshots = SnapshotSource(informers, self._refusals, holds, context.clock, timings, settings)
-        self._unrecorded = UnrecordedMachines()
+        self._creations = Creations()
+        self._snapshots = SnapshotSource(
+            informers, self._refusals, self._creations, holds, context.clock, timings, settings
+        )
         self._unfinished: dict[Key, float] = {}
 
     def begin_term(self) -> None:
@@ -152,7 +154,7 @@ class MachineReconciler:
         self._unfinished.pop(key, None)
         self._lookup.forget(key)
         self._writer.forget(key)
-        self._unrecorded.forget(key)
+        self._creations.forget(key)
         self._refusals.forget(key)
         self._limiter.release(key, self._clock.monotonic())
         self._activations.release(key)
@@ -219,7 +221,7 @@ class MachineReconciler:
         """Return the plan; the administrator's limits are consulted only for one that would create a machine, or begin
         a deletion by schedule.
         """
-        plan, delayed = decide(s), self._unrecorded.hold(key, s)
+        plan, delayed = decide(s), self._creations.hold(key, s)
         if not any(isinstance(step, CreateChildren) for step in plan.steps):
             self._activations.release(key)
         else:
@@ -254,7 +256,7 @@ class MachineReconciler:
         machines = machine_resource(self._informers, s.world.capi.version) if s.world.capi.version else None
         templates = template_resources(self._informers, s.spec)
         if any(isinstance(step, CreateChildren) for step in plan.steps):
-            self._snapshots.creation_begun(key)
+            self._creations.begin(key, s)
         reports: list[asyncio.Task[RunEnd]] = []
         async with asyncio.TaskGroup() as group:
             slow = asyncio.get_running_loop().call_later(
@@ -268,8 +270,7 @@ class MachineReconciler:
             end = reports[0].result()
         self._settle_turn(key, results)
         if results.machine is not None:
-            self._snapshots.creation_confirmed(key)
-            self._unrecorded.created(key, s, results.machine.head.uid)
+            self._creations.confirm(key, results.machine.head.uid)
         s = end.snapshot or s
         if results.failure is not None:
             after = self._snapshots.refreshed(s)
@@ -292,6 +293,9 @@ class MachineReconciler:
         except NotFoundError:
             return replace(end, gone=True)
         except (ApiError, TransportError) as error:
+            if not isinstance(error, ConflictError):
+                # Counted at once: the report of this failure may take as long to fail.
+                self._metrics.status_failed()
             return replace(end, error=error)
         after = replace(end.snapshot, head=written.head, stored=stored_status_of(written))
         return replace(end, obj=written, snapshot=after, announced=end.plan)
@@ -416,10 +420,11 @@ class MachineReconciler:
     def _written(self, key: Key, s: Snapshot, plan: Plan) -> None:
         """Note what a status that was written implies."""
         wrote = not plan.quiet and not self._dry_run
-        stays = plan.machine is not None and not plan.machine.deleting and not plan.want.down
-        if wrote and stays and s.stored.shutdown_requested is not None and plan.shutdown_requested is None:
-            assert plan.machine is not None
-            self._snapshots.shutdown_cancelled(key, plan.machine.head.uid)
+        uid = s.stored.machine_uid
+        stays = plan.machine is not None and plan.machine.head.uid == uid and not plan.machine.deleting
+        cancelled = s.stored.shutdown_requested is not None and plan.shutdown_requested is None and not plan.want.down
+        if wrote and stays and cancelled:
+            self._snapshots.shutdown_cancelled(key, uid)
         # Children that a status of ours does not name do not exist; if the status is lost, a search is needed.
         # The written status counts, not the current one: it may have been lost before its answer came.
         if self._lookup.nothing_left(key, s.head.uid):

@@ -15,6 +15,7 @@ from fivespot.runtime import (
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import replace
 
+from .creations import Creations
 from .evaluate import observe_machine
 from .holds import Holds
 from .informers import MachineInformers
@@ -38,6 +39,7 @@ class SnapshotSource:
         self,
         informers: MachineInformers,
         refusals: Refusals,
+        creations: Creations,
         holds: Holds,
         clock: Clock,
         timings: Timings,
@@ -45,6 +47,7 @@ class SnapshotSource:
     ) -> None:
         self._informers = informers
         self._refusals = refusals
+        self._creations = creations
         self._holds = holds
         self._clock = clock
         self._timings = timings
@@ -54,7 +57,6 @@ class SnapshotSource:
         self._unreadable: dict[Key, float] = {}
         self._unresolved: dict[Key, float] = {}
         self._cancelled: dict[Key, tuple[str, float]] = {}
-        self._in_doubt: set[Key] = set()
 
     def known(self) -> list[Key]:
         """Return the keys of which something is remembered."""
@@ -68,7 +70,6 @@ class SnapshotSource:
     def forget(self, key: Key) -> None:
         for memory in (self._specs, self._unreadable, self._unresolved, self._cancelled):
             memory.pop(key, None)
-        self._in_doubt.discard(key)
 
     def priority(self, key: Key) -> int:
         """Return ``spec.priority`` as last read (B5.4)."""
@@ -78,13 +79,6 @@ class SnapshotSource:
     def shutdown_cancelled(self, key: Key, machine_uid: str) -> None:
         """Note that the shutdown of a Machine was cancelled just now."""
         self._cancelled[key] = (machine_uid, self._clock.monotonic())
-
-    def creation_begun(self, key: Key) -> None:
-        """Note that children are being created; which of them exist is in doubt until :meth:`creation_confirmed`."""
-        self._in_doubt.add(key)
-
-    def creation_confirmed(self, key: Key) -> None:
-        self._in_doubt.discard(key)
 
     def refreshed(self, s: Snapshot) -> Snapshot:
         """Return a snapshot with the world as the caches show it now."""
@@ -130,7 +124,7 @@ class SnapshotSource:
             shortest_grace=self._settings.shortest_grace,
             stopped=self._holds.stopped,
             cancelled_uid=self._cancelled_uid(key, monotonic),
-            creation_in_doubt=key in self._in_doubt,
+            creation_in_doubt=self._creations.in_doubt(key),
         )
         if key not in self._refusals:
             return snapshot

@@ -73,7 +73,8 @@ class MachineStatusWriter:
         self._count_overdue(key, s, plan)
         if let_go:
             self._record(s, list(plan.events))
-            return Result(phase=plan.phase.value)
+            # The cache will show that the finalizer is gone; in case it does not, the key is requeued.
+            return Result(requeue_after=self._timings.next_look, phase=plan.phase.value)
         # Before the status write: a run that is interrupted in between repeats it, and its token prevents a second
         # event.
         self._record(s, [event for event in plan.events if event.once])

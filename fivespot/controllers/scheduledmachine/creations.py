@@ -1,0 +1,77 @@
+"""Remembers attempts to create a machine until status names its Machine, and keeps them from becoming a hot loop.
+
+Losses are counted in status (contract B7), and any change of a child ends a back-off (B1.7). Neither slows a loop in
+which something deletes objects as fast as they are created, and no status ever names a Machine.
+"""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import Final, NamedTuple
+
+from fivespot.runtime import Key
+
+from .holds import CreationHold
+from .snapshot import Snapshot
+
+__all__ = ["Creations"]
+
+_RAPID: Final = 1.0
+"""Seconds after an attempt within which the next one belongs to the same burst."""
+_BURST: Final = 10
+"""The most attempts in a burst. The back-off after errors exceeds a second well before that."""
+_LOST: Final = "the last Machine was deleted before status could record it; its replacement is delayed"
+_LOOP: Final = (
+    f"the Machine could not be created {_BURST} times in a row, and something keeps changing or deleting the objects "
+    "that it needs; the next attempt is delayed"
+)
+
+
+class _Attempt(NamedTuple):
+    owner_uid: str
+    at: float
+    in_burst: int
+    machine_uid: str = ""
+
+
+class Creations:
+    """The last attempt for each ScheduledMachine."""
+
+    def __init__(self) -> None:
+        self._last: dict[Key, _Attempt] = {}
+
+    def begin(self, key: Key, s: Snapshot) -> None:
+        """Note an attempt before its first request is sent."""
+        last = self._last.get(key)
+        before = last.in_burst if last is not None and s.monotonic - last.at < _RAPID else 0
+        self._last[key] = _Attempt(s.head.uid, s.monotonic, before + 1)
+
+    def confirm(self, key: Key, machine_uid: str) -> None:
+        """Note the Machine that the attempt created."""
+        if (last := self._last.get(key)) is not None:
+            self._last[key] = last._replace(machine_uid=machine_uid)
+
+    def in_doubt(self, key: Key) -> bool:
+        """Whether the last attempt failed, perhaps after it took effect."""
+        last = self._last.get(key)
+        return last is not None and not last.machine_uid
+
+    def hold(self, key: Key, s: Snapshot) -> CreationHold | None:
+        """Return the hold on the next attempt, if any. Call it for every snapshot, so that no status is missed."""
+        last = self._last.get(key)
+        if last is None:
+            return None
+        if s.head.uid != last.owner_uid or (last.machine_uid and s.stored.machine_uid == last.machine_uid):
+            self.forget(key)
+            return None
+        if last.machine_uid:
+            delay, message = s.timings.replacement_delay(1), _LOST
+        elif last.in_burst >= _BURST:
+            delay, message = timedelta(seconds=s.timings.refusal_base), _LOOP
+        else:
+            return None
+        left = delay - timedelta(seconds=s.monotonic - last.at)
+        return CreationHold("ReplacementDelayed", message, s.now + left) if left > timedelta(0) else None
+
+    def forget(self, key: Key) -> None:
+        self._last.pop(key, None)
