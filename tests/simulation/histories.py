@@ -107,8 +107,8 @@ class MachineHistory:
             looked = (
                 min(last, moment.at) - max(first, begin) for first, last, absent in absences.spans() if not absent
             )
-            had = any(machines and last >= begin for _, last, machines in self.machines.spans())
-            if max(looked, default=0.0) >= moment.lag or (before and had):
+            created = any(machines and first >= begin for first, _, machines in self.machines.spans())
+            if max(looked, default=0.0) >= moment.lag or (before and created):
                 self.possible_verdicts = {before}
             else:
                 self.possible_verdicts = self.possible_verdicts | {before}

@@ -28,6 +28,14 @@ class Managers:
     def dead(self) -> list[str]:
         return sorted(set(self._starts) - set(self._running))
 
+    def watch_outage(self, name: str) -> float:
+        """Return the seconds for which a manager has been reporting that it cannot watch Machines."""
+        if name not in self._running:
+            return 0.0
+        context = self._running[name][0].manager.context
+        since = (status.error_since for status in context.cache.informers() if status.resource.kind == "Machine")
+        return max((context.clock.monotonic() - at for at in since if at is not None), default=0.0)
+
     async def add(self, name: str, start: Start) -> None:
         """Start a manager, and keep the function that starts its replacement."""
         self._starts[name] = start

@@ -84,6 +84,7 @@ class RandomDay:
         async with self.cluster, self.system:
             self.checker = Checker(self.system, elected=self.elected, invariants=self.invariants)
             self.checker.reference.failed_patches = self.cluster.failed_patches
+            self.checker.reference.watch_outage = self._managers.watch_outage
             try:
                 await self._day()
             except AssertionError as error:

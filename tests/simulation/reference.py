@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -63,6 +63,7 @@ class ReferenceModel:
     :ivar histories: of ScheduledMachines by uid, deleted ones included.
     :ivar made: the uid of the ScheduledMachine for which a manager created an existing object, by that object's uid.
     :ivar failed_patches: the time of the last failed patch of each Machine, by name, as far as the test records it.
+    :ivar watch_outage: returns the seconds for which a manager has been unable to watch Machines.
     :ivar freed: the time at which a foreign object last freed a name that a child may need.
     :ivar undisturbed_since: the time since which managers have met no fault, in seconds on the cluster's clock; from
         then on everything has to be done in time.
@@ -80,6 +81,7 @@ class ReferenceModel:
         self.made: dict[str, str] = {}
         self.freed: dict[str, float] = {}
         self.failed_patches: dict[str, float] = {}
+        self.watch_outage: Callable[[str], float] = lambda _: 0.0
         self.undisturbed_since = float("inf")
         self.unattended: History[bool] = History()
         self.unattended.record(0.0, False)

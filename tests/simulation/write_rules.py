@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from fivespot.api import names
+from fivespot.api import Reason, names
+from fivespot.runtime import find_condition
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import RequestInfo
 
@@ -249,7 +250,11 @@ def _check_own_status(write: Write, reference: ReferenceModel) -> Iterator[Viola
     if phase in _NOTHING_LEFT and not history.left.was(moment, False):
         yield Invariant.STATUS, f"{history.name} reports {phase} and still has {history.left}"
     # A manager that cannot read says so, and keeps what it last knew (B8.5).
-    kept = ((before or {}).get("status") or {}) if condition(after, "Ready") == "Unknown" else {}
+    ready = find_condition(_conditions(after), "Ready") or {}
+    unsure = ready.get("status") == "Unknown" or ready.get("reason") == Reason.RECONCILE_FAILED
+    kept = ((before or {}).get("status") or {}) if unsure else {}
+    # While the watch of Machines stays broken, status shows them as they were last seen.
+    moment = Moment(moment.at, moment.lag + reference.watch_outage(write.agent))
     if machine_uid == (kept.get("machineRef") or {}).get("uid"):
         machine_uid = None
     if phase == "Active" != kept.get("phase") and not any(history.machines.lately(moment)):
