@@ -84,8 +84,7 @@ def _must_not_begin(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> bool:
 def _not_read_yet(s: Snapshot, want: Want) -> bool:
     """A15, B5.3: whether the schedule may become readable in a moment, as after a start.
 
-    A verdict from before a
-    restart may be outdated, and the Machine may be wanted again.
+    A verdict from before a restart may be outdated, and the Machine may be wanted again.
     """
     resolution = s.world.resolution
     soon = isinstance(resolution, Unreadable) and s.unreadable_for < s.timings.unreadable_limit

@@ -9,7 +9,7 @@ from typing import Final
 from fivespot.contract import Resolved, Unreadable
 from fivespot.runtime import Key, Metrics
 
-from .plan import Plan
+from .plan import Plan, Want
 from .snapshot import Snapshot
 from .transition_times import TransitionTimes
 
@@ -99,7 +99,7 @@ class MachineMetrics:
         before = s.stored.schedule.active if s.stored.schedule is not None else None
         if isinstance(s.world.resolution, Resolved) and before is (not s.world.resolution.active):
             self._transitions.child(s.head.namespace, s.spec.schedule.kind).inc()
-        if plan.want.value == "KillSwitchActivated" and s.stored.scheduled_reason != plan.want.value:
+        if plan.want is Want.KILLED and s.stored.scheduled_reason != plan.want:
             self._kills.inc()
         if plan.replacement:
             self._replacements.child(s.head.namespace, plan.replacement).inc()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
-from enum import Enum
+from enum import Enum, StrEnum
 
 import msgspec
 
@@ -28,7 +28,7 @@ __all__ = [
 ]
 
 
-class Want(Enum):
+class Want(StrEnum):
     """The source of a decision, in order of precedence; ``down`` is the decision itself."""
 
     KILLED = Reason.KILL_SWITCH_ACTIVATED.value

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable
 from datetime import datetime, timedelta
-from enum import Enum
+from enum import StrEnum
 
 import msgspec
 
@@ -32,7 +32,7 @@ __all__ = [
 ]
 
 
-class Slot(Enum):
+class Slot(StrEnum):
     """The two children beside the Machine."""
 
     BOOTSTRAP = "bootstrap"

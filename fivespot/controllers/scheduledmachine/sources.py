@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import lru_cache
 from typing import Final
 
 import msgspec
@@ -10,7 +11,7 @@ import msgspec
 from fivespot.api import Phase, names
 from fivespot.runtime import Change, ChangeType, GroupKind, Head, Informer, Object, Projection
 from fivespot.runtime.errors import ProtocolError
-from fivespot.runtime.objects import share
+from fivespot.runtime.objects import group_of, share
 
 from .children import SCHEDULED_MACHINES
 from .observe import named_kinds
@@ -82,10 +83,12 @@ def _by_cluster(change: Change) -> Iterable[str] | None:
     return (share(f"{change.head.namespace}/{read_references(outline(change.object)).cluster}"),)
 
 
-def _by_kind(change: Change) -> Iterable[str] | None:
-    if change.old is not None and change.same_generation and _children(change.old) == _children(change.object):
-        return None
-    return [share(str(kind)) for kind in kinds_of(change.object)]
+def _by_kind(change: Change) -> Iterable[str]:
+    try:
+        return _kind_values(change.object.decode_as(_types_decoder, truncate=True))
+    except ProtocolError:
+        # Stored before there was a schema.
+        return map(str, kinds_of(change.object))
 
 
 def kinds_of(obj: Object) -> list[GroupKind]:
@@ -96,21 +99,38 @@ def kinds_of(obj: Object) -> list[GroupKind]:
     return [GroupKind(names.PROVIDER_GROUP, spec.schedule.kind), *named]
 
 
-class _Refs(msgspec.Struct, gc=False, rename="camel"):
-    bootstrap_ref: msgspec.Raw = msgspec.Raw()
-    infrastructure_ref: msgspec.Raw = msgspec.Raw()
+class _Type(msgspec.Struct, frozen=True, gc=False, rename="camel"):
+    api_version: str = ""
+    kind: str = ""
 
 
-class _Named(msgspec.Struct, gc=False):
-    status: _Refs | None = None
+class _SpecTypes(msgspec.Struct, frozen=True, gc=False, rename="camel"):
+    schedule: _Type = _Type()
+    bootstrap_spec: _Type = _Type()
+    infrastructure_spec: _Type = _Type()
 
 
-_named_decoder = msgspec.json.Decoder(_Named)
+class _StatusTypes(msgspec.Struct, frozen=True, gc=False, rename="camel"):
+    bootstrap_ref: _Type = _Type()
+    infrastructure_ref: _Type = _Type()
 
 
-def _children(obj: Object) -> _Refs:
-    """The references to children in status, as bytes, which are compared without being decoded."""
-    return obj.decode_as(_named_decoder).status or _Refs()
+class _Types(msgspec.Struct, frozen=True, gc=False):
+    spec: _SpecTypes = _SpecTypes()
+    status: _StatusTypes = _StatusTypes()
+
+
+_types_decoder = msgspec.json.Decoder(_Types)
+
+
+@lru_cache(maxsize=16)
+def _kind_values(types: _Types) -> tuple[str, ...]:
+    # Cached, because every status write asks, and thousands of machines name the same few kinds.
+    spec, status = types.spec, types.status
+    children = (spec.bootstrap_spec, spec.infrastructure_spec, status.bootstrap_ref, status.infrastructure_ref)
+    kinds = [GroupKind(names.PROVIDER_GROUP, spec.schedule.kind)]
+    kinds += [GroupKind(group_of(child.api_version), child.kind) for child in children if child.kind]
+    return tuple(share(str(kind)) for kind in dict.fromkeys(kinds))
 
 
 def own_spec_changed(change: Change) -> bool:

@@ -212,7 +212,7 @@ def machine_progress_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> boo
 def status_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
     """B4.7: return the events of this run: a change of phase, and a resolution lost or regained."""
     events = list(plan.events)
-    if plan.phase.value != s.stored.phase:
+    if plan.phase != s.stored.phase:
         warning = plan.phase is Phase.ERROR
         events.append(EventNote(reason=plan.reason, message=plan.message[:_MESSAGE_LIMIT], warning=warning))
     resolved = find_condition(new.get("conditions"), ConditionType.SPOT_SCHEDULE_RESOLVED)

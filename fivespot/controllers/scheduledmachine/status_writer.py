@@ -143,7 +143,7 @@ class MachineStatusWriter:
         self._record(s, list(_switches(s, plan, written)))
         self._metrics.status_written(s, plan)
         self._written[key] = self._clock.monotonic()
-        if plan.phase.value != s.stored.phase:
+        if plan.phase != s.stored.phase:
             _log.info(
                 "phase changed",
                 before=s.stored.phase or None,
@@ -208,10 +208,10 @@ def _switches(s: Snapshot, plan: Plan, written: Object) -> Iterator[EventNote]:
     :param written: the server's answer to the status write; caches do not keep who wrote a field.
     """
     before = s.stored.scheduled_reason
-    if plan.want.value == before:
+    if plan.want == before:
         return
     for want, field, on, off in _SWITCHES:
-        if want is plan.want or want.value == before:
+        if want is plan.want or want == before:
             writer = field_writer(written.decode(truncate=True), "spec", field)
             if writer is not None:
                 message = f"spec.{field} is {on if want is plan.want else off}, {writer}"

@@ -75,6 +75,7 @@ class SharedInformer:
         self.namespace = namespace
         self.selector = selector
         self.projection = projection
+        self._keeps_whole = projection.keep is None and not projection.metadata_only
         self.settings = settings
         self.users = 0
         self.task: asyncio.Task[None] | None = None
@@ -146,14 +147,13 @@ class SharedInformer:
         if not staging.reuse(head):
             staging.put(Key(head.namespace, head.name), self.make(raw, head, meta))
 
-    def make(self, raw: bytes | msgspec.Raw, head: Head, meta: WireMeta) -> Object:
+    def make(self, raw: bytes | msgspec.Raw, head: Head, meta: WireMeta | None) -> Object:
         """Make the object that this informer keeps.
 
         If the projection cannot read the body, the object is kept with an empty one: readers then miss every field of
         it, and no other object is affected.
         """
-        whole = self.projection.keep is None and not self.projection.metadata_only
-        reason = meta.body_error if whole and isinstance(meta, PartialMeta) else ""
+        reason = meta.body_error if self._keeps_whole and isinstance(meta, PartialMeta) else ""
         try:
             body = self.projection.project(raw, meta)
         except ProtocolError as error:
@@ -237,7 +237,8 @@ class SharedInformer:
             # The answer has the shape of another version; the watch brings it in ours.
             return
         try:
-            meta = decode_meta(obj.raw)
+            # The head is decoded already; only a projection that keeps the whole object needs more of the metadata.
+            meta = decode_meta(obj.raw) if self._keeps_whole else None
         except UndecodableObjectError as error:
             self.note_undecodable(error)
             return

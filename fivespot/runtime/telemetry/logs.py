@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 import logging
 import re
@@ -174,13 +173,9 @@ def _text_of(value: object) -> str:
         return ascii(value)
 
 
-def _hides(name: object) -> bool:
-    return isinstance(name, str) and _names_a_secret(name)
-
-
 @lru_cache(maxsize=1024)
-def _names_a_secret(name: str) -> bool:
-    return name in _OBJECT_BODY or _SECRET_KEY.search(name) is not None
+def _hides(name: Hashable) -> bool:
+    return isinstance(name, str) and (name in _OBJECT_BODY or _SECRET_KEY.search(name) is not None)
 
 
 def _without_credentials(value: Any, depth: int) -> Any:
@@ -227,10 +222,12 @@ class _Lines:
 
     def msg(self, line: bytes) -> None:
         # Nobody reads standard error any more, or its disk is full: no reason to stop working.
-        with contextlib.suppress(OSError, ValueError):
+        try:
             # One write per line, so that lines of different threads are not interleaved.
             self._stream.write(line + b"\n")
             self._stream.flush()
+        except (OSError, ValueError):
+            pass
 
     debug = info = warning = warn = error = critical = fatal = exception = log = msg
 
