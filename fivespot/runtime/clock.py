@@ -26,6 +26,7 @@ __all__ = [
     "Random",
     "SystemClock",
     "ThreadOffload",
+    "block_thread",
     "system_random",
 ]
 
@@ -72,6 +73,11 @@ else:
 
     def _boottime() -> float:
         return time.monotonic()
+
+
+def block_thread(seconds: float) -> None:
+    """Sleep in real time without running any task. Only an event loop that has nothing to run may call it."""
+    time.sleep(seconds)
 
 
 class LoopClock:

@@ -21,6 +21,7 @@ from fivespot.runtime.errors import (
 from fivespot.runtime.objects import replace
 
 from .auth import Access, Credentials
+from .batch_loop import request_load
 from .http1 import Http1Connection
 from .lines import LineStream
 from .pool import Pool, Route, proxy_authorization, route_of
@@ -115,11 +116,16 @@ class HttpTransport:
 
     async def _whole(self, request: Request, access: Access) -> Response:
         route, connection = await self._send(request, access)
+        load = request_load()
+        load.under_way += 1
         try:
             status, headers, body = await connection.whole()
         except BaseException as error:
             self._gave_up(connection, error)
             raise
+        finally:
+            load.under_way -= 1
+        load.answered(connection.answered_after)
         if connection.answered_after > self._patience and request.method in _READS:
             self._learn(connection.answered_after)
         self._pool.give_back(route, connection)

@@ -18,6 +18,7 @@ import structlog
 from fivespot.runtime.cache import Cache, ReflectorSettings
 from fivespot.runtime.cancellation import run_unless
 from fivespot.runtime.client import WATCH_LIMITS, Client, Connection, Limits, Transport, connect
+from fivespot.runtime.client.batch_loop import BatchLoop
 from fivespot.runtime.client.dry_run import DryRunTransport
 from fivespot.runtime.clock import Clock, Offload, Random, SystemClock, ThreadOffload, system_random
 from fivespot.runtime.errors import ConfigError, StopError
@@ -243,19 +244,20 @@ def _complain(name: str, error: Exception) -> None:
 def loop_factory(event_loop: EventLoop) -> Callable[[], asyncio.AbstractEventLoop]:
     """The constructor of an event loop, for :class:`asyncio.Runner`.
 
-    ``uvloop`` is faster and needs the package of that name; ``auto`` uses it if it is installed. On asyncio's loop, a
+    ``asyncio`` is a :class:`~fivespot.runtime.client.batch_loop.BatchLoop`.
+    ``uvloop`` needs the package of that name; ``auto`` uses it if it is installed. On asyncio's loop, a
     leader-only write is checked against the Lease at the system call that sends it; on uvloop, when it is written to
     the loop, which sends it at the end of its turn.
 
     :raises ConfigError: uvloop is not installed.
     """
     if event_loop == "asyncio":
-        return asyncio.new_event_loop
+        return BatchLoop
     try:
         factory: Callable[[], asyncio.AbstractEventLoop] = import_module("uvloop").new_event_loop
     except ImportError as error:
         if event_loop == "auto":
-            return asyncio.new_event_loop
+            return BatchLoop
         raise ConfigError("event loop uvloop: uvloop is not installed; pip install uvloop") from error
     return factory
 

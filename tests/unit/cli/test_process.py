@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import dataclasses
 import random
 from datetime import UTC, datetime, timedelta
@@ -18,6 +17,7 @@ from fivespot.controllers.scheduledmachine import MachineSettings
 from fivespot.controllers.scheduledmachine.activation_limiter import ActivationLimits
 from fivespot.runtime import ConfigError, Connection, Manager
 from fivespot.runtime.client import HttpTransport, Request, Response
+from fivespot.runtime.client.batch_loop import BatchLoop
 from fivespot.runtime.clock import InlineOffload, LoopClock
 from fivespot.runtime.manager.entrypoint import loop_factory
 
@@ -161,7 +161,7 @@ async def test_lease_timings_that_do_not_fit_are_a_mistake_on_the_command_line()
 
 
 def test_the_other_event_loop_is_asked_for_by_name_and_its_absence_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert loop_factory("asyncio") is asyncio.new_event_loop
+    assert loop_factory("asyncio") is BatchLoop
 
     def missing(name: str) -> Any:
         raise ImportError(name)
@@ -169,4 +169,4 @@ def test_the_other_event_loop_is_asked_for_by_name_and_its_absence_named(monkeyp
     monkeypatch.setattr("fivespot.runtime.manager.entrypoint.import_module", missing)
     with pytest.raises(ConfigError, match="uvloop is not installed"):
         loop_factory("uvloop")
-    assert loop_factory("auto") is asyncio.new_event_loop
+    assert loop_factory("auto") is BatchLoop

@@ -1,0 +1,84 @@
+"""An event loop that reads responses in batches while many requests are under way.
+
+A process that wakes for each message runs on cold processor caches and pays for a turn of the loop every time. As
+network cards moderate their interrupts, this loop keeps its wake-ups a little apart during a burst.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import selectors
+from collections.abc import Callable
+from typing import Final
+
+from fivespot.runtime.clock import block_thread
+
+__all__ = ["BatchLoop", "RequestLoad", "request_load"]
+
+_BURST: Final = 4
+"""Concurrent requests that make a burst. The change of one machine needs fewer, and is not delayed."""
+_SHARE: Final = 0.25
+"""The longest delay as a share of the recent response time, so that a fast server is not kept waiting."""
+_LONGEST: Final = 0.01
+"""The longest delay in seconds."""
+_WEIGHT: Final = 0.125
+"""The weight of a new response time in the moving average, as for TCP's round-trip time (RFC 6298)."""
+
+
+class RequestLoad:
+    """The requests of one event loop, watches excepted.
+
+    :ivar under_way: requests that wait for their response.
+    """
+
+    def __init__(self) -> None:
+        self.under_way = 0
+        self._interval = 0.0
+
+    def answered(self, seconds: float) -> None:
+        """Note a response time."""
+        self._interval += _WEIGHT * (min(_SHARE * seconds, _LONGEST) - self._interval)
+
+    @property
+    def interval(self) -> float:
+        """Seconds to keep between two wake-ups; 0 outside of a burst."""
+        return self._interval if self.under_way >= _BURST else 0.0
+
+
+class _BatchSelector(selectors.DefaultSelector):
+    def __init__(self, load: RequestLoad, now: Callable[[], float]) -> None:
+        super().__init__()
+        self._now = now
+        self._load = load
+        self._woke = 0.0
+
+    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        if timeout == 0:
+            return super().select(0)
+        # The work since the last wake-up counts, so a loop that is short of CPU time never pauses.
+        pause = self._woke + self._load.interval - self._now()
+        if pause > 0:
+            if timeout is not None:
+                pause = min(pause, timeout)
+                timeout -= pause
+            block_thread(pause)
+        ready = super().select(timeout)
+        self._woke = self._now()
+        return ready
+
+
+class BatchLoop(asyncio.SelectorEventLoop):
+    """asyncio's loop, which notices input up to 10 ms later during a burst of requests.
+
+    Timers and tasks that are ready to run are never delayed.
+    """
+
+    def __init__(self) -> None:
+        self.load = RequestLoad()
+        super().__init__(_BatchSelector(self.load, self.time))
+
+
+def request_load() -> RequestLoad:
+    """Return the load of the running loop; on another kind of loop, one that nothing reads."""
+    loop = asyncio.get_running_loop()
+    return loop.load if isinstance(loop, BatchLoop) else RequestLoad()

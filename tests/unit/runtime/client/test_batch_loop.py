@@ -1,0 +1,92 @@
+"""BatchLoop pauses only during bursts, and only instead of waiting."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from collections.abc import Callable
+from dataclasses import dataclass, field
+
+import pytest
+
+from fivespot.runtime.client import batch_loop
+from fivespot.runtime.client.batch_loop import BatchLoop
+from harness.wait import eventually_async
+from support.faulty_servers import Exchange
+
+from .test_http1 import GET, OK, connected
+
+
+@dataclass
+class Time:
+    now: float = 0.0
+    pauses: list[float] = field(default_factory=list)
+
+    def monotonic(self) -> float:
+        return self.now
+
+    def sleep(self, seconds: float) -> None:
+        self.pauses.append(seconds)
+
+
+@pytest.fixture
+def time(monkeypatch: pytest.MonkeyPatch) -> Time:
+    fake = Time()
+    monkeypatch.setattr(batch_loop, "block_thread", fake.sleep)
+    monkeypatch.setattr(BatchLoop, "time", fake.monotonic)
+    return fake
+
+
+def one_turn(requests: int, response_time: float, before: Callable[[BatchLoop], object] = id) -> None:
+    """Run a loop under that load until it has noticed a byte that is waiting for it."""
+    loop, (near, far) = BatchLoop(), socket.socketpair()
+    with near, far:
+        loop.load.under_way = requests
+        for _ in range(200):
+            loop.load.answered(response_time)
+        far.send(b"x")
+        loop.add_reader(near, loop.stop)
+        before(loop)
+        loop.run_forever()
+        loop.close()
+
+
+@pytest.mark.parametrize(
+    ("requests", "response_time", "pause"), [(0, 1.0, 0.0), (3, 1.0, 0.0), (4, 30.0, 0.01), (64, 0.004, 0.001)]
+)
+def test_only_a_burst_is_delayed_by_a_bounded_share_of_its_response_time(
+    time: Time, requests: int, response_time: float, pause: float
+) -> None:
+    one_turn(requests, response_time)
+    assert sum(time.pauses) == pytest.approx(pause)
+
+
+@pytest.mark.parametrize(("worked", "pause"), [(0.004, 0.006), (0.02, 0.0)])
+def test_work_since_the_last_wake_up_shortens_the_pause(time: Time, worked: float, pause: float) -> None:
+    time.now = worked
+    one_turn(16, 1.0)
+    assert sum(time.pauses) == pytest.approx(pause)
+
+
+def test_neither_a_ready_callback_nor_a_timer_is_delayed(time: Time) -> None:
+    one_turn(16, 1.0, lambda loop: loop.call_soon(int))
+    assert not time.pauses
+    one_turn(16, 1.0, lambda loop: loop.call_later(0.002, int))
+    assert sum(time.pauses) <= 0.002
+
+
+async def test_a_request_counts_until_it_is_answered_or_cancelled() -> None:
+    answer, load = asyncio.Event(), batch_loop.request_load()
+
+    async def respond(exchange: Exchange) -> None:
+        await answer.wait()
+        await exchange.send(OK + b"Content-Length: 0\r\n\r\n")
+
+    async with connected(respond) as transport, asyncio.TaskGroup() as tasks:
+        requests = [tasks.create_task(transport.request(GET)) for _ in range(5)]
+        await eventually_async(lambda: load.under_way == 5)
+        requests[0].cancel()
+        answer.set()
+    assert load.under_way == 0
+    load.under_way = 5
+    assert load.interval > 0
