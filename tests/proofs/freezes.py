@@ -20,6 +20,7 @@ from random import Random
 from typing import Any, Final
 
 from controlplane import Api, ControlPlane, read_crds
+from fivespot.api.names import ANNOTATION_UID
 from harness import SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, install
 from harness.providers import ProviderKind
 from harness.wait import eventually
@@ -71,16 +72,18 @@ class Harm:
 
     :ivar deleted: wanted machines, or objects that belong to them, that are gone, deleting or replaced.
     :ivar created: objects that nobody wants.
+    :ivar orphaned: objects whose ScheduledMachine does not exist.
     :ivar held_back: writes that the woken leader tried and did not send.
     """
 
     deleted: int = 0
     created: int = 0
+    orphaned: int = 0
     held_back: int = 0
 
     def __str__(self) -> str:
         changed = f"{self.deleted} wanted objects deleted, {self.created} unwanted objects created"
-        return f"{changed}, {self.held_back} writes held back"
+        return f"{changed}, {self.orphaned} orphaned, {self.held_back} writes held back"
 
 
 class Pair:
@@ -203,7 +206,9 @@ def freeze(pair: Pair, point: Point) -> Harm:
     found = pair.children()
     kept = {key for key, meta in found.items() if key in wanted and meta["uid"] == wanted[key]["uid"]}
     deleted = sum(key not in kept or "deletionTimestamp" in found[key] for key in wanted)
-    return Harm(deleted, len(found.keys() - wanted.keys()), len(said(leader, "write not sent")) - before)
+    owners = {each["metadata"]["uid"] for each in pair.api.list(*MACHINE, pair.namespace)}
+    orphaned = sum(meta["annotations"][ANNOTATION_UID] not in owners for meta in found.values())
+    return Harm(deleted, len(found.keys() - wanted.keys()), orphaned, len(said(leader, "write not sent")) - before)
 
 
 def _creating(pair: Pair) -> tuple[Callable[[Pair], None], float]:
@@ -296,9 +301,10 @@ def freezes(budget: Budget) -> Result:
             total = harm[point.work]
             total.deleted += done.deleted
             total.created += done.created
+            total.orphaned += done.orphaned
             total.held_back += done.held_back
-            if done.deleted or done.created:
-                failures.append(f"{point.work} +{point.delay:g} s: {done.deleted} deleted, {done.created} created")
+            if done.deleted or done.created or done.orphaned:
+                failures.append(f"{point.work} +{point.delay:g} s: {done}")
 
     with ControlPlane(crds=read_crds(REPOSITORY / "manifests" / "crds")) as plane:
         install(plane)

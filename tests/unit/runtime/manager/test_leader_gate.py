@@ -304,7 +304,7 @@ STEPS = steps_to_pause_at()
 @pytest.mark.parametrize("length", [0.6, 3.0, 9.0, 20.0])
 def test_a_leader_that_was_paused_before_any_step_writes_nothing_without_its_lease(length: float) -> None:
     assert len(STEPS) > 60
-    for step in STEPS if length in {3.0, 20.0} else STEPS[::3]:
+    for step in STEPS:
         world, loop = play(pause_at=step, length=length, seconds=UNTIL + 3)
         assert not world.late, (step, world.late)
         resumed = loop.resumed_at
