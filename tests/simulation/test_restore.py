@@ -8,6 +8,7 @@ import pytest
 
 from fivespot.runtime import merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.faults import Latency
 from unit.controllers.one_machine import KEY, one_machine
 
 from .disaster_day import Backup, DisasterDay
@@ -50,6 +51,22 @@ async def test_a_schedule_is_read_although_its_generation_was_seen_before(fivesp
         await one.turn(on=True)
         await asyncio.sleep(120)
         assert await one.machine() is not None
+
+
+async def test_a_response_from_before_the_restore_does_not_replace_what_was_listed_since(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
+        backup = Backup(fivespot_cluster.server.cluster.store)
+        one.fail(Latency(10.0, answer=True), "patch", "scheduledmachines/status")
+        await one.edit(priority=1)
+        await asyncio.sleep(1)
+        fivespot_cluster.faults.clear()
+        backup.restore()
+        await asyncio.sleep(60)
+        await one.turn(on=False)
+        await asyncio.sleep(120)
+        assert await one.machine() is None
 
 
 @pytest.mark.parametrize("seed", [2, 9])

@@ -231,7 +231,8 @@ class SharedInformer:
     def wrote(self, resource: Resource, obj: Object, write: Write) -> None:
         """Take in the answer to a write."""
         key = obj.key
-        if not self._covers(key):
+        if not self._covers(key) or obj.head.version <= self.store.version:
+            # Where the watch was faster, the store would drop the answer after it was projected.
             return
         if resource.version != self.resource.version and not self.projection.metadata_only:
             # The answer has the shape of another version; the watch brings it in ours.

@@ -5,8 +5,8 @@ Pure and synchronous; nothing here waits, logs or reads a clock. The rules:
 1. No event moves a key back in time. Versions of one key grow with every change of whatever object bears the name, so
    a state at or below the known version is outdated and dropped; so is a state of an object that is not held, from
    before the version that the watch has reached, since a watch reports changes in their order.
-2. The answer to a write of this process enters at once. If the store does not hold the object, the answer enters only
-   when its version lies above what the watch has reached: at or below, the watch has already reported its deletion.
+2. The answer to a write of this process enters at once, if its version lies above what the watch has reached. At or
+   below, the store already shows that write or what followed it: a deletion, or a restore of etcd that undid it.
 3. An object held here that this process has deleted is hidden by its uid until the watch confirms it (a DELETED may
    also mean that an object left the selector; the two cannot be told apart), another object takes the name, or a list
    begun later arrives, which is asked for when bookmarks come instead of the confirmation. One that a write of this
@@ -240,16 +240,18 @@ class Store:
         :param may_enter: False where it cannot be told whether the server would select an object not held yet.
         """
         head = obj.head
+        if head.version <= self.version:
+            return ()
         key = obj.key
         hidden = self._hidden.get(key)
         if hidden is not None:
             if head.version <= hidden.version or (hidden.gone and hidden.uid == head.uid):
                 return ()
-            if selected and may_enter and head.version > self.version:
+            if selected and may_enter:
                 del self._hidden[key]
         current = self._objects.get(key)
         if current is None:
-            if head.version <= self.version or not may_enter:
+            if not may_enter:
                 return ()
             if not selected:
                 self._hidden[key] = _Hidden(head.uid, head.version, gone=False, epoch=self._epoch)
@@ -258,8 +260,7 @@ class Store:
             return ()
         elif not selected:
             self._forget(key)
-            if head.version > self.version:
-                self._hidden[key] = _Hidden(head.uid, head.version, gone=False, epoch=self._epoch)
+            self._hidden[key] = _Hidden(head.uid, head.version, gone=False, epoch=self._epoch)
             return (Change(ChangeType.DELETED, current, current, own=True, writer=_writer(write, current)),)
         self._own[key] = _Own(head.version, self._epoch)
         return self._set(key, obj, own=True, writer=_writer(write, current))

@@ -397,12 +397,14 @@ class Client(Reader):
         subresource: str = "",
         dry_run: bool,
     ) -> Object:
-        known = max([0] + [observer.known_version(resource, key) for observer in self._observers])
+        # A conditional write shows whether it changed anything; if so, its version is above all that were reached.
+        about = None if write.demanded else key
+        known = max([0] + [observer.known_version(resource, about) for observer in self._observers])
         response = await self._sender.send(request, repeat)
         obj = decode_object(response.body, request.description, dry_run=dry_run)
         if not dry_run and (subresource in {"", "status"} or is_kind(obj, resource)):
             self._notify(resource, obj.key, obj.head.uid, None if is_removed(obj) else obj, write)
-            if obj.head.version < known:
+            if obj.head.version < known and obj.head.version != write.demanded:
                 for observer in self._observers:
                     observer.rewound(obj.head.version)
         return obj

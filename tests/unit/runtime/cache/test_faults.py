@@ -485,6 +485,19 @@ async def test_a_list_after_a_restore_keeps_nothing_of_the_lost_history(server: 
         assert found.decode()["spec"] == {"size": 1}
 
 
+async def test_a_conditional_write_reveals_a_restore_that_did_not_change_its_object(server: Server) -> None:
+    server.put(WIDGETS, "a")
+    backed_up, server.revision = server.revision, 1000
+    client, key = make_client(server), Key("ns", "a")
+    async with make_cache(client) as cache:
+        informer = cache.informer(WIDGETS)
+        await watching(informer)
+        server.revision = backed_up
+        await client.patch(WIDGETS, key, merge_patch({"spec": {"size": 2}}, informer.list()[0].head))
+        await asyncio.sleep(0.1)
+        assert (informer.status.relists, informer.list()[0].decode()["spec"]) == (2, {"size": 2})
+
+
 async def test_an_answer_that_comes_late_is_no_restore(server: Server) -> None:
     client = make_client(server)
     async with make_cache(client) as cache:

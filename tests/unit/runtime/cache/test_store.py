@@ -235,8 +235,8 @@ def test_an_own_write_that_leaves_the_selector_removes_the_object(f: Fixture) ->
 def test_a_write_bears_its_writer_only_if_nothing_else_can_hide_in_its_answer(
     f: Fixture, write: Write, writer: str
 ) -> None:
-    """Version 6 may have been somebody else's: a write that did not demand version 5 brings both."""
-    (change,) = f.store.wrote(obj("a", 7), write)
+    """Version 16 may have been somebody else's: a write that did not demand version 5 brings both."""
+    (change,) = f.store.wrote(obj("a", 17), write)
     assert (change.own, change.writer) == (True, writer)
 
 
