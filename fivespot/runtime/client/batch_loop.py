@@ -1,7 +1,8 @@
-"""An event loop that reads responses in batches while many requests are under way.
+"""An event loop that reads responses and sends requests in batches while many are under way.
 
 A process that wakes for each message runs on cold processor caches and pays for a turn of the loop every time. As
-network cards moderate their interrupts, this loop keeps its wake-ups a little apart during a burst.
+network cards moderate their interrupts, this loop keeps its wake-ups a little apart during a burst. Each wake-up
+reads all that has arrived, does the work that follows from it, and then sends all requests of that work.
 """
 
 from __future__ import annotations
@@ -17,9 +18,9 @@ __all__ = ["BatchLoop", "RequestLoad", "request_load"]
 
 _BURST: Final = 4
 """Concurrent requests that make a burst. The change of one machine needs fewer, and is not delayed."""
-_SHARE: Final = 0.25
+_SHARE: Final = 1 / 3
 """The longest delay as a share of the recent response time, so that a fast server is not kept waiting."""
-_LONGEST: Final = 0.01
+_LONGEST: Final = 0.025
 """The longest delay in seconds."""
 _WEIGHT: Final = 0.125
 """The weight of a new response time in the moving average, as for TCP's round-trip time (RFC 6298)."""
@@ -29,10 +30,12 @@ class RequestLoad:
     """The requests of one event loop, watches excepted.
 
     :ivar under_way: requests that wait for their response.
+    :ivar unsent: functions that send a request at the end of the current batch.
     """
 
     def __init__(self) -> None:
         self.under_way = 0
+        self.unsent: list[Callable[[], None]] = []
         self._interval = 0.0
 
     def answered(self, seconds: float) -> None:
@@ -46,39 +49,44 @@ class RequestLoad:
 
 
 class _BatchSelector(selectors.DefaultSelector):
-    def __init__(self, load: RequestLoad, now: Callable[[], float]) -> None:
+    def __init__(self, loop: BatchLoop) -> None:
         super().__init__()
-        self._now = now
-        self._load = load
+        self._loop = loop
         self._woke = 0.0
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
-        if timeout == 0:
-            return super().select(0)
+        loop, load = self._loop, self._loop.load
         # The work since the last wake-up counts, so a loop that is short of CPU time never pauses.
-        pause = self._woke + self._load.interval - self._now()
-        if pause > 0:
+        left = self._woke + load.interval - loop.time()
+        if load.unsent and (timeout != 0 or left <= 0):
+            for send in load.unsent:
+                loop.call_soon(send)
+            load.unsent.clear()
+            timeout = 0
+        if left > 0:
+            if timeout == 0:
+                return []
             if timeout is not None:
-                pause = min(pause, timeout)
-                timeout -= pause
-            block_thread(pause)
+                left = min(left, timeout)
+                timeout -= left
+            block_thread(left)
         ready = super().select(timeout)
-        self._woke = self._now()
+        self._woke = loop.time()
         return ready
 
 
 class BatchLoop(asyncio.SelectorEventLoop):
-    """asyncio's loop, which notices input up to 10 ms later during a burst of requests.
+    """asyncio's loop, which notices input and sends requests up to 25 ms later during a burst of requests.
 
     Timers and tasks that are ready to run are never delayed.
     """
 
     def __init__(self) -> None:
         self.load = RequestLoad()
-        super().__init__(_BatchSelector(self.load, self.time))
+        super().__init__(_BatchSelector(self))
 
 
 def request_load() -> RequestLoad:
-    """Return the load of the running loop; on another kind of loop, one that nothing reads."""
+    """Return the load of the running loop; on another kind of loop, a new one, which is never in a burst."""
     loop = asyncio.get_running_loop()
     return loop.load if isinstance(loop, BatchLoop) else RequestLoad()

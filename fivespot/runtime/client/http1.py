@@ -13,10 +13,12 @@ import contextlib
 import math
 import ssl
 from collections.abc import Callable
+from functools import partial
 from typing import Final, cast
 
 from fivespot.runtime.errors import BrokenStreamError, ConnectError, DeadlineError, TransportError
 
+from .batch_loop import request_load
 from .response_parser import MalformedResponseError, ResponseParser
 from .tls_layers import TlsLayers
 from .transport import Limits
@@ -156,7 +158,15 @@ class Http1Connection(asyncio.BufferedProtocol):
             self._fail_exchange("it was closed by the server")
             return
         self._arm()
-        data = head + body if body else head
+        data, load = head + body if body else head, request_load()
+        if load.interval:
+            load.unsent.append(partial(self._write, data))
+        else:
+            self._write(data)
+
+    def _write(self, data: bytes) -> None:
+        if self._closed or self._transport is None:
+            return
         if self._tls:
             data = b"".join([self._tls.encrypt(data[at : at + _SLICE]) for at in range(0, len(data), _SLICE)])
         self._transport.write(data)

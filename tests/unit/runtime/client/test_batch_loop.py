@@ -11,10 +11,12 @@ import pytest
 
 from fivespot.runtime.client import batch_loop
 from fivespot.runtime.client.batch_loop import BatchLoop
+from fivespot.runtime.errors import NotLeaderError
 from harness.wait import eventually_async
-from support.faulty_servers import Exchange
+from support.faulty_servers import Exchange, serving
 
 from .test_http1 import GET, OK, connected
+from .test_permit import Permit, ok, served, transport_to, write
 
 
 @dataclass
@@ -52,7 +54,7 @@ def one_turn(requests: int, response_time: float, before: Callable[[BatchLoop], 
 
 
 @pytest.mark.parametrize(
-    ("requests", "response_time", "pause"), [(0, 1.0, 0.0), (3, 1.0, 0.0), (4, 30.0, 0.01), (64, 0.004, 0.001)]
+    ("requests", "response_time", "pause"), [(0, 1.0, 0.0), (3, 1.0, 0.0), (4, 30.0, 0.025), (64, 0.003, 0.001)]
 )
 def test_only_a_burst_is_delayed_by_a_bounded_share_of_its_response_time(
     time: Time, requests: int, response_time: float, pause: float
@@ -61,7 +63,7 @@ def test_only_a_burst_is_delayed_by_a_bounded_share_of_its_response_time(
     assert sum(time.pauses) == pytest.approx(pause)
 
 
-@pytest.mark.parametrize(("worked", "pause"), [(0.004, 0.006), (0.02, 0.0)])
+@pytest.mark.parametrize(("worked", "pause"), [(0.004, 0.021), (0.03, 0.0)])
 def test_work_since_the_last_wake_up_shortens_the_pause(time: Time, worked: float, pause: float) -> None:
     time.now = worked
     one_turn(16, 1.0)
@@ -69,7 +71,7 @@ def test_work_since_the_last_wake_up_shortens_the_pause(time: Time, worked: floa
 
 
 def test_neither_a_ready_callback_nor_a_timer_is_delayed(time: Time) -> None:
-    one_turn(16, 1.0, lambda loop: loop.call_soon(int))
+    one_turn(16, 1.0, lambda loop: loop.call_soon(loop.stop))
     assert not time.pauses
     one_turn(16, 1.0, lambda loop: loop.call_later(0.002, int))
     assert sum(time.pauses) <= 0.002
@@ -90,3 +92,40 @@ async def test_a_request_counts_until_it_is_answered_or_cancelled() -> None:
     assert load.under_way == 0
     load.under_way = 5
     assert load.interval > 0
+
+
+def begin_burst() -> batch_loop.RequestLoad:
+    load = batch_loop.request_load()
+    load.under_way += 4
+    for _ in range(200):
+        load.answered(1.0)
+    return load
+
+
+async def test_a_task_that_is_always_ready_keeps_no_request_from_being_sent_and_answered() -> None:
+    async with serving(ok) as wire, transport_to(wire.url) as transport, asyncio.timeout(10):
+        begin_burst()
+        request = asyncio.create_task(transport.request(GET))
+        while not request.done():
+            await asyncio.sleep(0)
+        assert request.result().status == 200
+
+
+@pytest.mark.parametrize("cause", ["cancelled", "permit expired", "permit revoked"])
+async def test_a_write_that_waits_for_its_batch_can_still_be_stopped(cause: str) -> None:
+    async with serving(ok) as wire, transport_to(wire.url) as transport:
+        permit = Permit()
+        await transport.request(write(permit))
+        load = begin_burst()
+        request = asyncio.create_task(transport.request(write(permit)))
+        await asyncio.sleep(0)
+        assert load.unsent
+        if cause == "cancelled":
+            request.cancel()
+        elif cause == "permit expired":
+            permit.left = 0
+        else:
+            permit.end()
+        with pytest.raises(asyncio.CancelledError if cause == "cancelled" else NotLeaderError):
+            await request
+        assert await served(wire) == 1
