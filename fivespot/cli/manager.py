@@ -212,7 +212,8 @@ def _log_format() -> Literal["json", "text"]:
     "--event-loop",
     **_setting("loop", settings.EVENT_LOOP),
     metavar="[asyncio|uvloop|auto]",
-    help="uvloop needs less CPU time and the package of that name; auto uses it where it is installed.",
+    help="asyncio handles bursts of requests in batches; uvloop does not, and needs the package of that name; "
+    "auto uses uvloop where it is installed.",
 )
 @click.option("--capi-machine-api-version", envvar="CAPI_MACHINE_API_VERSION", hidden=True)
 @click.option("--pod-name", **_setting("name", settings.POD_NAME), hidden=True)
