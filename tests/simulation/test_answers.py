@@ -8,7 +8,7 @@ import pytest
 
 from fivespot.controllers.scheduledmachine.reconciler import MachineReconciler
 from fivespot.controllers.scheduledmachine.status_writer import MachineStatusWriter
-from fivespot.runtime import Result
+from fivespot.runtime import Key, Result
 from fivespot.runtime.cache.store import Store
 
 from .answers import PLANS, Case, Site, cases_of, play
@@ -95,8 +95,9 @@ def test_a_deletion_against_the_spec_is_detected(monkeypatch: pytest.MonkeyPatch
 def test_a_hot_loop_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     reconcile = MachineReconciler.reconcile
 
-    async def at_once(reconciler: MachineReconciler, key: object) -> Result:
-        result = await reconcile(reconciler, key)  # type: ignore[arg-type]
+    async def at_once(reconciler: MachineReconciler, key: Key) -> Result:
+        result = await reconcile(reconciler, key)
+        reconciler._creations.forget(key)
         reconciler._refusals.forget_all()
         return Result(requeue_after=0.5, phase=result.phase)
 
