@@ -144,7 +144,7 @@ def _read_ready(found: _Found, conditions: msgspec.Raw) -> None:
             continue
         if _text(fields, "type") != "Ready":
             continue
-        state = clean(_text(fields, "status") or _GARBAGE, 16)
+        state = clean(_text(fields, "status"), 16) or _GARBAGE
         if found.ready in (None, "True"):
             found.ready = state
             found.reason = clean(_text(fields, "reason"), REASON_BYTES)

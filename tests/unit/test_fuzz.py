@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from random import Random
 
 import pytest
@@ -11,7 +11,7 @@ import pytest
 from proofs.fuzz import proof
 from proofs.fuzz.proof import Fuzzer
 from proofs.fuzz.targets import CORPUS, TARGETS
-from proofs.fuzz.variants import variant
+from proofs.fuzz.variants import Pump, variant
 
 _SLOW_TARGETS = {"kubeconfig", "yaml-files"}
 
@@ -40,6 +40,7 @@ REGRESSIONS = {
     "offset beyond an integer": ("headers", b"+0100", b"+" + b"9" * 20),
     "warning without end": ("headers", b'deprecated"', rb"\"" * 50_000),
     "two responses": ("http-responses", b"100 Continue", b"204 No Content"),
+    "blank condition": ("provider-status", b'"True"', b'" "'),
     "largest count": ("leases", b'Transitions":3', b'Transitions":2147483647'),
     "duration beyond a float": ("leases", b"15", b"9" * 400),
     "null annotations": ("leases", b'{"members":"a,b"}', b"null"),
@@ -74,3 +75,17 @@ def test_a_crash_and_a_hang_are_findings(runner: asyncio.Runner, monkeypatch: py
     monkeypatch.setattr(proof, "_HANG_SECONDS", 0.05)
     fuzzer.feed(b"1")
     assert list(fuzzer.findings.values()) == ["b'x'", "b'1'"]
+
+
+@pytest.mark.parametrize(
+    ("cost", "found"),
+    [(lambda size: size**2, True), (lambda size: size * (4 if size > 2000 else 1), False)],
+    ids=["quadratic", "linear with a step"],
+)
+def test_only_growth_that_goes_on_is_a_finding(
+    runner: asyncio.Runner, monkeypatch: pytest.MonkeyPatch, cost: Callable[[int], float], found: bool
+) -> None:
+    fuzzer = Fuzzer(bool, runner)
+    monkeypatch.setattr(fuzzer, "_time", lambda _, size: cost(size))
+    fuzzer.measure(Pump(b"", b"a", b""))
+    assert bool(fuzzer.findings) is found

@@ -66,9 +66,13 @@ class Fuzzer:
         """Lengthen an input until its time can be measured, and compare that with four times the length."""
         self.pumps += 1
         size = next((size for size in _SIZES if self._time(repeated, size) > _MEASURABLE_SECONDS), None)
-        # A slow run may be chance; three in a row are not.
-        if size and all(self._time(repeated, 4 * size) > _WORST_GROWTH * self._time(repeated, size) for _ in range(3)):
+        # Time also steps up once where the allocator begins to map new pages, so the growth has to go on.
+        if size and self._outgrows(repeated, size) and self._outgrows(repeated, 4 * size):
             self._note("more than linear time", str(repeated))
+
+    def _outgrows(self, repeated: Pump, size: int) -> bool:
+        # A slow run may be chance; three in a row are not.
+        return all(self._time(repeated, 4 * size) > _WORST_GROWTH * self._time(repeated, size) for _ in range(3))
 
     def _time(self, repeated: Pump, size: int) -> float:
         # Never the same input twice in a row, which a reader may have cached.
