@@ -72,21 +72,20 @@ def run_process(options: ManagerOptions) -> None:
 async def _main(options: ManagerOptions) -> None:
     stop = asyncio.Event()
     stop_on_signals(stop)
-    clock, rng, offload = SystemClock(), system_random(), ThreadOffload()
+    clock, rng = SystemClock(), system_random()
     connecting = connect(
         kubeconfig=options.kubeconfig,
         context=options.context,
         user_agent=f"fivespot/{__version__}",
         clock=clock,
         rng=rng,
-        offload=offload,
     )
     connection = await unless_stopped(stop, connecting)
     if connection is None:
         return
     try:
         tracer = tracer_from(os.environ)
-        manager = assemble(options, connection, clock=clock, rng=rng, offload=offload, tracer=tracer)
+        manager = assemble(options, connection, clock=clock, rng=rng, offload=ThreadOffload(), tracer=tracer)
         if not connection.in_cluster:
             # In a cluster the manager waits for its API server instead, and reports that in /readyz.
             await unless_stopped(stop, connection.check())

@@ -9,8 +9,10 @@ from __future__ import annotations
 import asyncio
 import random
 import sys
+import threading
 import time
 from collections.abc import Callable
+from concurrent.futures import Future
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING, ParamSpec, Protocol, TypeVar
@@ -20,6 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Clock",
+    "DedicatedOffload",
     "InlineOffload",
     "LoopClock",
     "Offload",
@@ -147,6 +150,27 @@ class ThreadOffload:
             self._limiter = CapacityLimiter(self._threads)
         work = partial(fn, *args, **kwargs)
         return await to_thread.run_sync(work, abandon_on_cancel=True, limiter=self._limiter)
+
+
+class DedicatedOffload:
+    """Starts a thread for each function: for rare work that must not wait behind any other, such as renewing a token.
+
+    Cancelling the await does not stop the thread, and the process does not wait for it when it exits.
+    """
+
+    async def run(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+        outcome: Future[T] = Future()
+        outcome.set_running_or_notify_cancel()
+
+        def work() -> None:
+            try:
+                outcome.set_result(fn(*args, **kwargs))
+            except BaseException as error:
+                # Raised again in the task that waits, cancellations included.
+                outcome.set_exception(error)
+
+        threading.Thread(target=work, daemon=True).start()
+        return await asyncio.wrap_future(outcome)
 
 
 class InlineOffload:

@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 
 import structlog
 
-from fivespot.runtime.clock import Clock, InlineOffload, Offload, Random, SystemClock, ThreadOffload
+from fivespot.runtime.clock import Clock, DedicatedOffload, InlineOffload, Offload, Random, SystemClock
 from fivespot.runtime.errors import ConfigError, TransportError, UnauthorizedError
 
 from .auth import Access, Credentials, Load, digest_files
@@ -118,7 +118,9 @@ async def connect(
 
     :param context: of the kubeconfig; with one, the pod's ServiceAccount is not considered.
     :param user_agent: the default is ``fivespot/`` and the version.
-    :param clock: defaults to the system's; the same holds for ``rng`` and ``offload`` (a few threads).
+    :param clock: defaults to the system's; the same holds for ``rng``.
+    :param offload: loads a kubeconfig; by default in a thread of its own. Requests wait for a renewal of credentials,
+        so do not share it with work that can take long.
     :param compress: accept compressed responses: worth the CPU time over slow links only.
     :raises ConfigError: in one line, which file or field cannot be used, and why.
     """
@@ -126,7 +128,7 @@ async def connect(
     clock = clock or SystemClock()
     load, in_cluster = select_source(kubeconfig, context, environ)
     # The files of a ServiceAccount are in memory (tmpfs), so reading them needs no thread.
-    offload = InlineOffload() if in_cluster else offload or ThreadOffload()
+    offload = InlineOffload() if in_cluster else offload or DedicatedOffload()
     credentials = Credentials(functools.partial(_load_with_proxy, load, environ), clock=clock, offload=offload)
     try:
         access = await credentials.current()

@@ -158,10 +158,8 @@ async def open_manager(
         (:func:`~fivespot.runtime.telemetry.tracer_from`).
     :raises ConfigError: in one line, which file or credential cannot be used and why.
     """
-    clock, rng, offload = SystemClock(), system_random(), ThreadOffload()
-    connection = await connect(
-        kubeconfig=kubeconfig, context=context, user_agent=name, clock=clock, rng=rng, offload=offload
-    )
+    clock, rng = SystemClock(), system_random()
+    connection = await connect(kubeconfig=kubeconfig, context=context, user_agent=name, clock=clock, rng=rng)
     try:
         chosen = tuple(namespaces) if namespaces is not None else None
         yield assemble(
@@ -169,7 +167,7 @@ async def open_manager(
             name=name,
             clock=clock,
             rng=rng,
-            offload=offload,
+            offload=ThreadOffload(),
             controllers=ControllerSettings(namespaces=chosen, instance=socket.gethostname()),
             settings=settings,
             tracer=tracer if tracer is not None else tracer_from(os.environ),

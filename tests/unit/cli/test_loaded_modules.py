@@ -30,6 +30,7 @@ EXAMPLES = Path(__file__).parents[3] / "manifests" / "examples"
 
 NEVER = {
     "aiohttp": "11 MB; only the renewal of OIDC tokens sends requests with it",
+    "anyio": "1.5 MB; for the threads of large scrapes, the web UI and users' own work",
     "cel_expr_python": "for the embedded API server",
     "fivespot.ui": "only with --ui",
     "http.server": "comes with prometheus_client",

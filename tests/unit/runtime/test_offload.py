@@ -1,0 +1,49 @@
+"""Threads for blocking work, and that credentials never wait for one."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from pathlib import Path
+
+import pytest
+
+from fivespot.apiserver import kubeconfig, write_kubeconfig
+from fivespot.runtime.clock import DedicatedOffload
+from fivespot.runtime.manager.entrypoint import open_manager
+from support.faulty_servers import Exchange, serving
+
+
+async def test_a_dedicated_thread_returns_its_result_or_raises_its_error() -> None:
+    assert await DedicatedOffload().run(threading.get_ident) != threading.get_ident()
+    with pytest.raises(ValueError, match="invalid literal"):
+        await DedicatedOffload().run(int, "x")
+
+
+async def test_cancelling_does_not_wait_for_a_dedicated_thread() -> None:
+    release, before = threading.Event(), set(threading.enumerate())
+    with pytest.raises(TimeoutError):
+        async with asyncio.timeout(0):
+            await DedicatedOffload().run(release.wait)
+    (thread,) = set(threading.enumerate()) - before
+    release.set()
+    thread.join()
+
+
+async def test_credentials_are_renewed_while_a_programs_work_occupies_all_threads(tmp_path: Path) -> None:
+    async def respond(exchange: Exchange) -> None:
+        await exchange.answer(200 if exchange.target.startswith("/new/") else 401, b"{}")
+
+    file, release = tmp_path / "kubeconfig", threading.Event()
+    async with serving(respond) as wire:
+        write_kubeconfig(file, kubeconfig(f"{wire.url}/old"))
+        async with open_manager("busy", kubeconfig=str(file)) as manager, asyncio.TaskGroup() as work:
+            for _ in range(20):
+                work.create_task(manager.context.offload.run(release.wait))
+            await asyncio.sleep(0)
+            write_kubeconfig(file, kubeconfig(f"{wire.url}/new"))
+            try:
+                async with asyncio.timeout(10):
+                    assert await manager.context.client.raw("GET", "/version") == b"{}"
+            finally:
+                release.set()
