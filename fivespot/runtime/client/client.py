@@ -15,7 +15,7 @@ from fivespot.runtime.objects import Head, Key, Object, Patch, Resource, Write, 
 from fivespot.runtime.telemetry import NULL_TRACER, Tracer
 
 from .reader import REQUEST_LIMITS, WATCH_LIMITS, Reader
-from .requests import delete_request, demanded_version, encode_body, json_headers, update_request
+from .requests import create_request, delete_request, demanded_version, encode_body, json_headers, update_request
 from .responses import Propagation, WriteObserver, decode_object, decode_status, is_kind, is_removed
 from .retry import Repeat, RetryPolicy
 from .sender import Sender
@@ -157,22 +157,21 @@ class Client(Reader):
         :raises ValueError: a namespaced object without a namespace, or a body without metadata.
         """
         raw, key = encode_body(body)
-        where = (namespace or key.namespace) if resource.namespaced else ""
-        description = f"create {resource.qualified} {Key(where, key.name)}"
-        if resource.namespaced and not where:
-            raise ValueError(f"{description}: no namespace given")
         query = self._write_query(field_manager, dry_run)
-        request = Request(
-            "POST",
-            resource.collection_path(where or None),
-            self._request_limits,
-            {**query, "fieldValidation": "Strict"} if strict else query,
-            json_headers(content_type=_JSON),
-            raw,
-            description,
-        )
+        if strict:
+            query["fieldValidation"] = "Strict"
+        request = create_request(resource, Key(namespace or key.namespace, key.name), self._request_limits, raw, query)
         write = Write(current_writer.get(), demanded=0)
         return await self._send_write(resource, None, request, Repeat.UNSENT, write, dry_run=dry_run)
+
+    async def submit(self, resource: Resource, key: Key, body: Mapping[str, Any]) -> None:
+        """Create an object that this process never reads, such as an Event; raises as :meth:`create` does.
+
+        The response is not decoded, and observers are not called.
+        """
+        query = self._write_query(None, dry_run=False)
+        request = create_request(resource, key, self._request_limits, msgspec.json.encode(body), query)
+        await self._sender.send(request, Repeat.UNSENT)
 
     async def replace(
         self,

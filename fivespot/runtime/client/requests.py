@@ -14,6 +14,7 @@ from .responses import Propagation
 from .transport import Limits, Request
 
 __all__ = [
+    "create_request",
     "delete_request",
     "demanded_version",
     "encode_body",
@@ -168,6 +169,18 @@ def watch_request(
         json_headers(_METADATA if metadata_only else ""),
         description=f"watch {resource.qualified}{_where(namespace)}",
     )
+
+
+def create_request(resource: Resource, key: Key, limits: Limits, body: bytes, query: Mapping[str, str]) -> Request:
+    """Build the POST of one object.
+
+    :raises ValueError: a namespaced object without a namespace.
+    """
+    description = f"create {resource.qualified} {key if resource.namespaced else key.name}"
+    if resource.namespaced and not key.namespace:
+        raise ValueError(f"{description}: no namespace given")
+    path = resource.collection_path(key.namespace)
+    return Request("POST", path, limits, query, json_headers(content_type=_JSON), body, description)
 
 
 def update_request(

@@ -49,7 +49,7 @@ _log = structlog.get_logger(__name__)
 class EventWriter(Protocol):
     """The two client verbs that the recorder uses."""
 
-    async def create(self, resource: Resource, body: dict[str, Any], *, namespace: str | None = None) -> Object: ...
+    async def submit(self, resource: Resource, key: Key, body: dict[str, Any]) -> None: ...
 
     async def patch(self, resource: Resource, key: Key, patch: Patch) -> Object: ...
 
@@ -195,12 +195,11 @@ class EventRecorder:
     async def _send(self, record: EventRecord) -> None:
         if self._client is None:
             return
+        key = Key(record.namespace, record.name)
         if record.written:
-            patch = merge_patch({"series": record.series()})
-            await self._client.patch(EVENTS, Key(record.namespace, record.name), patch)
+            await self._client.patch(EVENTS, key, merge_patch({"series": record.series()}))
         else:
-            body = record.body(self._controller, self._instance)
-            await self._client.create(EVENTS, body, namespace=record.namespace)
+            await self._client.submit(EVENTS, key, record.body(self._controller, self._instance))
 
     def _log_only(self, event: Fresh, outcome: Correlation) -> None:
         at = self._clock.monotonic()

@@ -222,6 +222,14 @@ async def test_create_posts_to_the_namespace_of_the_object() -> None:
     assert setup.writes.told == [("wrote", "Machine", WEB, 7)]
 
 
+async def test_submit_creates_an_object_and_keeps_nothing_of_the_response() -> None:
+    setup = Setup(answer({"metadata": "unreadable"}, 201))
+    await setup.client.submit(MACHINES, WEB, machine())
+    path = "/apis/cluster.x-k8s.io/v1beta2/namespaces/prod/machines"
+    assert setup.sent == ("POST", path, {"fieldManager": "tests"}, machine())
+    assert setup.writes.told == []
+
+
 async def test_create_takes_bytes_and_cluster_scoped_objects() -> None:
     node = {"metadata": {"name": "n1", "uid": "u", "resourceVersion": "1"}}
     setup = Setup(answer(node, 201))

@@ -46,12 +46,11 @@ class FakeServer:
             raise error
         return Object.parse(b'{"metadata":{"name":"e","uid":"u","resourceVersion":"1"}}')
 
-    async def create(self, resource: Resource, body: dict[str, Any], *, namespace: str | None = None) -> Object:
+    async def submit(self, resource: Resource, key: Key, body: dict[str, Any]) -> None:
         assert resource.plural == "events"
-        assert namespace == body["metadata"]["namespace"]
-        answer = await self._answer()
+        assert key == Key(body["metadata"]["namespace"], body["metadata"]["name"])
+        await self._answer()
         self.creates.append(body)
-        return answer
 
     async def patch(self, resource: Resource, key: Key, patch: Patch) -> Object:
         answer = await self._answer()
