@@ -1,4 +1,4 @@
-"""An event loop that reads responses and sends requests in batches while many are under way.
+"""An event loop that reads responses and sends requests in batches while many are in flight.
 
 A process that wakes for each message runs on cold processor caches and pays for a turn of the loop every time. As
 network cards moderate their interrupts, this loop keeps its wake-ups a little apart during a burst. Each wake-up
@@ -29,23 +29,23 @@ _WEIGHT: Final = 0.125
 class RequestLoad:
     """The requests of one event loop, watches excepted.
 
-    :ivar under_way: requests that wait for their response.
+    :ivar in_flight: requests that wait for their response.
     :ivar unsent: functions that send a request at the end of the current batch.
     """
 
     def __init__(self) -> None:
-        self.under_way = 0
+        self.in_flight = 0
         self.unsent: list[Callable[[], None]] = []
         self._interval = 0.0
 
-    def answered(self, seconds: float) -> None:
+    def observe(self, seconds: float) -> None:
         """Note a response time."""
         self._interval += _WEIGHT * (min(_SHARE * seconds, _LONGEST) - self._interval)
 
     @property
     def interval(self) -> float:
         """Seconds to keep between two wake-ups; 0 outside of a burst."""
-        return self._interval if self.under_way >= _BURST else 0.0
+        return self._interval if self.in_flight >= _BURST else 0.0
 
 
 class _BatchSelector(selectors.DefaultSelector):

@@ -30,13 +30,12 @@ from .transport import ByteStream, Limits, Request, Response
 __all__ = ["HttpTransport"]
 
 _READS: Final = frozenset({"GET", "HEAD"})
-_PATIENCE: Final = 4.0
-"""Seconds that a read waits on a connection that may have died while it was idle, before the server is asked on a new
-one whether it is there."""
+_PROBE_AFTER: Final = 4.0
+"""Seconds that a read waits on a reused connection before the server is probed on a new one."""
 _SLOW_SECONDS: Final = 300.0
-"""Seconds for which a read that took longer is remembered."""
-_DOUBT: Final = 1.0
-"""Seconds without an answer after which a request that its caller gave up says something about the connection."""
+"""Seconds for which a slow read delays later probes."""
+_SUSPECT_AFTER: Final = 1.0
+"""Seconds of silence after which a cancelled request makes its connection suspect."""
 _PROBE: Final = Request("GET", "/version", Limits(connect=10, read=35, total=60), description="GET /version")
 
 _TARGET: Final = re.compile(r"[!-~]+")
@@ -49,35 +48,35 @@ class HttpTransport:
     Redirects are not followed and cookies not kept. A request that is answered 401 is sent once more if the
     credentials have changed in the meantime: an unauthenticated request is refused before anything is done.
 
-    A connection that died while it was idle looks like a slow server. When a read gets no answer within 4 seconds on a
-    connection that was idle, the server is asked for its version on a new one. If that is answered first, the read is
-    sent once more, with its whole limit, and all idle connections are dropped. If the read is answered first, the
-    server is slow, and later reads wait longer before they ask.
+    A connection that died while it was idle looks like a slow server. When a read gets no response within 4 seconds on
+    a reused connection, the server is probed with ``GET /version`` on a new one. If the probe returns first, the read
+    is sent again with its full time limit, and all idle connections are dropped. If the read returns first, the server
+    is slow, and later reads wait longer before they probe.
 
-    A request whose caller is cancelled, or whose limit passes, takes its connection with it, and what the kernel has
-    not taken of it by then is never sent.
+    A request that is cancelled or times out aborts its connection; bytes that the kernel has not accepted by then are
+    never sent.
 
     :param user_agent: names this program to the server; API priority and audit logs show it.
-    :param compress: let the server compress large answers: worth its CPU time over slow links only.
+    :param compress: let the server compress large responses: worth its CPU time over slow links only.
     """
 
     def __init__(self, credentials: Credentials, *, user_agent: str, compress: bool = False) -> None:
         self._credentials = credentials
         encoding = "gzip" if compress else "identity"
-        self._common = f"User-Agent: {_checked(user_agent)}\r\nAccept-Encoding: {encoding}\r\n"
+        self._common = f"User-Agent: {_header_value(user_agent)}\r\nAccept-Encoding: {encoding}\r\n"
         self._pool = Pool()
         self._closed = False
-        self._patience = _PATIENCE
-        self._patient_until = 0.0
-        self._asking = asyncio.Lock()
+        self._probe_after = _PROBE_AFTER
+        self._slow_until = 0.0
+        self._probe_lock = asyncio.Lock()
         self._prepared: tuple[Access, Route, str, str] | None = None
 
     async def request(self, request: Request) -> Response:
         try:
             access = await self._access()
-            response = await self._whole(request, access)
+            response = await self._round_trip(request, access)
             if response.status == 401 and await self._credentials.refused(access):
-                response = await self._whole(request, await self._access())
+                response = await self._round_trip(request, await self._access())
         except TransportError:
             if request.permit is not None:
                 # An ended permit may be the reason why nothing was sent, or why the connection was closed.
@@ -88,7 +87,7 @@ class HttpTransport:
     async def stream(self, request: Request) -> ByteStream:
         access = await self._access()
         stream = await self._stream(request, access)
-        if stream.status == 401 and await self._renewed(stream, access):
+        if stream.status == 401 and await self._reauthenticate(stream, access):
             stream = await self._stream(request, await self._access())
         return stream
 
@@ -103,7 +102,7 @@ class HttpTransport:
         except ConfigError as error:
             raise ConnectError(str(error)) from error
 
-    async def _renewed(self, stream: _HttpStream, access: Access) -> bool:
+    async def _reauthenticate(self, stream: _HttpStream, access: Access) -> bool:
         renewed = False
         try:
             renewed = await self._credentials.refused(access)
@@ -114,56 +113,56 @@ class HttpTransport:
             await stream.close()
         return renewed
 
-    async def _whole(self, request: Request, access: Access) -> Response:
+    async def _round_trip(self, request: Request, access: Access) -> Response:
         route, connection = await self._send(request, access)
         load = request_load()
-        load.under_way += 1
+        load.in_flight += 1
         try:
-            status, headers, body = await connection.whole()
+            status, headers, body = await connection.read_response()
         except BaseException as error:
-            self._gave_up(connection, error)
+            self._abandon(connection, error)
             raise
         finally:
-            load.under_way -= 1
-        load.answered(connection.answered_after)
-        if connection.answered_after > self._patience and request.method in _READS:
-            self._learn(connection.answered_after)
-        self._pool.give_back(route, connection)
+            load.in_flight -= 1
+        load.observe(connection.response_time)
+        if connection.response_time > self._probe_after and request.method in _READS:
+            self._note_slow_read(connection.response_time)
+        self._pool.release(route, connection)
         return Response(status, headers, body)
 
     async def _stream(self, request: Request, access: Access) -> _HttpStream:
         route, connection = await self._send(request, access)
         try:
-            status, headers = await connection.opened()
+            status, headers = await connection.read_head()
         except BaseException as error:
-            self._gave_up(connection, error)
+            self._abandon(connection, error)
             raise
         return _HttpStream(status, headers, access.server, route, connection, self._pool, request.limits.size)
 
-    def _gave_up(self, connection: Http1Connection, error: BaseException) -> None:
-        """A request ended without its whole answer."""
+    def _abandon(self, connection: Http1Connection, error: BaseException) -> None:
+        """Abort the connection of a request that ended without a complete response."""
         silent = connection.silent_for
         connection.abort()
-        if isinstance(error, DeadlineError) or (not isinstance(error, TransportError) and silent >= _DOUBT):
-            self._pool.doubt(connection)
+        if isinstance(error, DeadlineError) or (not isinstance(error, TransportError) and silent >= _SUSPECT_AFTER):
+            self._pool.mark_suspect(connection)
 
     async def _send(self, request: Request, access: Access) -> tuple[Route, Http1Connection]:
-        """Send a request by an idle connection or a new one. A read on an idle one has its answer on the way then."""
+        """Send a request on an idle or a new connection. A read is sent again if the idle one turns out to be dead."""
         route, head = self._head(request, access)
         limits = request.limits
-        connection = self._pool.take(route)
+        connection = self._pool.acquire(route)
         if connection is not None:
-            _hand_over(connection, head, request)
-            if request.method not in _READS or await self._answers(connection, route, access):
+            _write_request(connection, head, request)
+            if request.method not in _READS or await self._is_alive(connection, route, access):
                 return route, connection
-            # The one that the server was asked over is idle now.
-            connection = self._pool.take(route)
+            # The probe's connection is idle now.
+            connection = self._pool.acquire(route)
         if connection is None:
-            connection = await self._opened(route, limits)
-        _hand_over(connection, head, request)
+            connection = await self._connect(route, limits)
+        _write_request(connection, head, request)
         return route, connection
 
-    async def _opened(self, route: Route, limits: Limits) -> Http1Connection:
+    async def _connect(self, route: Route, limits: Limits) -> Http1Connection:
         connection = await self._pool.open(route, limits.connect)
         try:
             self._check_open()
@@ -186,7 +185,7 @@ class HttpTransport:
             route = replace(route, permit=request.permit)
         target = prefix + request.path
         if request.query:
-            target += _encoded(tuple(request.query.items()))
+            target += _query_string(tuple(request.query.items()))
         if not _TARGET.fullmatch(target):
             raise ConnectError(f"{request.description or request.method}: the path cannot be sent: {target[:200]!r}")
         fields = _fields(tuple(request.headers.items()))
@@ -195,7 +194,7 @@ class HttpTransport:
         return route, f"{request.method} {target} HTTP/1.1\r\n{fixed}{fields}\r\n".encode("utf-8", "surrogateescape")
 
     def _prepare(self, access: Access) -> tuple[Access, Route, str, str]:
-        """All that requests of one access have in common."""
+        """Return the route, the path prefix and the header lines that all requests with this access share."""
         url = urlsplit(access.server)
         prefix = url.path.rstrip("/")
         fixed = f"Host: {url.netloc.rpartition('@')[2]}\r\n{self._common}"
@@ -203,65 +202,65 @@ class HttpTransport:
             prefix = f"http://{url.netloc.rpartition('@')[2]}{prefix}"
             fixed += proxy_authorization(urlsplit(access.proxy))
         if access.authorization:
-            fixed += f"Authorization: {_checked(access.authorization)}\r\n"
-        fixed += "".join(f"{name}: {_checked(value)}\r\n" for name, value in access.impersonation)
+            fixed += f"Authorization: {_header_value(access.authorization)}\r\n"
+        fixed += "".join(f"{name}: {_header_value(value)}\r\n" for name, value in access.impersonation)
         return access, route_of(access), prefix, fixed
 
     # Connections that may be dead --------------------------------------------------------------------------------
 
-    async def _answers(self, connection: Http1Connection, route: Route, access: Access) -> bool:
-        """Wait for the answer on a connection that was idle; False: it is dead, and has been dropped."""
-        if self._patience > _PATIENCE and asyncio.get_running_loop().time() > self._patient_until:
-            self._patience = _PATIENCE
+    async def _is_alive(self, connection: Http1Connection, route: Route, access: Access) -> bool:
+        """Wait for the response head on a reused connection; False if the connection is dead and was aborted."""
+        if self._probe_after > _PROBE_AFTER and asyncio.get_running_loop().time() > self._slow_until:
+            self._probe_after = _PROBE_AFTER
         try:
-            if await connection.opened_within(self._patience):
+            if await connection.head_arrives_within(self._probe_after):
                 return True
-            async with self._asking:
-                # Somebody else may have found out in the meantime.
-                if not self._pool.trusts(connection):
+            async with self._probe_lock:
+                # Another request's probe may have finished in the meantime.
+                if not self._pool.is_trusted(connection):
                     connection.abort()
                     return False
-                if await connection.opened_within(max(0.0, self._patience - connection.silent_for)):
+                if await connection.head_arrives_within(max(0.0, self._probe_after - connection.silent_for)):
                     return True
-                return await self._asked(connection, route, access)
+                return await self._race_probe(connection, route, access)
         except TransportError:
-            # The caller meets it again, and decides what it means.
+            # The error is raised again when the caller reads the response.
             return True
         except BaseException as error:
-            self._gave_up(connection, error)
+            self._abandon(connection, error)
             raise
 
-    async def _asked(self, connection: Http1Connection, route: Route, access: Access) -> bool:
+    async def _race_probe(self, connection: Http1Connection, route: Route, access: Access) -> bool:
         async with asyncio.TaskGroup() as tasks:
             probe = tasks.create_task(self._probe(route, access))
-            answer = tasks.create_task(_head_of(connection))
-            await asyncio.wait({probe, answer}, return_when=asyncio.FIRST_COMPLETED)
+            head = tasks.create_task(_wait_for_head(connection))
+            await asyncio.wait({probe, head}, return_when=asyncio.FIRST_COMPLETED)
             alive = probe.result() if probe.done() else None
             probe.cancel()
-            answer.cancel()
+            head.cancel()
         dead = alive is not None and not connection.has_head
         if dead:
-            self._pool.doubt(connection)
+            self._pool.mark_suspect(connection)
             connection.abort()
         if alive is not None:
-            self._pool.give_back(route, alive, proven=True)
+            self._pool.release(route, alive, proven=True)
         return not dead
 
-    def _learn(self, seconds: float) -> None:
-        """A read took so long, so a later one may as well: ask later whether the server is there, for some time."""
-        self._patience = 2 * seconds
-        self._patient_until = asyncio.get_running_loop().time() + _SLOW_SECONDS
+    def _note_slow_read(self, seconds: float) -> None:
+        """Delay probes for a while: the server is slow, not unreachable."""
+        self._probe_after = 2 * seconds
+        self._slow_until = asyncio.get_running_loop().time() + _SLOW_SECONDS
 
     async def _probe(self, route: Route, access: Access) -> Http1Connection | None:
-        """A new connection over which the server has answered something."""
+        """Return a new connection on which the server has responded; None if it does not."""
         try:
-            connection = await self._opened(route, _PROBE.limits)
+            connection = await self._connect(route, _PROBE.limits)
         except TransportError:
             return None
         try:
             _, head = self._head(_PROBE, access)
             connection.send(head, None, _PROBE.limits, head_only=False)
-            await connection.whole()
+            await connection.read_response()
         except BaseException as error:
             connection.abort()
             if isinstance(error, TransportError):
@@ -270,7 +269,7 @@ class HttpTransport:
         return connection
 
 
-def _hand_over(connection: Http1Connection, head: bytes, request: Request) -> None:
+def _write_request(connection: Http1Connection, head: bytes, request: Request) -> None:
     """Write a request whose permit, if it has one, is valid in this very step."""
     if request.permit is not None:
         try:
@@ -281,31 +280,31 @@ def _hand_over(connection: Http1Connection, head: bytes, request: Request) -> No
     connection.send(head, request.body, request.limits, head_only=request.method == "HEAD")
 
 
-async def _head_of(connection: Http1Connection) -> None:
+async def _wait_for_head(connection: Http1Connection) -> None:
     with contextlib.suppress(TransportError):
-        await connection.opened_within(None)
+        await connection.head_arrives_within(None)
 
 
 @lru_cache(maxsize=256)
-def _encoded(query: tuple[tuple[str, str], ...]) -> str:
-    # All writes of a client have the same.
+def _query_string(query: tuple[tuple[str, str], ...]) -> str:
+    # Cached, because all writes of a client have the same query.
     return "?" + urlencode(query)
 
 
 @lru_cache(maxsize=32)
 def _fields(headers: tuple[tuple[str, str], ...]) -> str:
-    return "".join(f"{name}: {_checked(value)}\r\n" for name, value in headers)
+    return "".join(f"{name}: {_header_value(value)}\r\n" for name, value in headers)
 
 
-def _checked(value: str) -> str:
-    """A header value that cannot end its line (RFC 9110 5.5)."""
+def _header_value(value: str) -> str:
+    """Return a header value, unless it has a character that could end the line (RFC 9110 5.5)."""
     if not _VALUE.fullmatch(value):
         raise ConnectError("a header value holds a control character")
     return value
 
 
 class _HttpStream(LineStream):
-    """The answer of one request."""
+    """A streamed response."""
 
     def __init__(
         self,
@@ -317,7 +316,7 @@ class _HttpStream(LineStream):
         pool: Pool,
         longest: int,
     ) -> None:
-        super().__init__(server, measured=connection.measured, longest=longest)
+        super().__init__(server, has_length=connection.has_length, longest=longest)
         self.status = status
         self.headers = headers
         self._route = route
@@ -337,9 +336,9 @@ class _HttpStream(LineStream):
         try:
             data = await self._connection.read()
         except DeadlineError:
-            self._pool.doubt(self._connection)
+            self._pool.mark_suspect(self._connection)
             raise
         if not data and not self._returned:
             self._returned = True
-            self._pool.give_back(self._route, self._connection)
+            self._pool.release(self._route, self._connection)
         return data

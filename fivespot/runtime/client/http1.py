@@ -1,8 +1,8 @@
 """One HTTP/1.1 connection: TLS, flow control and time limits, for one request at a time.
 
 TLS runs over memory buffers instead of through asyncio's own TLS transport. That transport keeps 256 KiB for every
-connection, and it holds encrypted requests back in buffers of its own, so that nobody can tell whether a request that
-is cancelled has left the process. Here all connections of a loop share one receive buffer, and :meth:`abort` drops
+connection, and it holds encrypted requests back in buffers of its own, so that it is unknown whether a cancelled
+request has left the process. Here all connections of a loop share one receive buffer, and :meth:`abort` drops
 whatever the kernel has not taken yet.
 """
 
@@ -49,8 +49,8 @@ class Http1Connection(asyncio.BufferedProtocol):
 
     :param server: the URL of the server, for errors.
     :ivar reusable: the response was read to its end, and both sides keep the connection open.
-    :ivar answered: the head of a response has arrived, once at least.
-    :ivar answered_after: seconds from the last request to the head of its response.
+    :ivar has_responded: the head of a response has arrived at least once.
+    :ivar response_time: seconds from the last request to the head of its response.
     """
 
     def __init__(
@@ -69,15 +69,15 @@ class Http1Connection(asyncio.BufferedProtocol):
         self._failure: TransportError | None = None
         self._end_of_input = False
         self.lost = False
-        self.answered = False
+        self.has_responded = False
         self.idle_since = 0.0
-        self.answered_after = 0.0
-        # The exchange under way.
+        self.response_time = 0.0
+        # The current request.
         self._active = False
         self._whole = False
         self._waiter: asyncio.Future[None] | None = None
         self._timer: asyncio.TimerHandle | None = None
-        self._heard = self._sent = self._timer_due = 0.0
+        self._last_activity = self._sent = self._timer_due = 0.0
         self._read_limit = 0.0
         self._size_limit = 0
         self._ends_at = math.inf
@@ -91,7 +91,7 @@ class Http1Connection(asyncio.BufferedProtocol):
 
     def connection_lost(self, error: Exception | None) -> None:
         self.lost = self._closed = True
-        self._fail_exchange(_why(error))
+        self._fail_exchange(_close_reason(error))
         self._transport = None
         # The error of a failed request keeps the connection in a cycle, which is collected rarely.
         self._tls = TlsLayers()
@@ -105,22 +105,22 @@ class Http1Connection(asyncio.BufferedProtocol):
     async def start_tls(self, context: ssl.SSLContext, server_name: str) -> None:
         """Encrypt what follows; a second call encrypts inside the first, as behind an HTTPS proxy.
 
-        :raises ConnectError: the handshake failed; says why.
+        :raises ConnectError: the handshake failed.
         """
         self._tls.add(context, server_name)
         self._handshake = self._loop.create_future()
         try:
-            self._shake_hands()
+            self._continue_handshake()
             await self._handshake
         finally:
             self._handshake = None
 
     async def tunnel(self, head: bytes, *, read: float) -> int:
-        """Ask a proxy for a tunnel (CONNECT, RFC 9110 9.3.6); the status of its answer."""
+        """Ask a proxy for a tunnel (CONNECT, RFC 9110 9.3.6), and return the status of its response."""
         self.send(head, None, Limits(connect=read, read=read, total=None), head_only=True)
-        status, _ = await self.opened()
+        status, _ = await self.read_head()
         self._active = False
-        # An answer to CONNECT has no body, which the parser cannot know.
+        # A response to CONNECT has no body, which the parser cannot know.
         self._response.close()
         self._response = ResponseParser()
         return status
@@ -131,8 +131,8 @@ class Http1Connection(asyncio.BufferedProtocol):
         if self._transport is not None:
             self._transport.abort()
 
-    def farewell(self) -> None:
-        """Close an idle connection: tell the other side, and wait for nothing."""
+    def close(self) -> None:
+        """Close an idle connection with a TLS close_notify, without waiting for the peer's."""
         if self._transport is None or self._closed:
             return
         self._closed = True
@@ -145,13 +145,13 @@ class Http1Connection(asyncio.BufferedProtocol):
     # One exchange ------------------------------------------------------------------------------------------------
 
     def send(self, head: bytes, body: bytes | None, limits: Limits, *, head_only: bool) -> None:
-        """Send a request. Followed by :meth:`whole`, or by :meth:`opened` and :meth:`read`.
+        """Send a request. Followed by :meth:`read_response`, or by :meth:`read_head` and :meth:`read`.
 
         :param head_only: the response has no body (HEAD).
         """
         self._active, self._whole, self._failure = True, False, None
         self._response.expect(limits.size, head_only=head_only)
-        self._heard = self._sent = self._now()
+        self._last_activity = self._sent = self._now()
         self._read_limit, self._size_limit = limits.read, limits.size
         self._ends_at = math.inf if limits.total is None else self._sent + limits.total
         if self._closed or self._transport is None:
@@ -171,18 +171,18 @@ class Http1Connection(asyncio.BufferedProtocol):
             data = b"".join([self._tls.encrypt(data[at : at + _SLICE]) for at in range(0, len(data), _SLICE)])
         self._transport.write(data)
 
-    async def opened(self) -> tuple[int, dict[str, str]]:
+    async def read_head(self) -> tuple[int, dict[str, str]]:
         """Wait for the head of the response: its status and headers, whose names are in lower case."""
         while not self.has_head:
             await self._progress()
         return self._response.status, self._response.headers
 
-    async def opened_within(self, seconds: float | None) -> bool:
+    async def head_arrives_within(self, seconds: float | None) -> bool:
         """Whether the head of the response arrives in time. The exchange goes on in any case."""
         if not self.has_head:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(seconds):
-                    await self.opened()
+                    await self.read_head()
         return self.has_head
 
     @property
@@ -193,14 +193,14 @@ class Http1Connection(asyncio.BufferedProtocol):
     @property
     def silent_for(self) -> float:
         """Seconds since the request was sent or something of its response arrived."""
-        return self._now() - self._heard
+        return self._now() - self._last_activity
 
     @property
-    def measured(self) -> bool:
+    def has_length(self) -> bool:
         """Whether the response announced its length."""
         return "content-length" in self._response.headers
 
-    async def whole(self) -> tuple[int, dict[str, str], bytes]:
+    async def read_response(self) -> tuple[int, dict[str, str], bytes]:
         """Wait for the whole response."""
         self._whole, response = True, self._response
         if self._paused:
@@ -231,7 +231,7 @@ class Http1Connection(asyncio.BufferedProtocol):
     def _resume(self) -> None:
         self._paused = False
         # The pause does not count as the server's silence.
-        self._heard = self._now()
+        self._last_activity = self._now()
         if self._transport is not None:
             self._transport.resume_reading()
 
@@ -245,9 +245,9 @@ class Http1Connection(asyncio.BufferedProtocol):
     def _finish(self) -> None:
         if not self._active:
             return
-        self._active, self.idle_since = False, self._heard
+        self._active, self.idle_since = False, self._last_activity
         if not self._response.keep_alive:
-            self.farewell()
+            self.close()
 
     def _wake(self) -> None:
         if self._waiter is not None and not self._waiter.done():
@@ -275,7 +275,7 @@ class Http1Connection(asyncio.BufferedProtocol):
 
     def _arm(self) -> None:
         # A timer that fires too early is armed again, so one timer serves all requests of a busy connection.
-        due = min(self._heard + self._read_limit, self._ends_at)
+        due = min(self._last_activity + self._read_limit, self._ends_at)
         if self._timer is None or due < self._timer_due:
             self._disarm()
             self._timer, self._timer_due = self._loop.call_at(due, self._on_timer), due
@@ -294,15 +294,15 @@ class Http1Connection(asyncio.BufferedProtocol):
             self._expire()
         elif self._paused:
             # The reader is slow, not the server.
-            self._heard = now
+            self._last_activity = now
             self._arm()
-        elif now >= self._heard + self._read_limit:
+        elif now >= self._last_activity + self._read_limit:
             self._expire()
         else:
             self._arm()
 
     def _expire(self) -> None:
-        what = "the answer came too slowly" if self.has_head else "no answer within the limit"
+        what = "the response came too slowly" if self.has_head else "no response within the limit"
         self._fail(DeadlineError(f"{self._server}: {what}"))
 
     # Bytes to and from the socket --------------------------------------------------------------------------------
@@ -317,7 +317,7 @@ class Http1Connection(asyncio.BufferedProtocol):
         return self._buffer
 
     def buffer_updated(self, nbytes: int) -> None:
-        self._heard = self._now()
+        self._last_activity = self._now()
         data = self._buffer[:nbytes]
         if not self._tls:
             self._feed(data)
@@ -327,7 +327,7 @@ class Http1Connection(asyncio.BufferedProtocol):
                 return
             self._tls.receive(data[at : at + _SLICE])
             if self._handshake is not None and not self._handshake.done():
-                self._shake_hands()
+                self._continue_handshake()
             if self._handshake is None or self._handshake.done():
                 self._decrypt()
 
@@ -341,11 +341,11 @@ class Http1Connection(asyncio.BufferedProtocol):
             self._feed(None)
         return False
 
-    def _shake_hands(self) -> None:
+    def _continue_handshake(self) -> None:
         handshake = self._handshake
         assert handshake is not None
         try:
-            complete = self._tls.shake_hands()
+            complete = self._tls.do_handshake()
         except (ssl.SSLError, ValueError) as error:
             self._flush()
             failure = ConnectError(f"cannot reach {self._server}: {error}")
@@ -378,7 +378,7 @@ class Http1Connection(asyncio.BufferedProtocol):
     def _feed(self, data: bytes | memoryview | None) -> None:
         """Parse received bytes; None is the orderly end of the input."""
         if not self._active:
-            # Nobody asked. A server that ends an idle connection may say why (408), which is no answer to anything.
+            # Unsolicited data, such as the 408 with which a server closes an idle connection.
             self.abort()
             return
         response = self._response
@@ -391,7 +391,7 @@ class Http1Connection(asyncio.BufferedProtocol):
         except MalformedResponseError as error:
             self._fail(self._broken(str(error)))
         if response.status and not had_head:
-            self.answered, self.answered_after = True, self._heard - self._sent
+            self.has_responded, self.response_time = True, self._last_activity - self._sent
         if response.complete:
             self._wake()
         elif not self._whole:
@@ -403,15 +403,15 @@ class Http1Connection(asyncio.BufferedProtocol):
             self._fail(self._too_long())
 
     def _too_long(self) -> TransportError:
-        return self._broken(f"the answer is longer than {self._size_limit} bytes")
+        return self._broken(f"the response is longer than {self._size_limit} bytes")
 
     def _broken(self, reason: str) -> TransportError:
         if self.has_head:
-            return BrokenStreamError(f"{self._server}: the connection ended in the middle of the answer: {reason}")
-        return TransportError(f"{self._server}: the connection ended before the answer: {reason}")
+            return BrokenStreamError(f"{self._server}: the connection ended in the middle of the response: {reason}")
+        return TransportError(f"{self._server}: the connection ended before the response: {reason}")
 
 
-def _why(error: Exception | None) -> str:
+def _close_reason(error: Exception | None) -> str:
     if error is None:
         return "the server closed the connection"
     if isinstance(error, OSError) and error.strerror:

@@ -64,13 +64,13 @@ class LineStream:
     each of which would pay for another call.
 
     :param server: URL of the server, for errors.
-    :param measured: the response announced its length; only then may it end without a newline.
+    :param has_length: the response announced its length; only then may it end without a newline.
     :param longest: bytes of the longest line.
     """
 
-    def __init__(self, server: str, *, measured: bool, longest: int) -> None:
+    def __init__(self, server: str, *, has_length: bool, longest: int) -> None:
         self._server = server
-        self._measured = measured
+        self._has_length = has_length
         self._longest = longest
         self._lines = LineSplitter()
         self._ended = False
@@ -90,7 +90,7 @@ class LineStream:
                 continue
             self._ended = True
             if self._lines.unfinished:
-                if not self._measured:
+                if not self._has_length:
                     raise BrokenStreamError(f"{self._server}: the response ended in the middle of a line")
                 return self._lines.take_rest()
 

@@ -1,4 +1,4 @@
-"""Connections to one API server: opened through proxies, kept while idle, and given up together."""
+"""The connection pool of one API server, with proxies, keep-alive and the eviction of suspect connections."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from .auth import Access
 from .http1 import Http1Connection, ReceiveBuffer
 from .transport import SendPermit
 
-__all__ = ["Pool", "Route", "proxy_authorization", "route_of", "watched_socket"]
+__all__ = ["Pool", "Route", "keepalive_socket", "proxy_authorization", "route_of"]
 
 _KEEPALIVE_SECONDS: Final = 30.0
 """Seconds for which an idle connection is kept: well below the 90 s after which kube-apiserver closes one, because a
@@ -30,13 +30,13 @@ request sent at that moment is lost, and a patch or create then must not be repe
 _DEAD_SECONDS: Final = 15
 """Seconds without an acknowledgement after which the kernel gives a connection up (TCP keep-alive and user timeout)."""
 _NEXT_ADDRESS_SECONDS: Final = 0.25
-"""Before the next address of a name is tried beside the first one (RFC 8305, Connection Attempt Delay)."""
+"""Seconds before the next address of a host is tried in parallel (RFC 8305, Connection Attempt Delay)."""
 _CLOSE_SECONDS: Final = 1.0
 """Seconds for which closing waits for connections to end; a server that has gone must not delay it."""
 
 
 class Route(msgspec.Struct, frozen=True):
-    """The way to a server. Connections are shared by requests of an equal route.
+    """The key of the pool: requests with equal routes share connections.
 
     :param permit: checked before everything that is sent; its connections are dropped when it ends.
     """
@@ -53,7 +53,7 @@ class Route(msgspec.Struct, frozen=True):
 
 
 def route_of(access: Access) -> Route:
-    """The route that an access asks for."""
+    """Return the route for an access."""
     tls = access.tls
     if tls is None and access.server.startswith("https:"):
         tls = _system_trust()
@@ -68,8 +68,8 @@ def _system_trust() -> ssl.SSLContext:
 class Pool:
     """Connections to one server.
 
-    A connection may die silently: something on the way swallows what is sent and acknowledges it. What killed one has
-    mostly killed its neighbours, so :meth:`doubt` drops all idle ones and keeps those in use from becoming idle again.
+    A connection may die silently, when a middlebox acknowledges its data and discards it. That usually affects the
+    other connections too, so :meth:`mark_suspect` closes all idle ones and prevents the reuse of those in use.
     """
 
     def __init__(self) -> None:
@@ -86,21 +86,21 @@ class Pool:
         """Connections that are open, idle or not."""
         return len(self._all)
 
-    def take(self, route: Route) -> Http1Connection | None:
-        """An idle connection, the one used last, or None."""
+    def acquire(self, route: Route) -> Http1Connection | None:
+        """Return the most recently used idle connection, or None."""
         for position in range(len(self._idle) - 1, -1, -1):
             known, connection = self._idle[position]
             if known is route or known == route:
                 del self._idle[position]
                 if connection.reusable and connection.silent_for < _KEEPALIVE_SECONDS:
                     return connection
-                connection.farewell()
+                connection.close()
         return None
 
-    def give_back(self, route: Route, connection: Http1Connection, *, proven: bool = False) -> None:
+    def release(self, route: Route, connection: Http1Connection, *, proven: bool = False) -> None:
         """Keep a connection for the next request if it can serve one, else close it.
 
-        :param proven: it has answered when others seemed dead.
+        :param proven: it has just carried a probe, so it is trusted although the others are suspect.
         """
         if proven and connection in self._all:
             self._trusted.add(connection)
@@ -109,24 +109,24 @@ class Pool:
             if self._sweeper is None:
                 self._sweeper = asyncio.get_running_loop().call_later(_KEEPALIVE_SECONDS, self._sweep)
         else:
-            connection.farewell()
+            connection.close()
 
-    def trusts(self, connection: Http1Connection) -> bool:
-        """Whether no connection of its time was found dead."""
+    def is_trusted(self, connection: Http1Connection) -> bool:
+        """Whether no connection was marked as suspect since this one was opened."""
         return connection in self._trusted
 
-    def doubt(self, connection: Http1Connection) -> None:
-        """A connection seems to be dead: nobody gets an idle one of its time any more."""
-        # One that never answered says nothing about others, and the next would be no better.
-        if connection.answered and connection in self._trusted:
+    def mark_suspect(self, connection: Http1Connection) -> None:
+        """Note that a connection seems dead, and stop reusing all that are open now."""
+        # If it never carried a response, the server is at fault, and new connections would not help.
+        if connection.has_responded and connection in self._trusted:
             self._trusted.clear()
             self._drop_idle()
 
     async def open(self, route: Route, limit: float) -> Http1Connection:
-        """A new connection, TLS included.
+        """Open a connection, including its TLS handshake.
 
         :param limit: seconds.
-        :raises ConnectError: says why.
+        :raises ConnectError: the server cannot be reached.
         """
         try:
             async with asyncio.timeout(limit):
@@ -139,10 +139,10 @@ class Pool:
         self._drop_idle()
         self._trusted.clear()
         for connection in self._all:
-            connection.farewell()
+            connection.close()
         if await self._wait_lost():
             return
-        # Nobody takes the farewell.
+        # The peer does not read, so the orderly close cannot finish.
         for connection in list(self._all):
             connection.abort()
         await self._wait_lost()
@@ -160,7 +160,7 @@ class Pool:
         target, proxy = urlsplit(route.server), urlsplit(route.proxy) if route.proxy else None
         first = proxy or target
         try:
-            made = await _connected(first, route.permit)
+            made = await _connect_socket(first, route.permit)
         except OSError as error:
             raise ConnectError(f"cannot reach {route.server}: {_reason(error)}") from error
         loop = asyncio.get_running_loop()
@@ -172,7 +172,7 @@ class Pool:
             if route.permit is not None:
                 self._watch(route.permit, connection)
             if proxy is not None:
-                await _through(connection, proxy, target, route, limit)
+                await _use_proxy(connection, proxy, target, route, limit)
             if route.tls is not None:
                 await connection.start_tls(route.tls, route.tls_server_name or target.hostname or "")
         except OSError as error:
@@ -208,7 +208,7 @@ class Pool:
 
     def _drop_idle(self) -> None:
         for _, connection in self._idle:
-            connection.farewell()
+            connection.close()
         self._idle.clear()
         if self._sweeper is not None:
             self._sweeper.cancel()
@@ -220,7 +220,7 @@ class Pool:
         kept = [(route, connection) for route, connection in self._idle if connection.idle_since > oldest]
         for entry in self._idle:
             if entry not in kept:
-                entry[1].farewell()
+                entry[1].close()
         self._idle = kept
         self._sweeper = None
         if kept:
@@ -228,10 +228,10 @@ class Pool:
             self._sweeper = loop.call_at(due, self._sweep)
 
 
-async def _through(
+async def _use_proxy(
     connection: Http1Connection, proxy: SplitResult, target: SplitResult, route: Route, limit: float
 ) -> None:
-    """Reach the server through a proxy that the connection leads to."""
+    """Prepare a connection to a proxy for requests to the server."""
     if proxy.scheme == "https":
         await connection.start_tls(_system_trust(), proxy.hostname or "")
     if route.tls is None:
@@ -248,20 +248,20 @@ async def _through(
     except ConnectError:
         raise
     except TransportError as error:
-        raise ConnectError(f"cannot reach {route.server}: the proxy gives no answer: {error}") from error
+        raise ConnectError(f"cannot reach {route.server}: the proxy does not respond: {error}") from error
     if not 200 <= status < 300:
         raise ConnectError(f"cannot reach {route.server}: the proxy answers {status}")
 
 
 def proxy_authorization(proxy: SplitResult) -> str:
-    """The header line that a proxy's URL asks for, "" for none (RFC 7617)."""
+    """Return the header line for the credentials in a proxy's URL, "" if it has none (RFC 7617)."""
     if proxy.username is None:
         return ""
     pair = f"{unquote(proxy.username)}:{unquote(proxy.password or '')}"
     return f"Proxy-Authorization: Basic {base64.b64encode(pair.encode()).decode()}\r\n"
 
 
-async def _connected(first: SplitResult, permit: SendPermit | None) -> socket.socket:
+async def _connect_socket(first: SplitResult, permit: SendPermit | None) -> socket.socket:
     loop = asyncio.get_running_loop()
     port = first.port or (443 if first.scheme == "https" else 80)
     try:
@@ -277,7 +277,7 @@ async def _connected(first: SplitResult, permit: SendPermit | None) -> socket.so
         happy_eyeballs_delay=_NEXT_ADDRESS_SECONDS,
         interleave=1,
         loop=loop,
-        socket_factory=partial(watched_socket, permit=permit),
+        socket_factory=partial(keepalive_socket, permit=permit),
     )
 
 
@@ -306,8 +306,8 @@ class _PermitSocket(socket.socket):
             raise ConnectionAbortedError(str(error)) from error
 
 
-def watched_socket(info: tuple[object, ...], permit: SendPermit | None = None) -> socket.socket:
-    """A socket whose death the kernel notices while nobody reads or writes (RFC 1122 keep-alive, RFC 5482)."""
+def keepalive_socket(info: tuple[object, ...], permit: SendPermit | None = None) -> socket.socket:
+    """Create a socket with TCP keep-alive and a user timeout, so that a dead peer is noticed (RFC 1122, RFC 5482)."""
     family, kind, protocol = info[:3]
     made: socket.socket
     if permit is None:
@@ -327,7 +327,7 @@ def watched_socket(info: tuple[object, ...], permit: SendPermit | None = None) -
 def _reason(error: OSError) -> str:
     if isinstance(error, socket.gaierror):
         return error.strerror or str(error)
-    # asyncio puts the address in place of the system's own words; those of a resolver are in no table.
+    # asyncio replaces the system's message with the address.
     if error.errno is not None and error.errno > 0:
         return os.strerror(error.errno)
     return error.strerror or str(error) or type(error).__name__

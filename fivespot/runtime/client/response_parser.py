@@ -62,7 +62,7 @@ class ResponseParser:
             raise MalformedResponseError(str(error)) from None
         if self._head_bytes > HEAD_LIMIT:
             part = "trailer" if self.status else "head"
-            raise MalformedResponseError(f"the {part} of the answer is longer than {HEAD_LIMIT} bytes")
+            raise MalformedResponseError(f"the {part} of the response is longer than {HEAD_LIMIT} bytes")
 
     def feed_eof(self) -> None:
         """Note the orderly end of the connection, which ends a body that has no framing (RFC 9112 6.3).
@@ -90,14 +90,14 @@ class ResponseParser:
 
     def _end_body(self) -> None:
         if self._inflate is not None and not self._inflate.eof:
-            raise MalformedResponseError("the compressed answer was cut")
+            raise MalformedResponseError("the compressed response was cut")
         self.complete = True
 
     # Callbacks of llhttp
 
     def on_message_begin(self) -> None:
         if self.complete:
-            raise MalformedResponseError("a second answer to one request")
+            raise MalformedResponseError("a second response to one request")
         self._fields.clear()
 
     def on_header(self, name: bytes, value: bytes) -> None:
@@ -121,9 +121,9 @@ class ResponseParser:
             try:
                 data = self._inflate.decompress(data, max(1, self._size_limit - self.buffered))
             except zlib.error as error:
-                raise MalformedResponseError(f"the answer cannot be decompressed: {error}") from None
+                raise MalformedResponseError(f"the response cannot be decompressed: {error}") from None
             if self._inflate.unconsumed_tail:
-                raise MalformedResponseError(f"the answer is longer than {self._size_limit} bytes")
+                raise MalformedResponseError(f"the response is longer than {self._size_limit} bytes")
         if data:
             self._blocks.append(data)
             self.buffered += len(data)

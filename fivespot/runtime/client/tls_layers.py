@@ -25,7 +25,7 @@ class _Layer:
 class TlsLayers:
     """The TLS of one connection: one layer to a server, or two behind an HTTPS proxy, one inside the other.
 
-    :ivar ended: the other side said properly that nothing more comes.
+    :ivar ended: the peer has sent close_notify.
     """
 
     def __init__(self) -> None:
@@ -36,11 +36,11 @@ class TlsLayers:
         return bool(self._layers)
 
     def add(self, context: ssl.SSLContext, server_name: str) -> None:
-        """Encrypt what follows, inside the layers that there are."""
+        """Add a layer inside the existing ones."""
         self._layers.append(_Layer(context, server_name))
 
-    def shake_hands(self) -> bool:
-        """Go on with the handshake of the innermost layer, as far as its input allows; whether it is complete.
+    def do_handshake(self) -> bool:
+        """Continue the handshake of the innermost layer, and return whether it is complete.
 
         :raises ssl.SSLError: the handshake failed.
         """
@@ -55,11 +55,11 @@ class TlsLayers:
         return True
 
     def receive(self, ciphertext: bytes | memoryview) -> None:
-        """Take in what came over the connection; followed by :meth:`shake_hands` or :meth:`plaintext`."""
+        """Buffer received data; followed by :meth:`do_handshake` or :meth:`plaintext`."""
         self._layers[0].incoming.write(ciphertext)
 
     def receive_eof(self) -> None:
-        """Take in that the connection has ended."""
+        """Note the end of the connection."""
         self._layers[0].incoming.write_eof()
 
     def plaintext(self) -> Iterator[bytes]:
@@ -93,7 +93,7 @@ class TlsLayers:
         return self._layers[0].outgoing.read()
 
     def close(self) -> None:
-        """Say properly that nothing more comes, on every layer."""
+        """Send close_notify on every layer."""
         for level in range(len(self._layers) - 1, -1, -1):
             with contextlib.suppress(ssl.SSLError):
                 self._layers[level].object.unwrap()

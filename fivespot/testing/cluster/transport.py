@@ -103,7 +103,7 @@ class _ServerStream(LineStream):
     """The lines of a response."""
 
     def __init__(self, answer: apiserver.ApiResponse, limits: Limits, streams: dict[_ServerStream, None]) -> None:
-        super().__init__(_SERVER, measured=isinstance(answer.body, bytes), longest=limits.size)
+        super().__init__(_SERVER, has_length=isinstance(answer.body, bytes), longest=limits.size)
         self._body = answer.body
         self._idle = limits.read
         self._waiting_since: float | None = None
@@ -183,7 +183,7 @@ async def _collect(stream: apiserver.Stream, limit: int) -> bytes:
             blocks.append(block)
             size += len(block)
             if size > limit:
-                raise TransportError(f"{_SERVER}: the answer is longer than {limit} bytes")
+                raise TransportError(f"{_SERVER}: the response is longer than {limit} bytes")
     except DisconnectedError as error:
         raise BrokenStreamError(f"{_SERVER}: {error}") from error
     finally:

@@ -118,7 +118,7 @@ async def _response(data: bytes, packet: int) -> tuple[int, dict[str, str], byte
     connection = Http1Connection("server", _BUFFER, lambda _: None, asyncio.get_running_loop().time)
     connection.connection_made(socket)
     connection.send(b"GET / HTTP/1.1\r\n\r\n", None, Limits(connect=600, read=600, total=None), head_only=False)
-    reading = asyncio.create_task(connection.whole())
+    reading = asyncio.create_task(connection.read_response())
     for start in range(0, len(data), packet):
         await asyncio.sleep(0)
         if socket.closed:
@@ -139,7 +139,7 @@ async def _response(data: bytes, packet: int) -> tuple[int, dict[str, str], byte
 
 class _Stream(LineStream):
     def __init__(self, data: bytes) -> None:
-        super().__init__("server", measured=False, longest=len(data))
+        super().__init__("server", has_length=False, longest=len(data))
         self._blocks = (data[start : start + 100] for start in range(0, len(data), 100))
 
     async def _read(self) -> bytes:

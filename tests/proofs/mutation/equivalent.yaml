@@ -18,8 +18,8 @@
 "675194ceb4": every caller runs after the informer was opened
 "1ac38b3014": a shortcut; a part that is synced stays synced
 "7142a0f61b": both callers stop reading after the first empty block
-"a638ccdee0": it is read only after a response, whose head sets it
-"058af8c8f9": the pool holds only connections that were made, and those lose their transport only when they are closed
+"529eabd9f8": it is read only after a response, whose head sets it
+"36f729b530": the pool holds only connections that were made, and those lose their transport only when they are closed
 "5e252aabae": during a handshake no exchange is active, so only the pending handshake itself gets here
 "63d0ae42ef": a connection that receives data and is not closed has a transport
 "813f1addeb": a user with OIDC settings always comes from a file

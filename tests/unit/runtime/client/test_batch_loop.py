@@ -43,9 +43,9 @@ def one_turn(requests: int, response_time: float, before: Callable[[BatchLoop], 
     """Run a loop under that load until it has noticed a byte that is waiting for it."""
     loop, (near, far) = BatchLoop(), socket.socketpair()
     with near, far:
-        loop.load.under_way = requests
+        loop.load.in_flight = requests
         for _ in range(200):
-            loop.load.answered(response_time)
+            loop.load.observe(response_time)
         far.send(b"x")
         loop.add_reader(near, loop.stop)
         before(loop)
@@ -86,19 +86,19 @@ async def test_a_request_counts_until_it_is_answered_or_cancelled() -> None:
 
     async with connected(respond) as transport, asyncio.TaskGroup() as tasks:
         requests = [tasks.create_task(transport.request(GET)) for _ in range(5)]
-        await eventually_async(lambda: load.under_way == 5)
+        await eventually_async(lambda: load.in_flight == 5)
         requests[0].cancel()
         answer.set()
-    assert load.under_way == 0
-    load.under_way = 5
+    assert load.in_flight == 0
+    load.in_flight = 5
     assert load.interval > 0
 
 
 def begin_burst() -> batch_loop.RequestLoad:
     load = batch_loop.request_load()
-    load.under_way += 4
+    load.in_flight += 4
     for _ in range(200):
-        load.answered(1.0)
+        load.observe(1.0)
     return load
 
 

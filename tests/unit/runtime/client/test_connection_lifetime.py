@@ -59,7 +59,7 @@ async def test_a_connection_that_is_lost_before_its_first_request_fails_that_req
     connection.connection_lost(None)
     send(connection)
     with pytest.raises(TransportError, match="closed by the server"):
-        await connection.whole()
+        await connection.read_response()
 
 
 async def test_no_timer_keeps_a_lost_connection_in_memory() -> None:
@@ -96,10 +96,10 @@ async def test_a_connection_that_is_in_doubt_is_closed_when_it_is_given_back(
     pool: Pool, route: Route, caplog: pytest.LogCaptureFixture
 ) -> None:
     dead, other = await pool.open(route, PATIENCE), await pool.open(route, PATIENCE)
-    dead.answered = True
-    pool.doubt(dead)
+    dead.has_responded = True
+    pool.mark_suspect(dead)
     dead.abort()
-    pool.give_back(route, other)
+    pool.release(route, other)
     await run_callbacks()
     assert other.lost
     assert "Exception in callback" not in caplog.text
@@ -110,7 +110,7 @@ async def test_an_idle_connection_is_closed_and_freed_when_its_time_is_over(
 ) -> None:
     monkeypatch.setattr("fivespot.runtime.client.pool._KEEPALIVE_SECONDS", 0)
     connection = await pool.open(route, PATIENCE)
-    pool.give_back(route, connection)
+    pool.release(route, connection)
     reference = weakref.ref(connection)
     del connection
     await run_callbacks()
@@ -122,7 +122,7 @@ async def test_closing_waits_for_the_slowest_connection(
 ) -> None:
     monkeypatch.setattr("fivespot.runtime.client.pool._CLOSE_SECONDS", PATIENCE)
     quick, slow = await pool.open(route, PATIENCE), await pool.open(route, PATIENCE)
-    monkeypatch.setattr(slow, "farewell", lambda: None)
+    monkeypatch.setattr(slow, "close", lambda: None)
     closing = asyncio.create_task(pool.close())
     await run_callbacks()
     assert (quick.lost, slow.lost) == (True, False)

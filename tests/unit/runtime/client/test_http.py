@@ -17,7 +17,7 @@ import pytest
 
 from fivespot.runtime.client import Client, HttpTransport, Limits, Request, Watch, WatchEnd, WatchEnded
 from fivespot.runtime.client.auth import Access, Credentials
-from fivespot.runtime.client.pool import watched_socket
+from fivespot.runtime.client.pool import keepalive_socket
 from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.errors import (
     BrokenStreamError,
@@ -512,7 +512,7 @@ async def test_all_requests_share_one_session_and_watches_do_not_starve_it() -> 
 
 def test_the_kernel_looks_after_idle_connections() -> None:
     """kubernetes-client/python#2462, client-go#374: sockets that died without a word, in a pool or under a watch."""
-    with watched_socket((socket.AF_INET, socket.SOCK_STREAM, 0, "", ("127.0.0.1", 0))) as connection:
+    with keepalive_socket((socket.AF_INET, socket.SOCK_STREAM, 0, "", ("127.0.0.1", 0))) as connection:
         assert connection.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE) == 1
         assert 0 < connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE) <= 15
         assert 0 < connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT) <= 15_000

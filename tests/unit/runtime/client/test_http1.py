@@ -173,13 +173,13 @@ async def test_a_line_that_does_not_end_is_given_up_at_its_limit() -> None:
     [
         (OK + b"X: " + b"y" * 2_000_000, TransportError, "longer than"),
         (b"HTTP/1.1 101 Switching\r\nUpgrade: x\r\nConnection: upgrade\r\n\r\n", TransportError, "switches protocols"),
-        (OK + b"Transfer-Encoding: chunked\r\n\r\nzz\r\n", BrokenStreamError, "middle of the answer"),
-        (OK + b"Content-Length: 4\r\nContent-Length: 5\r\n\r\n", TransportError, "before the answer"),
+        (OK + b"Transfer-Encoding: chunked\r\n\r\nzz\r\n", BrokenStreamError, "middle of the response"),
+        (OK + b"Content-Length: 4\r\nContent-Length: 5\r\n\r\n", TransportError, "before the response"),
         (OK + b"Content-Encoding: gzip\r\nContent-Length: 4\r\n\r\nnope", BrokenStreamError, "decompressed"),
         (
             OK + b"Content-Encoding: gzip\r\nContent-Length: 20\r\n\r\n" + gzip.compress(b"x" * 5000)[:20],
             BrokenStreamError,
-            "compressed answer was cut",
+            "compressed response was cut",
         ),
     ],
     ids=["endless head", "upgrade", "bad chunk", "two lengths", "no gzip", "cut gzip"],
@@ -508,7 +508,7 @@ async def test_a_failed_request_does_not_keep_the_tls_state_of_its_connection() 
     async with serving(raw(b"no HTTP\r\n"), tls=server) as wire, transport_to(wire.url, tls=client) as transport:
         with pytest.raises(TransportError) as failed:
             await transport.request(GET)
-    assert "before the answer" in str(failed.value)
+    assert "before the response" in str(failed.value)
     await eventually_async(lambda: not alive, what="the TLS state is freed")
 
 
@@ -553,7 +553,7 @@ async def test_a_damaged_tls_record_is_reported_by_its_reason_alone() -> None:
         serving(damage, authority.server("127.0.0.1")) as wire,
         transport_to(wire.url, tls=authority.client()) as transport,
     ):
-        with pytest.raises(TransportError, match=r"before the answer: [A-Z_]+$"):
+        with pytest.raises(TransportError, match=r"before the response: [A-Z_]+$"):
             await transport.request(GET)
 
 

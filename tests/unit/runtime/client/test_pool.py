@@ -29,8 +29,8 @@ SHORT = Limits(connect=5, read=0.1, total=10)
 @pytest.fixture(autouse=True)
 def _hurry(monkeypatch: pytest.MonkeyPatch) -> None:
     """Waiting times as short as loopback allows."""
-    monkeypatch.setattr("fivespot.runtime.client.http._PATIENCE", 0.2)
-    monkeypatch.setattr("fivespot.runtime.client.http._DOUBT", 0.05)
+    monkeypatch.setattr("fivespot.runtime.client.http._PROBE_AFTER", 0.2)
+    monkeypatch.setattr("fivespot.runtime.client.http._SUSPECT_AFTER", 0.05)
 
 
 @asynccontextmanager
@@ -287,7 +287,7 @@ async def test_closing_ends_connections_whose_other_side_answers_no_farewell() -
 
 
 async def test_answers_within_the_limits_never_cost_a_connection(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in ("_PATIENCE", "_DOUBT"):
+    for name in ("_PROBE_AFTER", "_SUSPECT_AFTER"):
         monkeypatch.setattr(f"fivespot.runtime.client.http.{name}", 5.0)
     network = Network()
     async with connected(network) as (transport, wire):
@@ -303,7 +303,7 @@ async def test_answers_within_the_limits_never_cost_a_connection(monkeypatch: py
 async def test_a_request_that_is_cancelled_early_casts_no_doubt_on_other_connections(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("fivespot.runtime.client.http._DOUBT", 3600)
+    monkeypatch.setattr("fivespot.runtime.client.http._SUSPECT_AFTER", 3600)
     async with connected(Network()) as (transport, wire):
         await transport.request(request("POST"))
         await asyncio.gather(*(transport.request(request("POST")) for _ in range(2)))
