@@ -23,16 +23,16 @@ from fivespot.runtime.telemetry import LogLimiter
 __all__ = ["HttpServer", "Send", "ServerRequest", "ServerResponse", "raise_descriptor_limit"]
 
 MAX_CONNECTIONS: Final = 256
-"""Of one port. Prometheus and kubelet hold a handful."""
+"""The most connections to one port. Prometheus and kubelet hold a handful."""
 HEAD_SECONDS: Final = 5.0
-"""From the opening of a connection, or the first byte of a request, to the end of the request's head."""
+"""Seconds from the opening of a connection, or the first byte of a request, to the end of the request's head."""
 IDLE_SECONDS: Final = 75.0
-"""Between two requests of one connection: more than the usual scrape interval of a minute."""
+"""Seconds between two requests of one connection: more than the usual scrape interval of a minute."""
 SEND_SECONDS: Final = 30.0
-"""For a peer to take a response."""
+"""Seconds for a peer to read a response."""
 HEAD_BYTES: Final = 16 * 1024
 BODY_BYTES: Final = 64 * 1024
-"""Of a request: nothing here takes a body, and a small one is skipped."""
+"""The size limit of a request. No handler takes a body, and a small one is skipped."""
 _DESCRIPTORS: Final = 65_536
 _LOG_INTERVAL: Final = 60.0
 
@@ -101,7 +101,7 @@ class HttpServer:
         self._handler = handler
         self._tls = tls
         self._what = what
-        self._complaints = LogLimiter(_LOG_INTERVAL)
+        self._log_limiter = LogLimiter(_LOG_INTERVAL)
         self._waiting: OrderedDict[_Connection | _Handshake, None] = OrderedDict()
         self._all: set[_Connection | _Handshake] = set()
         self._server: asyncio.Server | None = None
@@ -142,22 +142,23 @@ class HttpServer:
 
     def opened(self, connection: _Connection | _Handshake) -> None:
         self._all.add(connection)
-        self.waits(connection)
+        self.evictable(connection)
         if len(self._all) > MAX_CONNECTIONS:
             if self._waiting:
                 oldest, _ = self._waiting.popitem(last=False)
                 oldest.close()
-            self.complain("too many connections", connections=MAX_CONNECTIONS)
+            self.warn("too many connections", connections=MAX_CONNECTIONS)
 
-    def waits(self, connection: _Connection | _Handshake) -> None:
-        """The connection has no request under way."""
-        self._waiting[connection] = None
+    def evictable(self, connection: _Connection | _Handshake) -> None:
+        """Note that no handler works for a connection, so that a new one may take its place."""
+        if connection in self._all:
+            self._waiting[connection] = None
 
     def lost(self, connection: _Connection | _Handshake) -> None:
         self._all.discard(connection)
         self._waiting.pop(connection, None)
 
-    def greet(self, handshake: _Handshake, transport: asyncio.Transport) -> None:
+    def start_handshake(self, handshake: _Handshake, transport: asyncio.Transport) -> None:
         """Begin TLS on a new connection."""
         self._tasks.create_task(self._start_tls(handshake, transport))
 
@@ -174,7 +175,7 @@ class HttpServer:
                 ssl_shutdown_timeout=HEAD_SECONDS * self.speed,
             )
         except (OSError, ssl.SSLError, TimeoutError):
-            self.complain("a TLS handshake failed")
+            self.warn("a TLS handshake failed")
             transport.abort()
             return
         finally:
@@ -184,24 +185,24 @@ class HttpServer:
             handshake.connection.begin(encrypted)
 
     def begin(self, connection: _Connection, request: ServerRequest) -> None:
-        """Answer a request."""
+        """Start the handler for a request."""
         self._waiting.pop(connection, None)
-        self._tasks.create_task(self._answer(connection, request))
+        self._tasks.create_task(self._respond(connection, request))
 
-    def complain(self, what: str, **details: Any) -> None:
+    def warn(self, what: str, **details: Any) -> None:
         """Log something that a peer did."""
-        suppressed = self._complaints.allow(what, asyncio.get_running_loop().time())
+        suppressed = self._log_limiter.allow(what, asyncio.get_running_loop().time())
         if suppressed is not None:
             _log.warning(what, port=self._what, suppressed=suppressed, **details)
 
-    async def _answer(self, connection: _Connection, request: ServerRequest) -> None:
+    async def _respond(self, connection: _Connection, request: ServerRequest) -> None:
         try:
             if request.method not in {"GET", "HEAD"}:
                 response = ServerResponse.of_text("only GET and HEAD are answered\n", 405)
             else:
                 response = await self._handler(request)
         except Exception as error:
-            self.complain("a request failed", path=request.path, error=repr(error))
+            self.warn("a request failed", path=request.path, error=repr(error))
             response = ServerResponse.of_text("internal error\n", 500)
         if response.stream is None or request.method == "HEAD":
             connection.respond(request, response)
@@ -209,7 +210,7 @@ class HttpServer:
         try:
             await connection.stream(response)
         except Exception as error:
-            self.complain("a request failed", path=request.path, error=repr(error))
+            self.warn("a request failed", path=request.path, error=repr(error))
             connection.close()
 
 
@@ -227,7 +228,7 @@ class _Handshake(asyncio.Protocol):
         # TLS takes over before the first byte is read.
         self._transport.pause_reading()
         self._server.opened(self)
-        self._server.greet(self, self._transport)
+        self._server.start_handshake(self, self._transport)
 
     def close(self) -> None:
         """Drop the connection."""
@@ -312,7 +313,7 @@ class _Connection(asyncio.Protocol):
         except httptools.HttpParserUpgrade:
             self._refuse(400, "no protocol to switch to\n")
         except httptools.HttpParserError:
-            self._server.complain("a request cannot be read", peer=self._peer)
+            self._server.warn("a request cannot be read", peer=self._peer)
             self._refuse(400, "not an HTTP request\n")
         else:
             if self._size > (BODY_BYTES if self._head_done else HEAD_BYTES) and not self._busy:
@@ -321,7 +322,7 @@ class _Connection(asyncio.Protocol):
     # llhttp ------------------------------------------------------------------------------------------------------
 
     def on_message_begin(self) -> None:
-        # Answered one by one: who sends several at once gets the first answer and a closed connection.
+        # Pipelining is not supported: the first request gets its response, then the connection is closed.
         self._pipelined = self._busy
 
     def on_url(self, url: bytes) -> None:
@@ -348,13 +349,15 @@ class _Connection(asyncio.Protocol):
         values = parse_qs(query, keep_blank_values=True, max_num_fields=100) if query.count("&") < 100 else {}
         self._server.begin(self, ServerRequest(method, path, values, self._headers, self._peer))
 
-    # Answers -----------------------------------------------------------------------------------------------------
+    # Responses ---------------------------------------------------------------------------------------------------
 
     def respond(self, request: ServerRequest, response: ServerResponse) -> None:
         if self._transport is None or self._transport.is_closing():
             return
         keep = self._keep and not self._pipelined
         self._send(response, keep=keep, with_body=request.method != "HEAD")
+        # From here on only the peer can delay the connection, so it has to make room for others.
+        self._server.evictable(self)
         if not keep:
             self._transport.close()
             self._limit(SEND_SECONDS)
@@ -362,7 +365,6 @@ class _Connection(asyncio.Protocol):
         self._reset()
         # A peer that does not take its response does not get another.
         self._limit(SEND_SECONDS if self._transport.get_write_buffer_size() else IDLE_SECONDS)
-        self._server.waits(self)
         self._transport.resume_reading()
 
     async def stream(self, response: ServerResponse) -> None:
@@ -388,6 +390,7 @@ class _Connection(asyncio.Protocol):
         transport.resume_reading()
         await response.stream(send)
         transport.write(b"0\r\n\r\n")
+        self._server.evictable(self)
         transport.close()
         self._limit(SEND_SECONDS)
 

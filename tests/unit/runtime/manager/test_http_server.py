@@ -108,6 +108,20 @@ async def test_over_a_thousand_half_open_connections_keep_no_probe_out(
     assert logged[0]["connections"] == MAX_CONNECTIONS
 
 
+@pytest.mark.parametrize("header", [b"", b"Connection: close\r\n"])
+async def test_peers_that_do_not_read_their_responses_keep_no_probe_out(
+    header: bytes, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(http_server, "MAX_CONNECTIONS", 1)
+    monkeypatch.setattr(http_server, "SEND_SECONDS", 60.0)
+    async with serving() as port:
+        reader, writer = await asyncio.open_connection("127.0.0.1", port)
+        with contextlib.closing(writer):
+            writer.write(b"GET /large HTTP/1.1\r\n%b\r\n" % header)
+            await reader.readline()
+            assert b"200 OK" in await probe(port)
+
+
 async def test_a_connection_without_a_request_ends_at_its_limit() -> None:
     async with serving() as port:
         assert await said(port, b"") == b""
