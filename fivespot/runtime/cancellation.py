@@ -1,14 +1,20 @@
-"""Work that is cancelled when something else happens first."""
+"""Work that is cancelled when something else happens first, and errors that only look like a cancellation."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Coroutine
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
-__all__ = ["run_unless"]
+__all__ = ["CALLBACK_ERRORS", "run_unless"]
 
 T = TypeVar("T")
+
+CALLBACK_ERRORS: Final = (Exception, asyncio.CancelledError)
+"""Errors to contain around a synchronous call of user code; never around an ``await``.
+
+A function that reads the result of a cancelled task raises CancelledError. If that passed, the calling task would end
+as if it had been stopped, without an error."""
 
 
 async def run_unless(stop: Coroutine[Any, Any, object], work: Coroutine[Any, Any, T]) -> T | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
 
+from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.objects import Change, ChangeType, Key, Object
 
 __all__ = ["IndexFunction", "Report", "StoreIndex"]
@@ -12,12 +13,12 @@ __all__ = ["IndexFunction", "Report", "StoreIndex"]
 IndexFunction = Callable[[Change], Iterable[str] | None]
 """Computes the values under which an object is found. Pure; given a change so that a decoded body is shared.
 
-Return None to keep the values of ``change.old`` without decoding the object. That is only allowed when there is an old
-state.
+A string is one value. Return None to keep the values of ``change.old`` without decoding the object. That is only
+allowed when there is an old state.
 """
 
-Report = Callable[[str, Exception], None]
-"""Called with what failed, and the error, when code of a user of the cache raises."""
+Report = Callable[[str, BaseException, Key | None], None]
+"""Called with what failed, the error and the object concerned, when code of a user of the cache raises."""
 
 
 @lru_cache(maxsize=256)
@@ -65,11 +66,11 @@ class StoreIndex:
             if found is None:
                 # The old state was never looked at: the index is still being filled.
                 found = self.fn(Change(ChangeType.ADDED, change.object))
-            values = _distinct(tuple(found or ()))
-        except Exception as error:
+            values = _distinct((found,) if isinstance(found, str) else tuple(found or ()))
+        except CALLBACK_ERRORS as error:
             # An index function is code of the cache's users. An error in it is reported, and must neither stop the
             # reflector nor leave the store and its other indexes in different states.
-            self._report(f"index {self.name}", error)
+            self._report(f"index {self.name}", error, key)
             values = ()
         self._set(key, values)
 

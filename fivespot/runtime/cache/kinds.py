@@ -14,6 +14,7 @@ import msgspec
 import structlog
 
 from fivespot.runtime.backoff import Backoff
+from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.client import Client
 from fivespot.runtime.clock import Random
 from fivespot.runtime.errors import ApiError, NotFoundError, ProtocolError, TransportError
@@ -236,7 +237,7 @@ class Kinds:
             for listener in self._listeners:
                 try:
                     listener(name)
-                except Exception as error:
+                except CALLBACK_ERRORS as error:
                     # A listener's mistake is its own: the facts, and the other listeners, are not affected.
                     _log.error("a listener for kinds failed", group=name, exception=traceback_text(error))
 

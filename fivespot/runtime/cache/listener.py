@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.objects import (
     Change,
     ChangeType,
     Key,
     Object,
 )
+
+from .index import Report
 
 __all__ = ["Handler", "Listener", "name_of"]
 
@@ -21,9 +24,7 @@ class Listener:
 
     __slots__ = ("_handler", "_on_synced", "_report", "backlog", "closed")
 
-    def __init__(
-        self, handler: Handler, on_synced: Callable[[], None] | None, report: Callable[[str, Exception], None]
-    ) -> None:
+    def __init__(self, handler: Handler, on_synced: Callable[[], None] | None, report: Report) -> None:
         self._handler = handler
         self._on_synced = on_synced
         self._report = report
@@ -39,10 +40,10 @@ class Listener:
             return
         try:
             self._handler(change)
-        except Exception as error:
+        except CALLBACK_ERRORS as error:
             # A handler is code of the informer's users. Its mistake is logged and counted; the others, and the
             # reflector that all of them share, go on.
-            self._report(f"handler {name_of(self._handler)}", error)
+            self._report(f"handler {name_of(self._handler)}", error, change.key)
 
     def deliver_backlog(self, key: Key) -> None:
         """Hand over one object of the backlog."""
@@ -56,9 +57,9 @@ class Listener:
         if on_synced is not None and not self.closed:
             try:
                 on_synced()
-            except Exception as error:
+            except CALLBACK_ERRORS as error:
                 # As for handlers: a consumer's mistake must not stop the reflector that others depend on.
-                self._report(f"handler {name_of(on_synced)}", error)
+                self._report(f"handler {name_of(on_synced)}", error, None)
 
 
 def name_of(fn: object) -> str:

@@ -10,6 +10,7 @@ from typing import Any, Final
 import msgspec
 import structlog
 
+from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.clock import Clock
 from fivespot.runtime.errors import ProtocolError, UndecodableObjectError
 from fivespot.runtime.objects import (
@@ -158,9 +159,9 @@ class SharedInformer:
             body = self.projection.project(raw, meta)
         except ProtocolError as error:
             body, reason = _NO_BODY, str(error)
-        except Exception as error:
+        except CALLBACK_ERRORS as error:
             # A projection may be code of the informer's users.
-            self._fault(f"projection {self.projection.name} of {Key(head.namespace, head.name)}", error)
+            self._fault(f"projection {self.projection.name}", error, Key(head.namespace, head.name))
             body, reason = _NO_BODY, f"projection {self.projection.name} failed: {type(error).__name__}"
         if reason:
             self._note_undecodable(Key(head.namespace, head.name), reason)
@@ -335,9 +336,9 @@ class SharedInformer:
         for fn in self._status_listeners:
             try:
                 fn()
-            except Exception as error:
+            except CALLBACK_ERRORS as error:
                 # As for handlers.
-                self._fault(f"status handler {name_of(fn)}", error)
+                self._fault(f"status handler {name_of(fn)}", error, None)
 
     def _note_undecodable(self, key: Key, reason: str) -> None:
         known = self.undecodable.get(key)
@@ -351,7 +352,7 @@ class SharedInformer:
                 "cannot decode an object", informer=str(self), object=str(key), error=reason, held_back=held_back
             )
 
-    def _fault(self, what: str, error: Exception) -> None:
+    def _fault(self, what: str, error: BaseException, key: Key | None) -> None:
         self.faults += 1
         held_back = self._limiter.allow((what, type(error)), self._clock.monotonic())
         if held_back is not None:
@@ -359,6 +360,7 @@ class SharedInformer:
                 "failed in an informer",
                 what=what,
                 informer=str(self),
+                object=str(key or ""),
                 held_back=held_back,
                 exception=traceback_text(error),
             )

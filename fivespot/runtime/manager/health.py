@@ -7,6 +7,9 @@ from typing import TypeAlias
 
 import msgspec
 
+from fivespot.runtime.cancellation import CALLBACK_ERRORS
+from fivespot.runtime.telemetry.logs import error_text
+
 __all__ = ["Check", "Connectivity", "Health", "HealthReport"]
 
 Check: TypeAlias = Callable[[], str]
@@ -82,9 +85,9 @@ def _outcomes(checks: Mapping[str, Check]) -> dict[str, str]:
 def _result_of(check: Check) -> str:
     try:
         return check()
-    except Exception as error:
+    except CALLBACK_ERRORS as error:
         # User code: a check that fails must not end the manager.
-        return f"the check failed: {type(error).__name__}: {error}"
+        return f"the check failed: {type(error).__name__}: {error_text(error)}"
 
 
 class Connectivity:

@@ -11,6 +11,9 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 import structlog
 
+from fivespot.runtime.cancellation import CALLBACK_ERRORS
+from fivespot.runtime.telemetry.logs import LogLimiter, traceback_text
+
 from . import debug
 from .context import ControllerFactory, ManagerContext
 from .election import Election, ElectionSettings
@@ -121,6 +124,7 @@ class Manager:
         self._running = False
         self._stopped = False
         self._election: Election | None = None
+        self._log_limiter = LogLimiter(_REMINDER)
         self._lease_observers: list[Callable[[Object], None]] = []
         if self.settings.election is not None:
             self._election = Election(
@@ -217,7 +221,7 @@ class Manager:
     def observe_lease(self, observer: Callable[[Object], None]) -> None:
         """Have a function called with the Lease of the election whenever this process has read or written it.
 
-        A leader does so every few seconds, so annotations on the Lease can control it.
+        A leader does so every few seconds, so annotations on the Lease can control it. Its errors are logged.
         """
         self._lease_observers.append(observer)
 
@@ -338,7 +342,12 @@ class Manager:
 
     def _lease_observed(self, lease: Object) -> None:
         for observer in self._lease_observers:
-            observer(lease)
+            try:
+                observer(lease)
+            except CALLBACK_ERRORS as error:
+                # User code, called in the middle of a renewal.
+                if self._log_limiter.allow(type(error), self.context.clock.monotonic()) is not None:
+                    _log.error("an observer of the lease failed", exception=traceback_text(error))
 
     def _set_leading(self, leading: bool) -> None:
         self.context.metrics.leading = leading

@@ -10,6 +10,7 @@ from typing import Final
 
 import structlog
 
+from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import (
     QueueShutDownError,
@@ -181,9 +182,9 @@ class Controller:
         """Enqueue a key, now or after a delay in seconds. Does nothing between two runs of the controller.
 
         :param priority: None calls the controller's priority function.
-        :raises ValueError: ``after`` is not a number.
+        :raises ValueError: ``after`` or ``priority`` is not a number.
         """
-        self.queue.add_after(key, after, priority=self._priority_of(key) if priority is None else priority)
+        self.queue.add_after(key, after, priority=self._priority_of(key) if priority is None else int(priority))
 
     def close_sources(self) -> None:
         """Close all sources of a controller that does not run any more."""
@@ -338,7 +339,7 @@ class Controller:
             return 0
         try:
             return int(self._priority(key))
-        except Exception as error:
+        except CALLBACK_ERRORS as error:
             # User code. A key with the wrong priority is better than a lost change.
             _log.error(
                 "the priority function failed",

@@ -21,7 +21,7 @@ from fivespot.runtime.errors import (
 )
 from fivespot.runtime.objects import Key
 from fivespot.runtime.telemetry import Tracer
-from fivespot.runtime.telemetry.logs import traceback_text
+from fivespot.runtime.telemetry.logs import error_text, traceback_text
 from fivespot.runtime.workqueue import WorkQueue
 
 from .reconciler import Reconciler, Result, new_reconcile_id, reconcile_id
@@ -176,7 +176,7 @@ class ReconcileRunner:
             namespace=key.namespace,
             name=key.name,
             reconcile_id=run_id,
-            error=message or "; ".join(str(leaf) for leaf in leaves),
+            error=message or "; ".join(map(error_text, leaves)),
             error_type=", ".join(dict.fromkeys(type(leaf).__name__ for leaf in leaves)),
             **fields,
             **({} if expected else {"exception": traceback_text(error)}),

@@ -13,6 +13,7 @@ from typing import Protocol
 import structlog
 
 from fivespot.runtime.cache import InformerStatus
+from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, KindAbsent, KindState, KindUnknown, Object, Resource
 from fivespot.runtime.telemetry.logs import traceback_text
 
@@ -346,5 +347,5 @@ class KindSource:
         """Log an error of user code, which must not keep the informer of the next version from being opened."""
         try:
             yield
-        except Exception as error:
+        except CALLBACK_ERRORS as error:
             _log.error("a callback of a source failed", kind=str(self._group_kind), exception=traceback_text(error))

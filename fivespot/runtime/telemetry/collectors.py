@@ -11,7 +11,7 @@ from prometheus_client import CollectorRegistry, ProcessCollector
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, HistogramMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from .families import CounterFamily, GaugeFamily, HistogramFamily, MetricFamily
+from .families import CounterFamily, HistogramFamily, MetricFamily, ReadingFamily, readings_of
 
 __all__ = ["registry_of", "text"]
 
@@ -50,15 +50,12 @@ def _metric(family: MetricFamily) -> Metric:
         histogram = HistogramMetricFamily(name, documentation, labels=labels)
         bounds = [*(str(float(bound)) for bound in family.bounds), "+Inf"]
         for values, child in family.children():
-            histogram.add_metric(values, list(zip(bounds, accumulate(child.counts), strict=True)), child.total)
+            buckets = list(zip(bounds, accumulate(child.counts), strict=True))
+            histogram.add_metric(list(map(str, values)), buckets, child.total)
         return histogram
-    if isinstance(family, (CounterFamily, GaugeFamily)):
-        counts = isinstance(family, CounterFamily)
-        readings: Iterable[tuple[tuple[str, ...], float]] = ((v, cell.value) for v, cell in family.children())
-    else:
-        counts, readings = family.counter, family.read()
+    counts = family.counter if isinstance(family, ReadingFamily) else isinstance(family, CounterFamily)
     metric = (CounterMetricFamily if counts else GaugeMetricFamily)(name, documentation, labels=labels)
-    for values, value in readings:
+    for values, value in readings_of(family):
         metric.add_metric(values, value)
     return metric
 

@@ -188,6 +188,9 @@ class EventRecorder:
             self._correlator.written(record, count, self._clock.monotonic())
         except ApiError as error:
             self._refuse(record, "rejected", error)
+        except (AttributeError, TypeError, ValueError) as error:
+            # It cannot be encoded: its fields come from user code, which may pass an error as the message.
+            self._refuse(record, "failed", error)
         else:
             self._writes.inc()
             self._correlator.written(record, count, self._clock.monotonic())
@@ -222,7 +225,7 @@ class EventRecorder:
         if not self._correlator.failed(record, self._clock.monotonic(), delay):
             self._drop("failed", record.event, error)
 
-    def _refuse(self, record: EventRecord, why: str, error: ApiError, *, quiet: bool = False) -> None:
+    def _refuse(self, record: EventRecord, why: str, error: Exception, *, quiet: bool = False) -> None:
         self._correlator.refused(record)
         self._drop(why, record.event, None if quiet else error)
 

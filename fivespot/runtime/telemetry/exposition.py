@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate
 from typing import Final, Literal, NamedTuple
 
-from .families import CounterFamily, HistogramFamily, MetricFamily, Reading, ReadingFamily
+from .families import CounterFamily, HistogramFamily, MetricFamily, ReadingFamily, readings_of
 
 __all__ = ["FamilySamples", "samples_of", "text"]
 
@@ -34,13 +34,8 @@ def samples_of(family: MetricFamily) -> FamilySamples:
     name = re.sub("^[0-9]|[^A-Za-z0-9_:]", "_", family.name)
     if isinstance(family, HistogramFamily):
         return FamilySamples(name, family.documentation, "histogram", list(_histogram(family, labels)))
-    readings: Iterable[Reading]
-    if isinstance(family, ReadingFamily):
-        counter, readings = family.counter, family.read()
-    else:
-        counter = isinstance(family, CounterFamily)
-        readings = ((values, cell.value) for values, cell in family.children())
-    samples = [("", dict(zip(labels, values, strict=False)), value) for values, value in readings]
+    counter = family.counter if isinstance(family, ReadingFamily) else isinstance(family, CounterFamily)
+    samples = [("", dict(zip(labels, values, strict=False)), value) for values, value in readings_of(family)]
     if counter:
         return FamilySamples(f"{name.removesuffix('_total')}_total", family.documentation, "counter", samples)
     return FamilySamples(name, family.documentation, "gauge", samples)
@@ -49,7 +44,7 @@ def samples_of(family: MetricFamily) -> FamilySamples:
 def _histogram(family: HistogramFamily, names: Sequence[str]) -> Iterator[tuple[str, dict[str, str], float]]:
     bounds = [*map(_number, family.bounds), "+Inf"]
     for values, child in family.children():
-        labels = dict(zip(names, values, strict=True))
+        labels = dict(zip(names, map(str, values), strict=True))
         for bound, count in zip(bounds, accumulate(child.counts), strict=True):
             yield "_bucket", {**labels, "le": bound}, count
         yield "_count", labels, sum(child.counts)

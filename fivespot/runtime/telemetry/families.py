@@ -10,6 +10,12 @@ from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence
 from typing import Generic, TypeAlias, TypeVar
 
+import structlog
+
+from fivespot.runtime.cancellation import CALLBACK_ERRORS
+
+from .logs import traceback_text
+
 __all__ = [
     "Buckets",
     "Cell",
@@ -19,7 +25,10 @@ __all__ = [
     "MetricFamily",
     "Reading",
     "ReadingFamily",
+    "readings_of",
 ]
+
+_log = structlog.get_logger(__name__)
 
 Reading = tuple[tuple[str, ...], float]
 """Label values of one sample, in the family's order, and its value."""
@@ -66,6 +75,7 @@ class _Children(Generic[C]):
     """Children by label values, created on first use. Keep a reference to the child in hot paths."""
 
     leader_only = False
+    failing = False
 
     def __init__(self, name: str, documentation: str, labels: Sequence[str]) -> None:
         self.name = name
@@ -142,7 +152,7 @@ class HistogramFamily(_Children[Buckets]):
 class ReadingFamily:
     """Samples computed at scrape time.
 
-    :param read: called on the event loop; must be cheap and must not block.
+    :param read: called on the event loop; must be cheap and must not block. While it raises, the family is left out.
     :param counter: whether the samples are monotonic totals.
     """
 
@@ -162,6 +172,7 @@ class ReadingFamily:
         self.leader_only = leader_only
         self._read = read
         self.counter = counter
+        self.failing = False
 
     def read(self) -> Iterable[Reading]:
         """Compute the samples."""
@@ -169,3 +180,20 @@ class ReadingFamily:
 
 
 MetricFamily: TypeAlias = CounterFamily | GaugeFamily | HistogramFamily | ReadingFamily
+
+
+def readings_of(family: CounterFamily | GaugeFamily | ReadingFamily) -> list[Reading]:
+    """Read the samples of a family; none if user code fails to give them, so that a scrape still shows the others."""
+    try:
+        if isinstance(family, ReadingFamily):
+            found = family.read()
+        else:
+            found = [(values, cell.value) for values, cell in family.children()]
+        readings = [(tuple(map(str, values)), float(value)) for values, value in found]
+    except CALLBACK_ERRORS as error:
+        if not family.failing:
+            _log.error("a metric cannot be read", metric=family.name, exception=traceback_text(error))
+        family.failing = True
+        return []
+    family.failing = False
+    return readings

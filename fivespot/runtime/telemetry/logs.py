@@ -92,6 +92,14 @@ def traceback_text(error: BaseException) -> str:
     return "".join(traceback.format_exception(error)).rstrip()
 
 
+def error_text(error: BaseException) -> str:
+    """The message of an error of user code, whose ``__str__`` may fail too."""
+    try:
+        return str(error)
+    except Exception:
+        return "(its message cannot be made)"
+
+
 class LogLimiter:
     """Allows one record per key and ``interval``, and counts the suppressed ones.
 

@@ -77,7 +77,7 @@ def test_what_is_read_at_every_change_leaves_embedded_specs_alone(read: Callable
 
 
 def test_sixty_of_them_cost_their_bytes_and_give_them_back() -> None:
-    store = Store(lambda what, error: None)
+    store = Store(lambda what, error, key: None)
     for name, index in (
         (sources.INDEX_SCHEDULE, sources._by_schedule),
         (sources.INDEX_CLUSTER, sources._by_cluster),

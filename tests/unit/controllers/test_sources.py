@@ -91,7 +91,7 @@ def test_indexes_that_skip_what_did_not_change_find_what_others_find(
     states: list[tuple[dict[str, Any], dict[str, Any] | None, bool]],
 ) -> None:
     faults: list[str] = []
-    store = Store(lambda what, error: faults.append(f"{what}: {error}"))
+    store = Store(lambda what, error, key: faults.append(f"{what}: {error}"))
     machines = _Machines()
     add_indexes(machines)  # type: ignore[arg-type]
     for name, fn in machines.functions.items():

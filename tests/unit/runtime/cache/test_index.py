@@ -32,7 +32,7 @@ class ByTeam:
 
 def test_values_stay_when_the_function_says_that_they_are_those_of_before() -> None:
     by_team = ByTeam()
-    index = StoreIndex("team", by_team, lambda what, error: None)
+    index = StoreIndex("team", by_team, lambda what, error, key: None)
     first, second, third = obj(1, "red"), obj(2, "blue"), obj(10, "blue")
     index.put(KEY, Change(ChangeType.ADDED, first))
     index.put(KEY, Change(ChangeType.MODIFIED, second, first))
@@ -44,14 +44,14 @@ def test_values_stay_when_the_function_says_that_they_are_those_of_before() -> N
 def test_an_index_that_is_still_being_filled_looks_at_what_it_never_saw() -> None:
     by_team = ByTeam()
     first, second = obj(1, "red"), obj(2, "blue")
-    index = StoreIndex("team", by_team, lambda what, error: None, todo=[KEY])
+    index = StoreIndex("team", by_team, lambda what, error, key: None, todo=[KEY])
     index.put(KEY, Change(ChangeType.MODIFIED, second, first))
     assert index.keys("blue", {KEY: second}) == [KEY]
     assert by_team.looked == 1
 
 
 def test_a_function_that_returns_none_for_a_new_object_is_no_error() -> None:
-    errors: list[Exception] = []
-    index = StoreIndex("team", lambda change: None, lambda what, error: errors.append(error), todo=[])
+    errors: list[BaseException] = []
+    index = StoreIndex("team", lambda change: None, lambda what, error, key: errors.append(error), todo=[])
     index.put(KEY, Change(ChangeType.ADDED, obj(1, "red")))
     assert not errors

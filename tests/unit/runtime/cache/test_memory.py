@@ -38,7 +38,7 @@ class Slim(msgspec.Struct, gc=False):
 )
 def test_an_object_costs_its_kept_bytes_and_about_a_kilobyte(projection: Projection, budget: int) -> None:
     """crossplane-contrib/provider-kubernetes PR 425: nothing pins the line or the page that an object came in."""
-    store = Store(lambda what, error: None)
+    store = Store(lambda what, error, key: None)
     store.add_index("label", lambda change: change.head.labels.values())
     gc.collect()
     tracemalloc.start()

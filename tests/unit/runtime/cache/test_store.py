@@ -27,7 +27,7 @@ def key(name: str) -> Key:
     return Key("ns", name)
 
 
-def quiet(what: str, error: Exception) -> None:
+def quiet(what: str, error: BaseException, key: Key | None) -> None:
     raise AssertionError(what) from error
 
 
@@ -306,7 +306,7 @@ def test_an_index_may_be_added_at_any_time_and_is_always_complete(f: Fixture) ->
 
 def test_an_index_function_that_raises_leaves_the_object_without_values() -> None:
     faults: list[str] = []
-    store = Store(lambda what, error: faults.append(what))
+    store = Store(lambda what, error, key: faults.append(what))
     store.add_index("bad", lambda change: [change.head.labels["missing"]])
     store.begin().put(key("a"), obj("a", 1))
     store.commit(2)
