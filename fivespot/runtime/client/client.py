@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Callable, Mapping
+from contextvars import ContextVar
 from typing import Any, Final, Protocol
 from urllib.parse import parse_qsl, urlsplit
 
@@ -21,11 +22,14 @@ from .retry import Repeat, RetryPolicy
 from .sender import Sender
 from .transport import Limits, Request, Transport
 
-__all__ = ["Client", "Getter", "WriteResult"]
+__all__ = ["Client", "Getter", "WriteResult", "status_writes"]
 
 _APPLY: Final = "application/apply-patch+yaml"
 _JSON: Final = "application/json"
 _IDENTITY: Final = ("name", "namespace", "uid")
+
+status_writes: ContextVar[dict[Key, Resource] | None] = ContextVar("status_writes", default=None)
+"""Collects the objects whose status the current run has tried to write; None outside of a run."""
 
 
 class WriteResult(enum.Enum):
@@ -382,6 +386,8 @@ class Client(Reader):
     async def _update(
         self, resource: Resource, key: Key, request: Request, repeat: Repeat, subresource: str, dry_run: bool
     ) -> Object:
+        if subresource == "status" and (written := status_writes.get()) is not None:
+            written[key] = resource
         write = Write(current_writer.get(), demanded_version(request))
         return await self._send_write(resource, key, request, repeat, write, subresource=subresource, dry_run=dry_run)
 

@@ -8,9 +8,11 @@ from collections.abc import Callable
 from contextvars import Context, copy_context
 from typing import Final
 
+import msgspec
 import structlog
 
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
+from fivespot.runtime.client.client import status_writes
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import (
     QueueShutDownError,
@@ -23,7 +25,7 @@ from fivespot.runtime.workqueue import Backoff, QueueMetrics, WorkQueue
 from .reconciler import Reconciler
 from .runner import ControllerMetrics, ReconcileRunner
 from .sources import InformerSource, KindSource, Source, SourceInformer, SourceKinds
-from .triggers import Mapper, Predicate, enqueue_self
+from .triggers import Mapper, Predicate, enqueue_self, generation_or_metadata_changed
 
 __all__ = ["Controller"]
 
@@ -37,12 +39,26 @@ INITIAL_PRIORITY: Final = -100
 object does not wait behind thousands of old ones. A priority from the controller's own function takes its place."""
 
 
+class _Echo(msgspec.Struct, gc=False):
+    """The status that the last run of a key wrote before it failed.
+
+    :param held: a change of it was held back since the latest run of the key began.
+    """
+
+    kind: GroupKind
+    held: bool = False
+
+
 class Controller:
     """Runs a reconciler for every key from its sources: one run per key at a time, up to ``workers`` runs at once.
 
     Gating sources (the default) hold back the start until each has delivered all its objects, so that a start costs one
     run per key regardless of the number of sources. After that every change leads to a run, a failed run is retried
     after a back-off, and a result with ``requeue_after`` schedules another run.
+
+    A change runs a failing key at once, with one exception: after a run that wrote the status of its own object and
+    failed, changes of that status wait for the retry. They may be the echo of that write, even if its response was
+    lost, and the run would trigger itself for ever.
 
     Guaranteed: a change that becomes visible while a key runs leads to another run of it; a key is retried after a
     time-out, a cancellation from outside the controller, and any exception but TerminalError; and no run is in progress
@@ -110,6 +126,7 @@ class Controller:
         self._busy = self._started = 0
         self._first_pass: set[Key] | None = None
         self._first_pass_over = False
+        self._echoes: dict[Key, _Echo] = {}
         self._source_changed = asyncio.Event()
         if metrics is not None:
             metrics.workers(workers)
@@ -137,9 +154,8 @@ class Controller:
 
         :param gate: whether start and readiness wait for it; False for kinds that are named in users' objects.
         """
-        source = InformerSource(
-            informer, self._deliver_to(mapper, predicate), self._source_changed.set, self._drop, gate=gate
-        )
+        deliver = self._deliver_to(informer.resource.group_kind, mapper, predicate)
+        source = InformerSource(informer, deliver, self._source_changed.set, self._drop, gate=gate)
         self._adopt(source)
         return source
 
@@ -167,7 +183,7 @@ class Controller:
             kinds,
             gk,
             open_,
-            self._deliver_to(mapper, predicate),
+            self._deliver_to(gk, mapper, predicate),
             self._source_changed.set,
             self._drop,
             gate=gate,
@@ -259,6 +275,7 @@ class Controller:
         finally:
             self._attached = False
             self._first_pass, self._first_pass_over = None, False
+            self._echoes.clear()
             for source in self._sources:
                 source.detach()
             self.queue.shut_down()
@@ -290,6 +307,8 @@ class Controller:
         assert task is not None
         structlog.contextvars.bind_contextvars(controller=self.name)
         current_writer.set(self.name)
+        written: dict[Key, Resource] = {}
+        status_writes.set(written)
         try:
             while True:
                 key = await self.queue.get()
@@ -298,7 +317,14 @@ class Controller:
                     # Workers start on demand: one for each waiting key, and one to wait for the next.
                     while self._started < self.workers and self._started <= self._busy + len(self.queue):
                         _ = self._start_worker(group, context)
+                    written.clear()
+                    if (echo := self._echoes.get(key)) is not None:
+                        echo.held = False
                     await self._runner.run(key)
+                    if key in written and self.queue.failures(key):
+                        self._echoes[key] = _Echo(written[key].group_kind)
+                    elif echo is not None and self._echoes.pop(key).held:
+                        self.enqueue(key)
                 finally:
                     self._busy -= 1
                     self.queue.done(key)
@@ -326,13 +352,23 @@ class Controller:
 
     # Internals
 
-    def _deliver_to(self, mapper: Mapper, predicate: Predicate | None) -> Callable[[Change], None]:
+    def _deliver_to(self, kind: GroupKind, mapper: Mapper, predicate: Predicate | None) -> Callable[[Change], None]:
         def deliver(change: Change) -> None:
             if predicate is None or predicate(change):
                 for key in mapper(change):
+                    if key in self._echoes and self._hold(key, kind, change):
+                        continue
                     self.queue.add(key, priority=self._priority_of(key) or (INITIAL_PRIORITY if change.initial else 0))
 
         return deliver
+
+    def _hold(self, key: Key, kind: GroupKind, change: Change) -> bool:
+        """Hold back a change that may be the echo of a failed run's status write; False for any other."""
+        echo = self._echoes[key]
+        if (kind, change.key) != (echo.kind, key) or generation_or_metadata_changed(change):
+            return False
+        echo.held = True
+        return True
 
     def _priority_of(self, key: Key) -> int:
         if self._priority is None:

@@ -1,0 +1,140 @@
+"""The status that a failing run writes does not end its back-off: a library controller and a provider, embedded."""
+
+from __future__ import annotations
+
+import asyncio
+from datetime import datetime
+from functools import partial
+from itertools import count
+from typing import Any
+
+import pytest
+
+from fivespot.providers.sdk import ApiModel, Provider, Verdict, build_controller
+from fivespot.runtime import DONE, Controller, Key, ManagerContext, Resource, Result, merge_patch, not_written_by
+from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.faults import Reset, Rule
+
+KEY = Key("default", "a")
+LOST_RESPONSES = Rule(Reset(after=True), verb="patch")
+HOT = 100
+"""Runs after which a test stops writing, so that a loop without a pause ends."""
+
+
+class GaugeSpec(ApiModel):
+    """A size."""
+
+    size: int = 0
+
+
+class Meter:
+    """A provider whose status differs with every decision."""
+
+    def __init__(self) -> None:
+        self.decisions = count(1)
+
+    async def decide(self, spec: GaugeSpec, at: datetime) -> Verdict:
+        return Verdict(True, reason=f"Reading{min(next(self.decisions), HOT)}")
+
+
+GAUGE = Provider("Gauge", spec=GaugeSpec, decide=Meter().decide)
+GAUGES = GAUGE.resource
+PART = Provider("Part", spec=GaugeSpec, decide=Meter().decide)
+PARTS = PART.resource
+
+
+class Reporter:
+    """Writes the number of its run to the status, and then fails unless it is told to succeed."""
+
+    def __init__(self, *, writes: bool = True, filtered: bool = False) -> None:
+        self.writes, self.filtered = writes, filtered
+        self.fails = True
+        self.runs = 0
+        self.pause = 0.0
+
+    def build(self, context: ManagerContext) -> Controller:
+        self.client, self.informer = context.client, context.cache.informer(GAUGES)
+        controller = context.controller("gauges", self)
+        controller.watches(self.informer, predicate=not_written_by("gauges") if self.filtered else None)
+        controller.watches(context.cache.informer(PARTS))
+        return controller
+
+    async def reconcile(self, key: Key) -> Result:
+        self.runs += 1
+        obj = self.informer.get(key)
+        assert obj is not None
+        if self.writes and self.runs < HOT:
+            await self.client.patch_status(GAUGES, obj, {"active": True, "observedGeneration": self.runs})
+        await asyncio.sleep(self.pause)
+        if self.fails:
+            raise RuntimeError("it failed")
+        return DONE
+
+
+@pytest.fixture
+async def cluster(fivespot_cluster: EmbeddedCluster) -> EmbeddedCluster:
+    await fivespot_cluster.install(GAUGE.definition(), PART.definition())
+    for resource in (GAUGES, PARTS):
+        body = {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": {"name": "a"}, "spec": {}}
+        await fivespot_cluster.client.create(resource, body, namespace="default")
+    return fivespot_cluster
+
+
+async def change(cluster: EmbeddedCluster, resource: Resource = GAUGES, **fields: Any) -> None:
+    await cluster.client.patch(resource, KEY, merge_patch(fields), subresource="status" if "status" in fields else "")
+    await asyncio.sleep(0.1)
+
+
+@pytest.mark.parametrize("filtered", [False, True], ids=["no predicate", "not_written_by"])
+@pytest.mark.parametrize("lost", [False, True], ids=["answered", "response lost"])
+async def test_a_run_that_writes_its_status_and_fails_backs_off(
+    cluster: EmbeddedCluster, lost: bool, filtered: bool
+) -> None:
+    if lost:
+        cluster.faults.add(LOST_RESPONSES)
+    reporter = Reporter(filtered=filtered)
+    async with cluster.manager(reporter.build):
+        await asyncio.sleep(60)
+    assert 13 <= reporter.runs <= 17, "5 ms, doubling"
+
+
+async def test_a_provider_whose_responses_are_lost_backs_off(cluster: EmbeddedCluster) -> None:
+    cluster.faults.add(LOST_RESPONSES)
+    meter = Meter()
+    async with cluster.manager(partial(build_controller, Provider("Gauge", spec=GaugeSpec, decide=meter.decide))):
+        await asyncio.sleep(60)
+    assert 9 <= next(meter.decisions) <= 14, "100 ms, doubling"
+
+
+@pytest.mark.parametrize(
+    ("writes", "fields"),
+    [
+        (True, {"spec": {"size": 1}}),
+        (True, {"metadata": {"labels": {"a": "b"}}}),
+        (False, {"status": {"active": False}}),
+        (True, {"resource": PARTS, "status": {"active": False}}),
+    ],
+    ids=["spec", "labels", "a status that the run does not write", "the status of another kind with the same name"],
+)
+async def test_other_changes_run_a_failing_key_at_once(
+    cluster: EmbeddedCluster, writes: bool, fields: dict[str, Any]
+) -> None:
+    reporter = Reporter(writes=writes)
+    async with cluster.manager(reporter.build):
+        await asyncio.sleep(50)
+        before = reporter.runs
+        await change(cluster, **fields)
+        assert reporter.runs == before + 1
+
+
+async def test_a_change_of_status_during_the_run_that_succeeds_leads_to_another(cluster: EmbeddedCluster) -> None:
+    reporter = Reporter()
+    async with cluster.manager(reporter.build):
+        await asyncio.sleep(50)
+        before, reporter.fails, reporter.writes, reporter.pause = reporter.runs, False, False, 1.0
+        await change(cluster, spec={"size": 1})
+        await change(cluster, status={"active": False})
+        await asyncio.sleep(5)
+        assert reporter.runs == before + 2
+        await change(cluster, status={"active": True})
+        assert reporter.runs == before + 3
