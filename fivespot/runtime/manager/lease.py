@@ -21,6 +21,7 @@ from fivespot.runtime.objects import Object, rfc3339_micro
 __all__ = ["Candidate", "ElectionTimings", "Lease", "claim", "read_lease", "released"]
 
 _INT32_END = 2**31
+_RELEASED_SECONDS = 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +84,11 @@ class Lease(msgspec.Struct, frozen=True):
     source: Object
 
     @property
+    def released(self) -> bool:
+        """Whether its holder gave it up, as client-go does; not if it was recreated blank or emptied by hand."""
+        return not self.holder and bool(self.renewed) and self.duration == _RELEASED_SECONDS
+
+    @property
     def signature(self) -> tuple[object, ...]:
         """The fields that change with every renewal. A changed label in the metadata is not a renewal."""
         return (self.holder, self.renewed, self.acquired, self.transitions, self.duration)
@@ -136,8 +142,8 @@ def claim(
 
 def released(lease: Lease, *, name: str, namespace: str, now: datetime) -> dict[str, Any]:
     """The object to write to release the lease: without a holder, so that others need not wait."""
-    body = _body(lease, name, namespace)
-    body["spec"] |= {"holderIdentity": "", "leaseDurationSeconds": 1, "renewTime": rfc3339_micro(now)}
+    body, stamp = _body(lease, name, namespace), rfc3339_micro(now)
+    body["spec"] |= {"holderIdentity": "", "leaseDurationSeconds": _RELEASED_SECONDS, "renewTime": stamp}
     return body
 
 
@@ -166,10 +172,9 @@ class Candidate:
         """Take the record as read; ``at`` is the monotonic instant at which the answer was complete."""
         before = self.lease
         self.lease = lease
-        # A Lease that was recreated from a manifest is blank, whereas a release writes a renewal time.
-        if lease is None or not (lease.holder or lease.renewed):
+        if lease is None or not (lease.holder or lease.released):
             if before is not None and before.holder and not self._wrote(before):
-                # The holder does not know yet that its Lease was deleted, and leads until its deadline.
+                # The holder does not know yet that its Lease was deleted or emptied, and leads until its deadline.
                 self._vanished_until = at + (before.duration or self.timings.lease_duration)
             self._holder_alive = False
             return

@@ -788,6 +788,26 @@ async def test_a_lease_that_is_deleted_gives_no_second_leader(stage: Stage, cut_
 
 
 @pytest.mark.looptime
+@pytest.mark.parametrize("cut_off_for", [0.0, 9.0])
+async def test_a_holder_that_is_removed_by_hand_gives_no_second_leader(stage: Stage, cut_off_for: float) -> None:
+    cut_until = 0.0
+
+    async def cut(when: str) -> None:
+        if asyncio.get_running_loop().time() < cut_until:
+            raise ConnectError("cut")
+
+    first, second = stage.start(stage.process("a", fault=cut), "a"), stage.start(stage.process("b"), "b")
+    async with stopping(first, second):
+        await asyncio.sleep(20.1)
+        cut_until = 20 + cut_off_for
+        assert stage.server.body is not None
+        stage.server.store({**stage.server.body, "spec": {**stage.server.spec, "holderIdentity": ""}})
+        await asyncio.sleep(60)
+        assert not stage.overlap
+        assert stage.working
+
+
+@pytest.mark.looptime
 async def test_a_lease_that_vanished_with_its_holder_is_taken_after_the_holders_duration(stage: Stage) -> None:
     dead = False
 

@@ -77,7 +77,7 @@ def test_a_lease_that_is_recreated_blank_is_free_after_the_holders_duration(seen
     me.observe(None if seen_missing else parse({}), 100)
     me.observe(parse({}), 102)
     assert me.may_claim_at() == 140
-    me.observe(held(""), 104)
+    me.observe(held("", duration=1), 104)
     assert me.may_claim_at() <= 104, "a release counts at once"
 
 
