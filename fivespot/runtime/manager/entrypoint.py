@@ -120,6 +120,7 @@ def assemble(
         # Plans are the whole result of a dry run. Otherwise the latest are enough, also in a mass flip.
         plans=PlanBook() if controllers.dry_run else PlanBook(size=1000),
     )
+    ungated.add_observer(context.cache)
     manager = Manager(context, settings, connectivity=connectivity, gate=gate)
     manager.health.add_note("clock", lambda: skew.note)
     metrics.reading(
@@ -158,17 +159,17 @@ async def open_manager(
         (:func:`~fivespot.runtime.telemetry.tracer_from`).
     :raises ConfigError: in one line, which file or credential cannot be used and why.
     """
+    controllers = ControllerSettings(namespaces=namespaces, instance=socket.gethostname())
     clock, rng = SystemClock(), system_random()
     connection = await connect(kubeconfig=kubeconfig, context=context, user_agent=name, clock=clock, rng=rng)
     try:
-        chosen = tuple(namespaces) if namespaces is not None else None
         yield assemble(
             connection,
             name=name,
             clock=clock,
             rng=rng,
             offload=ThreadOffload(),
-            controllers=ControllerSettings(namespaces=chosen, instance=socket.gethostname()),
+            controllers=controllers,
             settings=settings,
             tracer=tracer if tracer is not None else tracer_from(os.environ),
         )

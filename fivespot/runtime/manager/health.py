@@ -47,6 +47,7 @@ class Health:
 
     Liveness means that the loop runs and no supervised task has died. It does not depend on the API server, because a
     restart would not help. Readiness means that the process can do its work. A check that raises fails with its error.
+    Adding a check under a name that is taken raises ValueError.
     """
 
     def __init__(self) -> None:
@@ -56,14 +57,14 @@ class Health:
         self.stopping = False
 
     def add_liveness(self, name: str, check: Check) -> None:
-        self._live[name] = check
+        _add(self._live, name, check)
 
     def add_readiness(self, name: str, check: Check) -> None:
-        self._ready[name] = check
+        _add(self._ready, name, check)
 
     def add_note(self, name: str, note: Check) -> None:
         """Add a remark to the report on readiness; whatever it returns, the process stays ready."""
-        self._notes[name] = note
+        _add(self._notes, name, note)
 
     def remove_readiness(self, name: str) -> None:
         """Remove a readiness check; unknown names are ignored."""
@@ -76,6 +77,12 @@ class Health:
     def ready(self) -> HealthReport:
         stopping = {"running": "the manager is stopping"} if self.stopping else {}
         return HealthReport({**stopping, **_outcomes(self._ready)}, _outcomes(self._notes))
+
+
+def _add(checks: dict[str, Check], name: str, check: Check) -> None:
+    if name in checks:
+        raise ValueError(f"check {name} exists already; give every check a name of its own")
+    checks[name] = check
 
 
 def _outcomes(checks: Mapping[str, Check]) -> dict[str, str]:

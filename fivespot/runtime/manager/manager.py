@@ -121,6 +121,7 @@ class Manager:
         self._connectivity = connectivity or Connectivity("")
         self._lifetime = RunnableGroup(clock=context.clock, grace=self.settings.grace)
         self._collector: CollectorPolicy | None = None
+        self._begun = False
         self._running = False
         self._stopped = False
         self._election: Election | None = None
@@ -192,14 +193,18 @@ class Manager:
         """
         for controller in [controller for controller in self.controllers if controller.name == name]:
             member = f"controller {name}"
-            if self._election is not None:
-                await self._election.remove(member)
-            else:
-                await self._lifetime.stop_member(member)
-            self.controllers.remove(controller)
-            self.health.remove_readiness(member)
-            controller.close_sources()
-            self.context.metrics.remove_controller(name)
+            try:
+                if self._election is not None:
+                    await self._election.remove(member)
+                else:
+                    await self._lifetime.stop_member(member)
+            finally:
+                # Also if the caller is cancelled, as a run of that very controller is. Another caller may be faster.
+                if controller in self.controllers:
+                    self.controllers.remove(controller)
+                    self.health.remove_readiness(member)
+                    controller.close_sources()
+                    self.context.metrics.remove_controller(name)
 
     def add_runnable(self, name: str, run: Run, *, leader_only: bool = False, may_end: bool = False) -> None:
         """Add a coroutine function that runs beside the controllers until it is cancelled.
@@ -235,8 +240,12 @@ class Manager:
         :raises StopError: something did not stop within the grace period; the process should exit at once.
         :raises ConfigError: a port is taken, or the lease is shared by mistake.
         :raises ValueError: two controllers have the same name.
+        :raises RuntimeError: it runs or has run already.
         :raises Exception: the error of a task that has to run; everything else is stopped first.
         """
+        if self._begun:
+            raise RuntimeError("a manager can run only once")
+        self._begun = True
         lifetime, context = self._lifetime, self.context
         try:
             if self.settings.tune_collector:
@@ -246,16 +255,16 @@ class Manager:
                 await lifetime.enter("endpoints", self.serving)
             lifetime.next_stage()
             await lifetime.enter("cache", context.cache)
+            # Built before anything starts, so that nothing runs if one cannot be built. A factory may add others.
+            for factory in self._factories:
+                self._adopt(factory(context))
+            self._running = True
             lifetime.next_stage()
             lifetime.spawn("events", context.events.run, before_stop=self._flush_events)
             for runnable in self._runnables:
                 if not runnable.leader_only:
                     self._start(runnable.name, runnable.run, leader_only=False, may_end=runnable.may_end)
             lifetime.next_stage()
-            self._running = True
-            # Built before any of them starts, so that none runs if one cannot be built.
-            for controller in [factory(context) for factory in self._factories]:
-                self._adopt(controller)
             for controller in self.controllers:
                 self._start_controller(controller)
             for runnable in self._runnables:
@@ -288,8 +297,8 @@ class Manager:
         name = f"controller {controller.name}"
         if name in self._controller_names() or any(runnable.name == name for runnable in self._runnables):
             raise ValueError(f"{name} exists already; give every controller a name of its own")
-        self.controllers.append(controller)
         self.health.add_readiness(name, partial(self._not_ready_reason, controller))
+        self.controllers.append(controller)
 
     def _start_controller(self, controller: Controller) -> None:
         self._start(f"controller {controller.name}", partial(self._run_in_order, controller), leader_only=True)

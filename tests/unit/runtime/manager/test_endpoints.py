@@ -65,6 +65,7 @@ async def test_readiness_says_why_not_and_everything_when_asked(bench: Bench) ->
     bench.health.add_readiness("b", lambda: "machines is not synced")
     assert (await bench.get("/readyz"))[1] == "[-]b: machines is not synced\nnot ok\n"
     assert (await bench.get("/ready?verbose"))[1] == "[+]a ok\n[-]b: machines is not synced\nnot ok\n"
+    bench.health.remove_readiness("b")
     bench.health.add_readiness("b", lambda: "")
     assert (await bench.get("/readyz"))[:2] == (200, "ok\n")
     bench.health.stopping = True
