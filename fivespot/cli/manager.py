@@ -55,7 +55,7 @@ def _setting(name: str, setting: Setting[Any]) -> dict[str, Any]:
 
 
 def _stderr_is_terminal() -> bool:
-    return sys.stderr.isatty()
+    return sys.stderr is not None and sys.stderr.isatty()
 
 
 def _log_format() -> Literal["json", "text"]:

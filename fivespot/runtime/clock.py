@@ -30,6 +30,7 @@ __all__ = [
     "SystemClock",
     "ThreadOffload",
     "block_thread",
+    "start_thread",
     "system_random",
 ]
 
@@ -81,6 +82,13 @@ else:
 def block_thread(seconds: float) -> None:
     """Sleep in real time without running any task. Only an event loop that has nothing to run may call it."""
     time.sleep(seconds)
+
+
+def start_thread(run: Callable[[], None], name: str) -> threading.Thread:
+    """Run a function in a thread that does not keep the process from ending."""
+    thread = threading.Thread(target=run, name=name, daemon=True)
+    thread.start()
+    return thread
 
 
 class LoopClock:

@@ -11,7 +11,7 @@ import warnings
 from collections import OrderedDict
 from collections.abc import Callable, Hashable, Mapping, MutableMapping
 from datetime import datetime
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, BinaryIO, Literal
 
 import msgspec
@@ -19,6 +19,8 @@ import structlog
 
 from fivespot.runtime.clock import SystemClock
 from fivespot.runtime.objects import rfc3339_micro
+
+from .log_output import line_writer
 
 __all__ = [
     "LogFormat",
@@ -54,22 +56,34 @@ def configure_logging(
     Fields of every line: ``time`` (RFC 3339, UTC, microseconds), ``level``, ``logger``, ``msg``; then the fields of
     the record. Exceptions become one ``exception`` field.
 
+    Logging never fails because of the stream, and never waits for its reader: up to 1 MiB of lines wait for one that is
+    behind, and further ones are dropped and counted in a line of their own.
+
     :param verbosity: 0 logs info and above, 1 and more debug as well.
     :param stream: binary stream to write to; standard error when None.
     :param now: the wall clock.
     """
     level = logging.DEBUG if verbosity > 0 else logging.INFO
+    stamp, render = _Stamp(now or SystemClock().now), render_json if format == "json" else render_text
+
+    def dropped(lines: int) -> bytes:
+        record = {"level": "warning", "event": "log lines were dropped because nobody read them", "lines": lines}
+        return render(None, "warning", stamp(None, "warning", record)) + b"\n"
+
+    # There is no standard error in a process that was started with it closed.
+    stream = stream or getattr(sys.stderr, "buffer", None)
+    write = line_writer(stream, dropped) if stream is not None else lambda line: None
     structlog.configure(
         processors=[
             structlog.contextvars.merge_contextvars,
             structlog.processors.add_log_level,
-            _Stamp(now or SystemClock().now),
+            stamp,
             _exception_text,
             hide_credentials,
-            render_json if format == "json" else render_text,
+            render,
         ],
         wrapper_class=structlog.make_filtering_bound_logger(level),
-        logger_factory=_Factory(stream or sys.stderr.buffer),
+        logger_factory=partial(_Lines, write),
         cache_logger_on_first_use=True,
     )
     root = logging.getLogger()
@@ -139,7 +153,7 @@ def render_json(logger: object, method: str, event: MutableMapping[str, Any]) ->
     ordered = _ordered(event)
     try:
         return _encoder.encode(ordered)
-    except (TypeError, ValueError, RecursionError):
+    except Exception:
         safe = {str(name): _text_of(value) for name, value in ordered.items()}
         return json.dumps(safe, ensure_ascii=True).encode()
 
@@ -179,6 +193,9 @@ def _text_of(value: object) -> str:
         return _encoder.encode(value).decode() if isinstance(value, (Mapping, list, tuple)) else str(value)
     except (TypeError, ValueError, RecursionError):
         return ascii(value)
+    except Exception:
+        # A ``__str__`` of user code may raise anything.
+        return f"<{type(value).__name__}>"
 
 
 @lru_cache(maxsize=1024)
@@ -222,30 +239,16 @@ def _exception_text(logger: object, method: str, event: MutableMapping[str, Any]
 
 
 class _Lines:
-    """A named logger that writes rendered lines to the stream."""
+    """A named logger that writes rendered lines."""
 
-    def __init__(self, name: str, stream: BinaryIO) -> None:
-        self.name = name
-        self._stream = stream
+    def __init__(self, write: Callable[[bytes], None], name: object = "", *_: object) -> None:
+        self.name = str(name)
+        self._write = write
 
     def msg(self, line: bytes) -> None:
-        # Nobody reads standard error any more, or its disk is full: no reason to stop working.
-        try:
-            # One write per line, so that lines of different threads are not interleaved.
-            self._stream.write(line + b"\n")
-            self._stream.flush()
-        except (OSError, ValueError):
-            pass
+        self._write(line + b"\n")
 
     debug = info = warning = warn = error = critical = fatal = exception = log = msg
-
-
-class _Factory:
-    def __init__(self, stream: BinaryIO) -> None:
-        self._stream = stream
-
-    def __call__(self, *args: Any) -> _Lines:
-        return _Lines(str(args[0]) if args else "", self._stream)
 
 
 class _Bridge(logging.Handler):
@@ -255,7 +258,7 @@ class _Bridge(logging.Handler):
         logger = structlog.get_logger(record.name)
         try:
             message = record.getMessage()
-        except (TypeError, ValueError):
+        except Exception:
             message = str(record.msg)
         level = next((known for known in _LEVELS if record.levelno >= known), logging.DEBUG)
         logger.log(level, message.strip(), exc_info=record.exc_info or None)
