@@ -93,6 +93,19 @@ def over_http(name: str, **user: Any) -> None:
     CASES[name] = lambda files: files.config(fields, server=files.plain.url, **{"certificate-authority": ""})
 
 
+def rewritten(name: str, rewrite: Callable[[str], str], encoding: str = "utf-8") -> None:
+    def make(files: Files) -> Path:
+        path = files.config({"token": "abc"})
+        path.write_text(rewrite(path.read_text()), encoding=encoding)
+        return path
+
+    CASES[name] = make
+
+
+rewritten("JSON with tabs", lambda text: json.dumps(yaml.safe_load(text), indent="\t"))
+rewritten("UTF-16, as PowerShell redirects", str, "utf-16")
+rewritten("a second document", lambda text: f"{text}---\n{text.replace('abc', 'other')}")
+rewritten("a context that is named by a date", lambda text: text.replace("here", "2026-01-05"))
 with_user("a token", token="abc")
 with_user("a token file", tokenFile="tokens/new")
 with_user("a token and a token file", token="abc", tokenFile="tokens/new")
@@ -118,6 +131,9 @@ with_user("a plugin that does not say whether it asks people", exec={**EXEC, "in
 with_user("a plugin that has to ask people", exec={**EXEC, "interactiveMode": "Always"})
 with_user("a plugin that is missing", exec={**EXEC, "command": "./absent"})
 with_user("a plugin and a token", exec=EXEC, token="abc")
+with_user("a plugin and a client certificate", exec=EXEC, **CERTIFICATE)
+with_user("a plugin with a variable without a value", exec={**EXEC, "env": [{"name": "A"}]})
+with_user("a plugin that is null", exec=None, auth_provider=None, **CERTIFICATE)
 with_user("a plugin and a name", exec=EXEC, username="me", password="pw")
 with_user("a plugin that is told about the cluster", exec={**EXEC, "provideClusterInfo": True})
 with_user("a plugin and an auth provider", exec=EXEC, auth_provider={"name": "oidc", "config": {}})
@@ -172,6 +188,11 @@ def an_unknown_authority(files: Files) -> Path:
 def no_verification(files: Files) -> Path:
     cluster: dict[str, Any] = {"certificate-authority": "", "insecure-skip-tls-verify": True}
     return files.config({"token": "abc"}, **cluster)
+
+
+@case
+def verification_switched_by_a_string(files: Files) -> Path:
+    return files.config({"token": "abc"}, **{"certificate-authority": "", "insecure-skip-tls-verify": "false"})
 
 
 @case

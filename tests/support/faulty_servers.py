@@ -247,10 +247,10 @@ class WireServer:
 
 
 @contextlib.asynccontextmanager
-async def serving(respond: Responder, tls: ssl.SSLContext | None = None) -> AsyncIterator[WireServer]:
+async def serving(respond: Responder, tls: ssl.SSLContext | None = None, port: int = 0) -> AsyncIterator[WireServer]:
     """A running :class:`WireServer`."""
     wire = WireServer(respond)
-    server = await asyncio.start_server(wire.handle, "127.0.0.1", 0, ssl=tls, limit=2**24)
+    server = await asyncio.start_server(wire.handle, "127.0.0.1", port, ssl=tls, limit=2**24)
     wire.port = server.sockets[0].getsockname()[1]
     wire.url = f"{'https' if tls else 'http'}://127.0.0.1:{wire.port}"
     try:

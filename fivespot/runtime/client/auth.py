@@ -46,6 +46,7 @@ class Access:
     :param files_digest: digest of their contents when they were read.
     :param tls_identity: digest of everything ``tls`` was made from; equal digests mean equivalent contexts.
     :param source: origin of the configuration, for messages.
+    :param context: the kubeconfig's context; "" without a kubeconfig.
     """
 
     server: str
@@ -60,6 +61,7 @@ class Access:
     tls_identity: bytes = field(default=b"", repr=False)
     namespace: str = ""
     source: str = ""
+    context: str = ""
     anonymous: bool = False
 
     def same(self, other: Access) -> bool:
@@ -197,6 +199,9 @@ class Credentials:
         except asyncio.CancelledError:
             interrupt.set()
             raise
+        if old is not None and old.server != new.server:
+            # What was read from one cluster must not be acted on in another.
+            raise ConfigError(f"{new.source}: the server is {new.server} instead of {old.server}; restart to use it")
         same = old is not None and old.same(new)
         if old is not None and old.tls_identity == new.tls_identity:
             # The same TLS context keeps the pooled connections in use.

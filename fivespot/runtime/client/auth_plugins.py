@@ -25,6 +25,7 @@ import yaml
 from fivespot.runtime.cancellation import run_unless
 from fivespot.runtime.errors import ConfigError
 
+from .kubeconfig_context import read_kubeconfig
 from .kubeconfig_loader import ConfigException, ExecProvider, KubeConfigLoader, kube_config, parse_rfc3339
 
 __all__ = ["ContextLoader", "exec_cluster", "run_plugin"]
@@ -77,7 +78,8 @@ def run_plugin(
     spec: dict[str, Any] = {"interactive": interactive}
     if section.get("provideClusterInfo"):
         spec["cluster"] = exec_cluster(cluster)
-    provider = ExecProvider(kube_config.ConfigNode("exec", dict(section)))
+    variables = [{**variable, "value": variable.get("value") or ""} for variable in section.get("env") or ()]
+    provider = ExecProvider(kube_config.ConfigNode("exec", {**section, "env": variables}))
     version = str(provider.api_version)
     request = {"apiVersion": version, "kind": "ExecCredential", "spec": spec}
     process = subprocess.Popen(
@@ -85,11 +87,12 @@ def run_plugin(
         env={**provider.env, "KUBERNETES_EXEC_INFO": json.dumps(request)},
         stdin=None if interactive else subprocess.DEVNULL,
         stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
+        # A person has to see the prompt, or the code of a device login.
+        stderr=None if interactive else subprocess.PIPE,
     )
     output, errors = _communicate(process, seconds, interrupt)
     if process.returncode:
-        reason = errors.decode(errors="replace").strip()
+        reason = (errors or b"").decode(errors="replace").strip()
         raise ConfigError(f"exec: process returned {process.returncode}" + (f". {reason}" if reason else ""))
     return _credential(output, version)
 
@@ -109,7 +112,9 @@ def _is_interactive(section: Mapping[str, Any]) -> bool:
     return terminal and mode != "Never"
 
 
-def _communicate(process: subprocess.Popen[bytes], seconds: float, interrupt: threading.Event) -> tuple[bytes, bytes]:
+def _communicate(
+    process: subprocess.Popen[bytes], seconds: float, interrupt: threading.Event
+) -> tuple[bytes, bytes | None]:
     poll = min(_POLL_SECONDS, seconds)
     try:
         for _ in range(max(1, round(seconds / poll))):
@@ -220,7 +225,7 @@ class ContextLoader(KubeConfigLoader):
         if self._user_file is None:
             return
         try:
-            content = yaml.safe_load(self._user_file.read_text(encoding="utf-8"))
+            content = read_kubeconfig(self._user_file)
             for entry in content["users"]:
                 if entry["name"] == self._user_name:
                     entry["user"]["auth-provider"]["config"] |= {
@@ -230,10 +235,8 @@ class ContextLoader(KubeConfigLoader):
             written.touch(mode=0o600)
             written.write_text(yaml.safe_dump(content, sort_keys=False), encoding="utf-8")
             written.replace(self._user_file.resolve())
-        except OSError as error:
-            _logger.warning(
-                "renewed OIDC tokens cannot be written back", file=str(self._user_file), error=error.strerror
-            )
+        except (OSError, ConfigError) as error:
+            _logger.warning("renewed OIDC tokens cannot be written back", file=str(self._user_file), error=str(error))
 
 
 # -- OIDC ------------------------------------------------------------------------------------------------------------

@@ -222,9 +222,13 @@ def _from_pod(environ: Mapping[str, str], folder: Path, now: datetime, interrupt
 
 def _from_files(paths: list[Path], context: str | None, *, must_exist: bool = False) -> Load:
     def load(now: datetime, interrupt: threading.Event) -> Access:
+        nonlocal context
         from .kubeconfig import load_kubeconfig  # noqa: PLC0415 - with it come PyYAML and the loader
 
-        return load_kubeconfig(now, interrupt, paths=paths, context=context, must_exist=must_exist)
+        access = load_kubeconfig(now, interrupt, paths=paths, context=context, must_exist=must_exist)
+        # A later `kubectl config use-context` is not meant for a process that is running.
+        context = access.context
+        return access
 
     return load
 

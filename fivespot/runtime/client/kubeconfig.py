@@ -146,6 +146,7 @@ def _load(selected: KubeconfigContext, now: datetime, present: Sequence[Path], i
         tls_identity=trust.digest(),
         namespace=selected.namespace,
         source=selected.source,
+        context=selected.name,
         anonymous=not authorization and certificate is None,
     )
 
@@ -225,7 +226,10 @@ def _files(selected: KubeconfigContext) -> list[Path]:
 
 
 def _credentials(user: Mapping[str, Any]) -> dict[str, Any]:
-    """The user with the one method that kubectl uses: a token file, its token, name and password, or a plugin."""
+    """The user with the one method that kubectl uses: a token file, its token, name and password, or a plugin.
+
+    A client certificate goes with any of them but an exec plugin, which it replaces.
+    """
     chosen = dict(user)
     file = chosen.pop("tokenFile", None)
     if file is not None:
@@ -244,6 +248,8 @@ def _credentials(user: Mapping[str, Any]) -> dict[str, Any]:
     if "token" in chosen or "username" in chosen:
         chosen.pop("exec", None)
         chosen.pop("auth-provider", None)
+    if "client-certificate" in chosen or "client-certificate-data" in chosen:
+        chosen.pop("exec", None)
     if "username" in chosen:
         chosen.setdefault("password", "")
     provider = chosen.get("auth-provider")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -14,7 +15,7 @@ from fivespot.runtime.errors import ConfigError
 
 from .responses import one_line
 
-__all__ = ["INLINE_FIELDS", "PATH_FIELDS", "KubeconfigContext", "select_context"]
+__all__ = ["INLINE_FIELDS", "PATH_FIELDS", "KubeconfigContext", "read_kubeconfig", "select_context"]
 
 INLINE_FIELDS: Final = {"cluster": ("certificate-authority",), "user": ("client-certificate", "client-key")}
 """Fields with a file, which have a ``-data`` twin with the file's content in base64."""
@@ -59,9 +60,30 @@ class KubeconfigContext:
     source: str
 
 
-def _read(path: Path) -> dict[str, Any]:
+class _Loader(yaml.SafeLoader):
+    """Reads dates as text, as kubectl does."""
+
+
+_Loader.add_constructor("tag:yaml.org,2002:timestamp", lambda loader, node: node.value)
+
+
+def _parse(raw: bytes) -> Any:
+    """Parse the first document; kubectl ignores further ones."""
+    text = raw.decode("utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
     try:
-        content = yaml.safe_load(path.read_text(encoding="utf-8"))
+        # PyYAML refuses JSON that is indented by tabs.
+        return json.loads(text)
+    except ValueError:
+        return next(yaml.load_all(text, _Loader), None)
+
+
+def read_kubeconfig(path: Path) -> dict[str, Any]:
+    """Read one file. Blocking.
+
+    :raises ConfigError: it cannot be read, or is no mapping in YAML or JSON.
+    """
+    try:
+        content = _parse(path.read_bytes())
         json.dumps(content, default=str, skipkeys=True)  # fails for a value that contains an alias of itself
     except OSError as error:
         raise ConfigError(f"kubeconfig {path}: {error.strerror}") from error
@@ -85,7 +107,7 @@ def select_context(paths: Sequence[Path], context: str | None) -> KubeconfigCont
 
     :raises ConfigError: a file or a section cannot be used.
     """
-    documents = [(path, _read(path)) for path in paths]
+    documents = [(path, read_kubeconfig(path)) for path in paths]
     files = ", ".join(str(path) for path, _ in documents)
     name = context or next((str(d["current-context"]) for _, d in documents if d.get("current-context")), "")
     if not name:
@@ -131,11 +153,15 @@ def _checked(kind: str, section: dict[str, Any], file: Path, source: str) -> dic
 
     A file that is a symbolic link counts where the link is, not where it leads.
     """
+    section = {name: value for name, value in section.items() if value is not None}
     for name in _TEXTS[kind]:
-        if section.get(name) is None or section[name] == "":
+        if section.get(name, "") == "":
             section.pop(name, None)
         elif not isinstance(section[name], str):
             raise ConfigError(f"{source}: {name} is not a string")
+    # The string "false" would switch verification off.
+    if not isinstance(section.get("insecure-skip-tls-verify", False), bool):
+        raise ConfigError(f"{source}: insecure-skip-tls-verify is not true or false; write it without quotes")
     for one, other in _EXCLUSIVE[kind]:
         if section.get(one) and section.get(other):
             raise ConfigError(f"{source}: {one} and {other} are both specified; only one is allowed")

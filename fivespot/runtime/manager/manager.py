@@ -355,7 +355,7 @@ class Manager:
                 observer(lease)
             except CALLBACK_ERRORS as error:
                 # User code, called in the middle of a renewal.
-                if self._log_limiter.allow(type(error), self.context.clock.monotonic()) is not None:
+                if self._log_limiter.allow(type(error).__name__, self.context.clock.monotonic()) is not None:
                     _log.error("an observer of the lease failed", exception=traceback_text(error))
 
     def _set_leading(self, leading: bool) -> None:

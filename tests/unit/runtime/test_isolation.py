@@ -161,7 +161,7 @@ async def test_a_metric_that_cannot_be_read_hides_no_other(
         metrics.reading("broken", "Broken.", ("label",), read)
         metrics.reading("sound", "Sound.", (), lambda: [((), 1)])
         if registry:
-            assert metrics.registry
+            assert list(metrics.registry.collect())
         assert {b"fivespot_is_leader 1.0", b"sound 1.0"} <= set(metrics.render().splitlines())
 
 

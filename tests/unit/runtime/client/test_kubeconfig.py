@@ -587,8 +587,7 @@ async def test_a_renewed_ca_and_server_certificate_are_taken_up(
         connection = await connected(path)
         await connection.check()
     other = Pki(tmp_path)
-    async with serving(accept, other.server()) as new, connection:
-        write(path, config(new.url, {"token": "abc"}, **{"certificate-authority": "ca.crt"}))
+    async with serving(accept, other.server(), old.port) as new, connection:
         await connection.check()
         assert len(new.seen) == 1
 
@@ -618,6 +617,46 @@ async def test_a_context_can_be_chosen_and_says_the_namespace(tmp_path: Path) ->
     async with await connected(path, "there") as connection:
         assert connection.namespace == "default"
         assert connection.source == f"kubeconfig {path}, context there"
+
+
+async def test_a_connection_keeps_its_context_when_the_current_one_is_switched(
+    tmp_path: Path, pki: Pki, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("fivespot.runtime.client.auth.CHECK_SECONDS", 0.0)
+    async with serving(accept, pki.server()) as staging, serving(accept, pki.server()) as production:
+        content = config(staging.url, {"token": "old"}, **CA)
+        content["clusters"].append({"name": "p", "cluster": {"server": production.url, **CA}})
+        content["contexts"].append({"name": "production", "context": {"cluster": "p", "user": "u"}})
+        path = write(tmp_path / "k", content)
+        async with await connected(path) as connection:
+            content["users"][0]["user"]["token"] = "new"
+            write(path, {**content, "current-context": "production"})
+            await connection.check()
+        assert not production.seen
+        assert [seen.headers["authorization"] for seen in staging.seen] == ["Bearer new"]
+
+
+async def test_a_connection_keeps_its_server_when_the_file_is_replaced_by_that_of_another_cluster(
+    tmp_path: Path, pki: Pki, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("fivespot.runtime.client.auth.CHECK_SECONDS", 0.0)
+    async with serving(accept, pki.server()) as staging, serving(accept, pki.server()) as production:
+        path = write(tmp_path / "k", config(staging.url, {"token": "staging"}, **CA))
+        async with await connected(path) as connection:
+            write(path, config(production.url, {"token": "production"}, **CA))
+            await connection.check()
+        assert not production.seen
+        assert [seen.headers["authorization"] for seen in staging.seen] == ["Bearer staging"]
+
+
+def test_a_plugin_that_has_the_terminal_can_prompt_on_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(sys, "stdin", Mock(closed=False, isatty=lambda: True))
+    section = plugin(tmp_path, {"token": "abc"})
+    section["exec"]["interactiveMode"] = "IfAvailable"
+    load_kubeconfig(NOW, paths=[write(tmp_path / "k", config("https://x", section))])
+    assert "a reason" in capfd.readouterr().err
 
 
 async def test_the_usual_file_is_found(tmp_path: Path, pki: Pki) -> None:
