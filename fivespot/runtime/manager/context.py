@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -32,17 +32,13 @@ class ControllerSettings:
     :param instance: name of this process in events and metrics.
     """
 
-    namespaces: Sequence[str] | None = None
+    namespaces: tuple[str, ...] | None = None
     dry_run: bool = False
     instance: str = ""
 
     def __post_init__(self) -> None:
-        if isinstance(self.namespaces, str):
-            raise ValueError(f"namespaces is a list of names; write [{self.namespaces!r}]")
         if self.namespaces is not None and not self.namespaces:
             raise ValueError("namespaces is empty; name at least one, or None for all")
-        if self.namespaces is not None:
-            object.__setattr__(self, "namespaces", tuple(self.namespaces))
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Protocol
 
+from fivespot.runtime.client.responses import is_removed
 from fivespot.runtime.errors import InvalidError, NotFoundError, StaleReadError
 from fivespot.runtime.objects import Key, Object, Patch, Resource, finalizer_patch
 
@@ -44,7 +45,7 @@ async def remove_finalizer(client: Patches, resource: Resource, obj: Object, fin
     except NotFoundError:
         return None
     # The answer to a patch that removes the last finalizer still contains the object, which is already deleted.
-    return None if left.head.deleting and not left.head.finalizers else left
+    return None if is_removed(left) else left
 
 
 async def _patch(client: Patches, resource: Resource, obj: Object, patch: Patch) -> Object:

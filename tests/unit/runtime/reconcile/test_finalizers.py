@@ -89,6 +89,22 @@ async def test_removing_the_last_one_of_a_deleting_object_means_it_is_gone() -> 
     assert await remove_finalizer(FakeClient(make_object("a", **DELETING)), WIDGETS, obj, OURS) is None
 
 
+@pytest.mark.parametrize(
+    ("metadata", "rest"),
+    [
+        ({}, {"apiVersion": "v1", "kind": "Namespace", "spec": {"finalizers": ["kubernetes"]}}),
+        ({"deletionGracePeriodSeconds": 30}, {"apiVersion": "v1", "kind": "Pod"}),
+    ],
+    ids=["a terminating namespace", "a pod in its grace period"],
+)
+async def test_an_object_that_something_else_keeps_is_not_gone_with_its_last_finalizer(
+    metadata: dict[str, Any], rest: dict[str, Any]
+) -> None:
+    left = Object.parse(json.dumps(make_object("a", version=2, **DELETING, **metadata).decode() | rest).encode())
+    obj = make_object("a", finalizers=[OURS], **DELETING)
+    assert await remove_finalizer(FakeClient(left), WIDGETS, obj, OURS) is left
+
+
 async def test_removing_the_last_one_of_an_object_that_lives_on_returns_it() -> None:
     after = make_object("a", version=2)
     assert await remove_finalizer(FakeClient(after), WIDGETS, make_object("a", finalizers=[OURS]), OURS) is after
