@@ -21,7 +21,7 @@ from .reflector import Reflector
 from .reflector_settings import ReflectorSettings
 from .shared_informer import SharedInformer
 
-__all__ = ["Cache"]
+__all__ = ["Cache", "namespace_names"]
 
 _log = structlog.get_logger(__name__)
 
@@ -43,6 +43,7 @@ class Cache:
 
     :param namespaces: if given, a request for all namespaces of a namespaced resource means these only.
     :ivar kinds: the kinds that CustomResourceDefinitions define; nothing is read until it is asked.
+    :raises ValueError: ``namespaces`` is empty, or a string.
     """
 
     def __init__(
@@ -58,8 +59,8 @@ class Cache:
         self._clock = clock
         self._rng = rng
         # The empty name stands for all namespaces, as in every request.
-        limited = namespaces is not None and "" not in namespaces
-        self._namespaces = tuple(dict.fromkeys(namespaces or ())) if limited else None
+        names = namespace_names(namespaces)
+        self._namespaces = None if names is None or "" in names else names
         self._settings = settings
         self._shared: dict[tuple[Resource, str | None, Selector], list[SharedInformer]] = {}
         self._by_resource: dict[tuple[str, str], tuple[SharedInformer, ...]] = {}
@@ -245,6 +246,20 @@ class Cache:
             self._no_streaming.discard(shared.resource.qualified)
         if shared.task is not None:
             shared.task.cancel()
+
+
+def namespace_names(namespaces: Sequence[str] | None) -> tuple[str, ...] | None:
+    """Return the distinct names; None stands for all namespaces.
+
+    :raises ValueError: there is no name, or one string in place of a list.
+    """
+    if namespaces is None:
+        return None
+    if isinstance(namespaces, str):
+        raise ValueError(f"namespaces is a list of names; write [{namespaces!r}]")
+    if not namespaces:
+        raise ValueError("namespaces is empty; name at least one, or None for all")
+    return tuple(dict.fromkeys(namespaces))
 
 
 def _normal(resource: Resource, key: Key) -> Key:

@@ -16,6 +16,7 @@ from typing import Any, Literal, TypeAlias, TypeVar
 import structlog
 
 from fivespot.runtime.cache import Cache, ReflectorSettings
+from fivespot.runtime.cache.cache import namespace_names
 from fivespot.runtime.cancellation import run_unless
 from fivespot.runtime.client import WATCH_LIMITS, Client, Connection, Limits, Transport, connect
 from fivespot.runtime.client.batch_loop import BatchLoop
@@ -159,7 +160,7 @@ async def open_manager(
         (:func:`~fivespot.runtime.telemetry.tracer_from`).
     :raises ConfigError: in one line, which file or credential cannot be used and why.
     """
-    controllers = ControllerSettings(namespaces=namespaces, instance=socket.gethostname())
+    controllers = ControllerSettings(namespaces=namespace_names(namespaces), instance=socket.gethostname())
     clock, rng = SystemClock(), system_random()
     connection = await connect(kubeconfig=kubeconfig, context=context, user_agent=name, clock=clock, rng=rng)
     try:

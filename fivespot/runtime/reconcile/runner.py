@@ -131,11 +131,13 @@ class ReconcileRunner:
 
     def _succeeded(self, key: Key, result: Result) -> str:
         after = result.requeue_after
+        outcome = "success"
+        if after is not None and after != math.inf:
+            self._queue.add_after(key, after, priority=self._priority_of(key))
+            outcome = "requeue_after" if after > 0 else "requeue"
+        # Last, because a delay that cannot be used fails the run.
         self._queue.forget(key)
-        if after is None or after == math.inf:
-            return "success"
-        self._queue.add_after(key, after, priority=self._priority_of(key))
-        return "requeue_after" if after > 0 else "requeue"
+        return outcome
 
     def _failed(self, key: Key, run_id: str, error: BaseException, message: str) -> str:
         leaves = _leaf_errors(error)

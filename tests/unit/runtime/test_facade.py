@@ -55,6 +55,17 @@ def test_importing_the_runtime_loads_nothing_heavy_even_when_its_names_are_used(
     assert loaded_by("from fivespot.runtime import *") == ""
 
 
+def test_help_and_star_imports_of_every_package_work_without_any_extra() -> None:
+    code = f"""
+import pydoc, sys
+sys.modules.update(dict.fromkeys(["opentelemetry", "cryptography", "uvloop", "rich", "matplotlib"]))
+for package in ["fivespot.runtime", *("fivespot.runtime." + home for home in {HOMES!r})]:
+    exec("from " + package + " import *")
+    assert "NAME" in pydoc.plain(pydoc.render_doc(package))
+"""
+    subprocess.run([sys.executable, "-c", code], check=True)
+
+
 def test_only_the_registry_of_metrics_loads_their_library() -> None:
     assert loaded_by("from fivespot.runtime import Metrics; Metrics().render()") == ""
     assert loaded_by("from fivespot.runtime import Metrics; Metrics().registry") == "prometheus_client"

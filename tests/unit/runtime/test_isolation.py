@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable
+from decimal import Decimal
 from typing import Any, NoReturn, cast
 
 import pytest
@@ -190,6 +191,20 @@ async def test_an_index_function_that_returns_one_string_is_not_indexed_by_its_l
         program.informer.add_index("name", lambda change: change.key.name)
         assert program.informer.keys_by_index("name", "web") == [Key("default", "web")]
         assert not program.informer.keys_by_index("name", "w")
+
+
+async def test_a_delay_that_is_no_float_fails_the_run_with_a_growing_back_off(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    class Exact(Program):
+        async def reconcile(self, key: Key) -> Result:
+            await super().reconcile(key)
+            return Result(cast("float", Decimal(60)))
+
+    program = Exact()
+    async with fivespot_cluster.manager(program.build):
+        await create(fivespot_cluster, "a")
+    assert len(program.runs) < 10
 
 
 @pytest.mark.parametrize("priority", ["high", float("nan")])

@@ -3,11 +3,23 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 
 import pytest
 
-from fivespot.runtime import DONE, Controller, Key, Manager, ManagerContext, ManagerSettings, Resource, Result
-from fivespot.runtime.manager import ControllerSettings, ElectionSettings
+from fivespot.runtime import (
+    DONE,
+    Cache,
+    Controller,
+    Key,
+    Manager,
+    ManagerContext,
+    ManagerSettings,
+    Resource,
+    Result,
+    open_manager,
+)
+from fivespot.runtime.manager import ElectionSettings
 from fivespot.testing.cluster import EmbeddedCluster
 
 MAPS = Resource("", "v1", "configmaps", "ConfigMap")
@@ -100,9 +112,15 @@ async def test_a_check_does_not_replace_another_of_its_name(fivespot_cluster: Em
             getattr(running.manager.health, add)("database", lambda: "")
 
 
-def test_one_namespace_is_not_taken_for_a_list_of_its_letters() -> None:
-    with pytest.raises(ValueError, match=r"\['prod'\]"):
-        ControllerSettings(namespaces="prod")
+@pytest.mark.parametrize(("namespaces", "words"), [("prod", r"write \['prod'\]"), ((), "namespaces is empty")])
+async def test_namespaces_that_are_no_list_of_names_are_refused(
+    fivespot_cluster: EmbeddedCluster, namespaces: Sequence[str], words: str
+) -> None:
+    cluster = fivespot_cluster
+    with pytest.raises(ValueError, match=words):
+        Cache(cluster.client, clock=cluster.clock, rng=cluster.rng, namespaces=namespaces)
+    with pytest.raises(ValueError, match=words):
+        await open_manager("program", namespaces=namespaces).__aenter__()
 
 
 async def test_writes_of_the_ungated_client_are_in_the_cache_at_once(fivespot_cluster: EmbeddedCluster) -> None:
