@@ -177,7 +177,7 @@ class DedicatedOffload:
                 # Raised again in the task that waits, cancellations included.
                 outcome.set_exception(error)
 
-        threading.Thread(target=work, daemon=True).start()
+        start_thread(work, "offload")
         return await asyncio.wrap_future(outcome)
 
 

@@ -8,7 +8,6 @@ from collections.abc import Callable
 from contextvars import Context, copy_context
 from typing import Final
 
-import msgspec
 import structlog
 
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
@@ -25,7 +24,8 @@ from fivespot.runtime.workqueue import Backoff, QueueMetrics, WorkQueue
 from .reconciler import Reconciler
 from .runner import ControllerMetrics, ReconcileRunner
 from .sources import InformerSource, KindSource, Source, SourceInformer, SourceKinds
-from .triggers import Mapper, Predicate, enqueue_self, generation_or_metadata_changed
+from .status_echoes import StatusEchoes
+from .triggers import Mapper, Predicate, enqueue_self
 
 __all__ = ["Controller"]
 
@@ -39,16 +39,6 @@ INITIAL_PRIORITY: Final = -100
 object does not wait behind thousands of old ones. A priority from the controller's own function takes its place."""
 
 
-class _Echo(msgspec.Struct, gc=False):
-    """The status that the last run of a key wrote before it failed.
-
-    :param held: a change of it was held back since the latest run of the key began.
-    """
-
-    kind: GroupKind
-    held: bool = False
-
-
 class Controller:
     """Runs a reconciler for every key from its sources: one run per key at a time, up to ``workers`` runs at once.
 
@@ -57,8 +47,7 @@ class Controller:
     after a back-off, and a result with ``requeue_after`` schedules another run.
 
     A change runs a failing key at once, with one exception: after a run that wrote the status of its own object and
-    failed, changes of that status wait for the retry. They may be the echo of that write, even if its response was
-    lost, and the run would trigger itself for ever.
+    failed, changes of that status wait for the retry, because they may be the echo of that write.
 
     Guaranteed: a change that becomes visible while a key runs leads to another run of it; a key is retried after a
     time-out, a cancellation from outside the controller, and any exception but TerminalError; and no run is in progress
@@ -126,7 +115,7 @@ class Controller:
         self._busy = self._started = 0
         self._first_pass: set[Key] | None = None
         self._first_pass_over = False
-        self._echoes: dict[Key, _Echo] = {}
+        self._echoes = StatusEchoes()
         self._source_changed = asyncio.Event()
         if metrics is not None:
             metrics.workers(workers)
@@ -318,12 +307,9 @@ class Controller:
                     while self._started < self.workers and self._started <= self._busy + len(self.queue):
                         _ = self._start_worker(group, context)
                     written.clear()
-                    if (echo := self._echoes.get(key)) is not None:
-                        echo.held = False
+                    self._echoes.begin_run(key)
                     await self._runner.run(key)
-                    if key in written and self.queue.failures(key):
-                        self._echoes[key] = _Echo(written[key].group_kind)
-                    elif echo is not None and self._echoes.pop(key).held:
+                    if self._echoes.end_run(key, written.get(key) if self.queue.failures(key) else None):
                         self.enqueue(key)
                 finally:
                     self._busy -= 1
@@ -356,19 +342,11 @@ class Controller:
         def deliver(change: Change) -> None:
             if predicate is None or predicate(change):
                 for key in mapper(change):
-                    if key in self._echoes and self._hold(key, kind, change):
+                    if self._echoes.hold(key, kind, change):
                         continue
                     self.queue.add(key, priority=self._priority_of(key) or (INITIAL_PRIORITY if change.initial else 0))
 
         return deliver
-
-    def _hold(self, key: Key, kind: GroupKind, change: Change) -> bool:
-        """Hold back a change that may be the echo of a failed run's status write; False for any other."""
-        echo = self._echoes[key]
-        if (kind, change.key) != (echo.kind, key) or generation_or_metadata_changed(change):
-            return False
-        echo.held = True
-        return True
 
     def _priority_of(self, key: Key) -> int:
         if self._priority is None:

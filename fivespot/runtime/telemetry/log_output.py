@@ -17,9 +17,9 @@ from fivespot.runtime.clock import start_thread
 __all__ = ["line_writer"]
 
 _BACKLOG_BYTES: Final = 1 << 20
-"""Of lines that wait for their reader; further ones are dropped."""
+"""The most bytes that wait for the reader; further lines are dropped."""
 _EXIT_SECONDS: Final = 2.0
-"""For which the end of the process waits for the reader."""
+"""Seconds for which an exiting process waits for the reader."""
 
 
 def line_writer(stream: BinaryIO, notice: Callable[[int], bytes]) -> Callable[[bytes], None]:

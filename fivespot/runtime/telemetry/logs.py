@@ -111,7 +111,7 @@ def error_text(error: BaseException) -> str:
     try:
         return str(error)
     except Exception:
-        return "(its message cannot be made)"
+        return "(str() of the error failed)"
 
 
 class LogLimiter:

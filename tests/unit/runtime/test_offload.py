@@ -3,15 +3,27 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import threading
 from pathlib import Path
 
 import pytest
 
-from fivespot.apiserver import kubeconfig, write_kubeconfig
 from fivespot.runtime.clock import DedicatedOffload
 from fivespot.runtime.manager.entrypoint import open_manager
 from support.faulty_servers import Exchange, serving
+
+
+def kubeconfig(server: str, user: str) -> str:
+    """Return a kubeconfig that impersonates a user: without TLS, a token would not be sent."""
+    return json.dumps(
+        {
+            "current-context": "c",
+            "contexts": [{"name": "c", "context": {"cluster": "c", "user": "u"}}],
+            "clusters": [{"name": "c", "cluster": {"server": server}}],
+            "users": [{"name": "u", "user": {"as": user}}],
+        }
+    )
 
 
 async def test_a_dedicated_thread_returns_its_result_or_raises_its_error() -> None:
@@ -32,16 +44,16 @@ async def test_cancelling_does_not_wait_for_a_dedicated_thread() -> None:
 
 async def test_credentials_are_renewed_while_a_programs_work_occupies_all_threads(tmp_path: Path) -> None:
     async def respond(exchange: Exchange) -> None:
-        await exchange.answer(200 if exchange.target.startswith("/new/") else 401, b"{}")
+        await exchange.answer(200 if exchange.headers.get("impersonate-user") == "renewed" else 401, b"{}")
 
     file, release = tmp_path / "kubeconfig", threading.Event()
     async with serving(respond) as wire:
-        write_kubeconfig(file, kubeconfig(f"{wire.url}/old"))
+        file.write_text(kubeconfig(wire.url, "first"))
         async with open_manager("busy", kubeconfig=str(file)) as manager, asyncio.TaskGroup() as work:
             for _ in range(20):
                 work.create_task(manager.context.offload.run(release.wait))
             await asyncio.sleep(0)
-            write_kubeconfig(file, kubeconfig(f"{wire.url}/new"))
+            file.write_text(kubeconfig(wire.url, "renewed"))
             try:
                 async with asyncio.timeout(10):
                     assert await manager.context.client.raw("GET", "/version") == b"{}"
