@@ -17,6 +17,7 @@ from typing import NamedTuple, Protocol
 from .civil import CYCLE, FAR, Zone
 from .grammar import DAY
 from .intervals import LAST, Interval, clip, merge, open_earlier
+from .slices import SLICE, SliceOver, is_slice_over
 
 WEEK = 7 * DAY
 
@@ -29,6 +30,9 @@ _LONGEST_OPEN = 28 * 1461 * DAY // 4
 
 _MOST_SKIPPED = 28
 """Jumps of the clock in a row that may swallow all recurring windows before they are taken never to open."""
+
+_RECURRENCE_WORK = 8
+"""The work of finding the next date of the recurring windows."""
 
 _KEPT = 64
 """The number of cached periods: evaluating overrides needs up to two for each of them."""
@@ -100,6 +104,15 @@ class Segment:
     active: bool
 
 
+class _Progress(NamedTuple):
+    """An interrupted search: the period without a change so far, and the rest of its variables."""
+
+    segment: Segment
+    horizon: int
+    harmless: frozenset[tuple[int, int, int]]
+    swallowed: int
+
+
 class Search:
     """A pattern applied to a zone: finds active periods, and caches them.
 
@@ -116,8 +129,10 @@ class Search:
         # zone: both clocks that windows and hours are read from always show something.)
         self._zone_disturbs = pattern.has_rule and not pattern.covers_every_week
         self._known: list[Segment] = []
+        self._progress: _Progress | None = None
         self.work = 0
         self._gap = self._longest_gap()
+        self._charged = self.work
         self._stays_open = self._gap <= lead
 
     def skipped(self, start: int, end: int) -> list[tuple[int, Occurrence]]:
@@ -154,7 +169,12 @@ class Search:
         return found
 
     def search(self, at: int) -> Segment:
-        """As :meth:`find`; the period begins with ``at``, and only periods after it are looked up."""
+        """As :meth:`find`; the period begins with ``at``, and only periods after it are looked up.
+
+        :raises SliceOver: the caller's slice of work is used up.
+        """
+        if self._slice_over():
+            raise SliceOver
         first = self.active(at, at + DAY)
         active = bool(first) and first[0][0] == at
         end = self._edge(first, at, at + DAY, active)
@@ -169,6 +189,9 @@ class Search:
             horizon = at + _LONGEST_OPEN
         harmless: set[tuple[int, int, int]] = set()
         now, swallowed = at + DAY, 0
+        if (progress := self._progress) is not None and progress.segment.start <= at < progress.segment.end:
+            now, horizon = progress.segment.end, progress.horizon
+            harmless, swallowed = set(progress.harmless), progress.swallowed
         while (now := self._quiet_until(now, active, horizon)) <= min(LAST, horizon):
             if (known := self._known_around(now)) is not None and known.active is active:
                 return Segment(at, known.end, active)
@@ -191,7 +214,14 @@ class Search:
                 if swallowed >= _MOST_SKIPPED:
                     break
             now = until
+            if self._slice_over():
+                self._progress = _Progress(Segment(at, now, active), horizon, frozenset(harmless), swallowed)
+                raise SliceOver
         return Segment(at, FAR, active)
+
+    def _slice_over(self) -> bool:
+        work, self._charged = self.work - self._charged, self.work
+        return is_slice_over(work)
 
     @staticmethod
     def _edge(intervals: list[Interval], start: int, end: int, active: bool) -> int | None:
@@ -293,6 +323,7 @@ class Search:
         covered = self._covered(day, reading)
         # A gap that an exception opens includes the ordinary gaps on either side of it.
         margin = -(-self._gap // DAY)
+        pause = self.work + SLICE // 4
         while day * DAY < limit:
             if self._stays_open and self._is_ordinary(day - 2 - margin, day):
                 # Ordinary dates in a row stay open until an exception touches one.
@@ -309,7 +340,7 @@ class Search:
                     return min(covered, limit)
                 covered = max(covered, day * DAY + end)
             day += 1
-            if day * DAY - lead > covered:
+            if day * DAY - lead > covered or self.work > pause:
                 return min(covered, limit)
         return min(covered, limit)
 
@@ -331,6 +362,8 @@ class Search:
         return following is None or following > last + self._pattern.reach
 
     def _exception_from(self, day: int) -> int | None:
+        if self._pattern.recurs:
+            self.work += _RECURRENCE_WORK
         return self._pattern.next_exception(day)
 
     def _longest_gap(self) -> int:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import math
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from datetime import datetime
 from functools import cache, lru_cache
 from typing import Any, Final
@@ -18,6 +19,7 @@ from fivespot.providers.sdk import Context, NoVerdict, Verdict
 from fivespot.providers.sdk.decider import Decider, PreparedSpec
 from fivespot.providers.sdk.override_spec import read_records
 from fivespot.providers.settings import ProviderSettings
+from fivespot.schedule.slices import SliceOver, work_slice
 
 from .composition import Composition
 from .outlook import NEVER, UNKNOWN, Outlook, StateSpan, constant, overridden
@@ -27,7 +29,7 @@ __all__ = ["MEMBER_LATE", "Lookahead", "Specs"]
 MEMBER_LATE: Final = "MemberLate"
 """The reason of a decision that is put off. It never lasts long enough to be reported."""
 
-_SECONDS: Final = 0.5
+_SECONDS: Final = 0.1
 """The time after which no further calendar is asked: a small spec can be expensive too."""
 _SLICE_SECONDS: Final = 0.02
 """The time after which an interruptible look-ahead gives way to other work."""
@@ -90,7 +92,7 @@ class Lookahead:
         def outlook(at: datetime) -> StateSpan:
             nonlocal own, whole, last
             if whole is None:
-                own = self._own(target, spec, status, below) if self._spend(len(spec)) else None
+                own = self._own(target, spec, status, below) if self._has_time() and self._spend(len(spec)) else None
                 whole = overridden(metered, read_records(status.get("overrides")).values(), self.now)
             if not last[0] <= at < last[1].until:
                 last = (at, whole(at))
@@ -102,7 +104,8 @@ class Lookahead:
         self, target: Target, spec: bytes, status: Mapping[str, Any], below: Mapping[Reference, Outlook]
     ) -> Outlook | None:
         """Return the outlook of a schedule without its overrides; None if its spec is invalid."""
-        prepared, spans = self._specs.prepared(target.kind, spec)
+        with self._timed():
+            prepared, spans = self._specs.prepared(target.kind, spec)
         if prepared.failure is not None:
             return None
         if isinstance(prepared.rule, Composition):
@@ -118,14 +121,10 @@ class Lookahead:
             for start, span in tuple(spans):
                 if start <= at < span.until:
                     return span
-            if self.interruptible and self._seconds > _SLICE_SECONDS:
-                raise NoVerdict(MEMBER_LATE, "looking ahead takes another turn", patience=math.inf, retry=0.0)
-            if self._seconds > _SECONDS:
-                self.timed_out = True
-                return UNKNOWN
-            began = self._monotonic()
-            verdict = decider.decide_now(prepared, at, context, lambda: self._spend(_PAUSE))
-            self._seconds += self._monotonic() - began
+            verdict = None
+            while verdict is None and self._has_time():
+                with self._timed(), suppress(SliceOver), work_slice():
+                    verdict = decider.decide_now(prepared, at, context, lambda: self._spend(_PAUSE))
             if not isinstance(verdict, Verdict):
                 return UNKNOWN
             until = verdict.until or (None if verdict.foreseen else verdict.again)
@@ -134,6 +133,19 @@ class Lookahead:
             return span
 
         return outlook
+
+    def _has_time(self) -> bool:
+        """Whether more may be computed now. Raises :class:`NoVerdict` to have that done in another turn."""
+        if self.interruptible and self._seconds > _SLICE_SECONDS:
+            raise NoVerdict(MEMBER_LATE, "looking ahead takes another turn", patience=math.inf, retry=0.0)
+        self.timed_out = self._seconds > _SECONDS
+        return not self.timed_out
+
+    @contextmanager
+    def _timed(self) -> Iterator[None]:
+        began = self._monotonic()
+        yield
+        self._seconds += self._monotonic() - began
 
     def _spend(self, cost: int) -> bool:
         self._budget -= cost

@@ -14,6 +14,7 @@ from pydantic import BaseModel
 
 from fivespot.api import validate
 from fivespot.runtime.telemetry.logs import traceback_text
+from fivespot.schedule.slices import SliceOver
 
 from .almanac import Almanac
 from .context import Context
@@ -155,19 +156,36 @@ class Decider(Generic[Spec]):
             return _checked((yield from found) if self._provider.pauses else found, at)
         except NoVerdict as error:
             return DecisionFailure(error.reason, error.message, error.ready, error.patience, error.retry, error.status)
+        except SliceOver:
+            raise
         except Exception as error:
             return _failed("the decision", error)
 
-    def rule(self, prepared: PreparedSpec, base: Verdict, now: datetime, context: Context) -> Rule:
-        """The verdict of the schedule at any instant: decided where the provider is pure, else assumed."""
+    def rule(
+        self,
+        prepared: PreparedSpec,
+        base: Verdict,
+        now: datetime,
+        context: Context,
+        known: dict[datetime, Verdict] | None = None,
+    ) -> Rule:
+        """The verdict of the schedule at any instant: decided where the provider is pure, else assumed.
+
+        :param known: verdicts that were decided before; new ones are added.
+        """
         provider = self._provider
+        decided = {} if known is None else known
 
         def rule(at: datetime) -> Verdict:
             if at == now:
                 return base
             if provider.pure:
                 try:
-                    return _checked(self._call(prepared, at, context), at)
+                    if at not in decided:
+                        decided[at] = _checked(self._call(prepared, at, context), at)
+                    return decided[at]
+                except SliceOver:
+                    raise
                 except Exception as error:
                     _log.debug(
                         "no verdict at another instant",

@@ -46,6 +46,7 @@ class ObjectState:
     :ivar size: bytes of the object, the measure of what its evaluation costs.
     :ivar checksum: of the spec and its generation, which alone can repeat after etcd is restored.
     :ivar decision: the last decision of a pure provider.
+    :ivar looked_ahead: verdicts at other instants, while the evaluation of overrides is interrupted.
     :ivar last_verdict: what the provider last decided, and since when; None before its first decision.
     :ivar failing: the reason for which decisions fail, and since when on the monotonic clock; None while they do not.
     :ivar failures: the number of decisions that failed in a row.
@@ -59,6 +60,7 @@ class ObjectState:
     size: int = 0
     checksum: int = 0
     decision: Decision | None = None
+    looked_ahead: dict[datetime, Verdict] | None = None
     last_verdict: tuple[bool, datetime] | None = None
     failing: tuple[tuple[str, str], float] | None = None
     failures: int = 0

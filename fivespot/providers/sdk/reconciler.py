@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Callable, Mapping
+from contextlib import nullcontext
 from datetime import datetime
 from typing import Any, Final, Generic, TypeVar
 
@@ -24,6 +25,7 @@ from fivespot.runtime import (
 )
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import decode, members
+from fivespot.schedule.slices import SliceOver, work_slice
 
 from .context import Context, NoDependencies
 from .decider import Decider, DecisionFailure, PreparedSpec
@@ -88,6 +90,8 @@ class ProviderReconciler(Generic[Spec]):
         # Decisions that wait for answers or read other objects cannot be made in a batch.
         self._due = DueBatch(context.clock, self._decide_due, self._spend) if provider.pure else None
         self._budget = WorkBudget(context.clock.monotonic)
+        # An interrupted search continues only in a timeline that is kept, which another provider may not do.
+        self._slice = work_slice if provider.pure and provider.kind in SHIPPED else nullcontext
         labels = ("namespace", "name")
         self._active = context.metrics.gauge(
             f"{provider.metrics}_active", f"Whether a {provider.kind} is active.", labels, leader_only=True
@@ -129,11 +133,16 @@ class ProviderReconciler(Generic[Spec]):
             written = await self._not_ready(key, obj, status, failure, now)
             waits = [self._delays.after_outdated_write()] if written is Written.OUTDATED else self._delays.held(state)
             return Result(requeue_after=min(waits, default=None), phase="Invalid")
-        base, now = await self._base(key, state, status, now)
-        if self._provider.review is not None and isinstance(base, Verdict):
-            context = Context(key.namespace, key.name, prepared.uid, prepared.generation, status=status)
-            base = self._decider.review(prepared, base, now, context)
-        outcome = self._override(key, state, status, base, now)
+        try:
+            base, now = await self._base(key, state, status, now)
+            if self._provider.review is not None and isinstance(base, Verdict):
+                context = Context(key.namespace, key.name, prepared.uid, prepared.generation, status=status)
+                base = self._decider.review(prepared, base, now, context)
+            outcome = self._override(state, status, base, now)
+        except SliceOver:
+            # By way of the queue, so that the worker is free and namespaces take turns.
+            self._budget.exhaust()
+            return Result(requeue_after=0.0)
         if outcome.verdict is None:
             assert isinstance(base, DecisionFailure)
             return await self._failed(key, obj, status, state, base, outcome, now)
@@ -181,7 +190,7 @@ class ProviderReconciler(Generic[Spec]):
         else:
             # Failures of an earlier spec say nothing about this one.
             found.prepared, found.size, found.checksum = prepared, len(obj.raw), checksum
-            found.failures, found.failing = 0, None
+            found.failures, found.failing, found.looked_ahead = 0, None, None
         return found
 
     async def _spend(self, key: Key) -> None:
@@ -203,7 +212,8 @@ class ProviderReconciler(Generic[Spec]):
         await self._spend(key)
         now = self._clock.now()
         context = self._context(key, state, status)
-        found = await self._decider.decide(state.prepared, now, context)
+        with self._slice():
+            found = await self._decider.decide(state.prepared, now, context)
         if self._dependencies is not None:
             self._dependencies.end(key)
         if self._provider.reads_schedules and not self._provider.asynchronous:
@@ -230,18 +240,28 @@ class ProviderReconciler(Generic[Spec]):
     def _decide_due(self, key: Key, now: datetime) -> None:
         state = self._states.get(key)
         if state is not None and state.prepared.failure is None:
-            found = self._decider.decide_now(state.prepared, now, _NO_CONTEXT)
+            try:
+                with self._slice():
+                    found = self._decider.decide_now(state.prepared, now, _NO_CONTEXT)
+            except SliceOver:
+                # Its own run continues.
+                self._budget.exhaust()
+                return
             state.decision = Decision(state.prepared, now, found) if isinstance(found, Verdict) else None
 
     def _override(
-        self, key: Key, state: ObjectState, status: Mapping[str, Any], found: Verdict | DecisionFailure, now: datetime
+        self, state: ObjectState, status: Mapping[str, Any], found: Verdict | DecisionFailure, now: datetime
     ) -> OverrideOutcome:
         prepared = state.prepared
         base = found if isinstance(found, Verdict) else None
         if not prepared.overrides:
             return OverrideOutcome(base, False, (), (), None)
-        rule = self._decider.rule(prepared, base or Verdict(False), now, _NO_CONTEXT)
-        return apply_overrides(prepared.overrides, read_records(status.get("overrides")), base, rule, now)
+        state.looked_ahead = state.looked_ahead or {}
+        rule = self._decider.rule(prepared, base or Verdict(False), now, _NO_CONTEXT, state.looked_ahead)
+        with self._slice():
+            outcome = apply_overrides(prepared.overrides, read_records(status.get("overrides")), base, rule, now)
+        state.looked_ahead = None
+        return outcome
 
     def _context(self, key: Key, state: ObjectState, status: Mapping[str, Any]) -> Context:
         if not self._provider.takes_context:

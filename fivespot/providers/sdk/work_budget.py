@@ -48,6 +48,11 @@ class WorkBudget:
         if self._exceeded(0):
             await asyncio.sleep(0)
 
+    def exhaust(self) -> None:
+        """Leave no room in this turn, after work that its size did not predict."""
+        if self._spent:
+            self._spent = self._limit
+
     def _exceeded(self, size: int) -> bool:
         if not self._spent:
             return False

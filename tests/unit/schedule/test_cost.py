@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import UTC, date, datetime, timedelta
 from typing import Any, Final
 
@@ -12,6 +13,7 @@ import pytest
 from fivespot.schedule import Timeline, read_schedule
 from fivespot.schedule.market import MarketTimeline, read_calendar
 from fivespot.schedule.recurrence import Recurrence
+from fivespot.schedule.slices import SliceOver, work_slice
 
 Json = dict[str, Any]
 
@@ -183,3 +185,21 @@ def test_passing_over_ordinary_dates_misses_no_holiday_next_to_a_bridged_weekend
     windows = [{"days": ["mon-fri"], "start": "09:00", "end": "17:00"}]
     spec = {"windows": windows, "lagTime": "64h", "exceptions": [{"date": "2027-01-18"}]}
     assert Timeline(read_schedule(spec)).evaluate(START).until == datetime(2027, 1, 18, 9, tzinfo=UTC)
+
+
+@pytest.mark.parametrize("zone", ["UTC", "Europe/Berlin"])
+@pytest.mark.parametrize(("hours", "lead"), [(("00:00", "24:00"), "0s"), (("22:00", "06:00"), "16h")])
+def test_a_search_in_slices_finds_the_same_change(
+    zone: str, hours: tuple[str, str], lead: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    windows = [recurring("FREQ=DAILY;UNTIL=20280520", *hours)]
+    schedule = read_schedule({"timezone": zone, "windows": windows, "leadTime": lead})
+    whole = Timeline(schedule).evaluate(START)
+    for module in ("slices", "search"):
+        monkeypatch.setattr(f"fivespot.schedule.{module}.SLICE", 100)
+    timeline, found, slices = Timeline(schedule), None, 0
+    while found is None and (slices := slices + 1) < 1_000:
+        with suppress(SliceOver), work_slice():
+            found = timeline.evaluate(START + timedelta(seconds=slices))
+    assert found == whole
+    assert slices > 10

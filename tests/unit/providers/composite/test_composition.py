@@ -76,7 +76,7 @@ def test_nothing_is_assumed_beyond_the_change_that_a_member_announces() -> None:
 
 
 def test_no_further_calendar_is_asked_once_the_time_is_up() -> None:
-    lookahead = Lookahead(Specs(), START, itertools.count(0.0, 0.3).__next__)
+    lookahead = Lookahead(Specs(), START, itertools.count(0.0, 0.04).__next__)
     outlook = lookahead.outlook(Target("default", HOURS, "day"), daily("day", "08:00", "18:00"), {})
     assert [outlook(START + n * HOUR).state for n in (0, 8, 18)] == [False, True, None]
     assert lookahead.timed_out
@@ -86,7 +86,7 @@ def test_an_interrupted_look_ahead_continues_in_the_next_decision() -> None:
     specs = Specs()
 
     def states() -> list[bool | None]:
-        lookahead = Lookahead(specs, START, itertools.count(0.0, 0.015).__next__)
+        lookahead = Lookahead(specs, START, itertools.count(0.0, 0.008).__next__)
         lookahead.interruptible = True
         outlook = lookahead.outlook(Target("default", HOURS, "day"), daily("day", "08:00", "18:00"), {})
         return [outlook(START + n * HOUR).state for n in (0, 8, 18, 32)]
