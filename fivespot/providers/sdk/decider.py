@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Generator, Mapping
+from collections.abc import Callable, Generator, Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final, Generic, Literal, TypeVar
 from weakref import WeakValueDictionary
 
+import msgspec
 import structlog
 from pydantic import BaseModel
 
 from fivespot.api import validate
+from fivespot.runtime import Condition
 from fivespot.runtime.telemetry.logs import traceback_text
 from fivespot.schedule.slices import SliceOver
 
@@ -22,7 +24,7 @@ from .definition import Provider
 from .override_spec import read_overrides
 from .overrides import Override, Rule
 from .status import DECISION_FAILED, INVALID_SPEC
-from .verdict import NoVerdict, Verdict
+from .verdict import EventNote, NoVerdict, Verdict
 
 __all__ = ["DECISION_TIMED_OUT", "Decider", "DecisionFailure", "PreparedSpec"]
 
@@ -30,6 +32,11 @@ DECISION_TIMED_OUT: Final = "DecisionTimedOut"
 
 _SHORT_STEPS: Final = 16
 """Steps after which a decision that pauses counts as long."""
+LONGEST_SECONDS: Final = 60.0
+"""The time after which a long decision is abandoned, since all other long ones wait for it."""
+
+_ERRORS: Final = (Exception, SystemExit, asyncio.CancelledError, BaseExceptionGroup)
+"""Everything that a provider's function may raise without meaning the manager: a library may call ``sys.exit``."""
 
 _log = structlog.get_logger("fivespot.provider")
 
@@ -79,11 +86,11 @@ class Decider(Generic[Spec]):
             model: Any = validate(self._provider.model, spec)
             rule = self._provider.prepare(model)
             overrides = read_overrides(model.overrides) if self._provider.overrides else ()
-            advice = tuple(self._provider.advise(rule))
+            advice = tuple(map(str, self._provider.advise(rule)))
             almanac = self._provider.almanac(rule) if self._provider.almanac else None
         except ValueError as error:
             return PreparedSpec(uid, generation, failure=DecisionFailure(INVALID_SPEC, str(error)))
-        except Exception as error:
+        except _ERRORS as error:
             _log.error("a spec could not be prepared", kind=self._provider.kind, exception=traceback_text(error))
             return PreparedSpec(uid, generation, failure=_failed("reading the spec", error))
         return PreparedSpec(uid, generation, rule, overrides, advice=advice, almanac=almanac)
@@ -98,16 +105,11 @@ class Decider(Generic[Spec]):
         try:
             async with limit:
                 verdict = _checked(await self._call(prepared, at, context), at)
-        except NoVerdict as error:
-            return DecisionFailure(error.reason, error.message, error.ready, error.patience, error.retry, error.status)
-        except TimeoutError as error:
-            if limit.expired():
-                return DecisionFailure(
-                    DECISION_TIMED_OUT, f"the decision took longer than {self._provider.timeout:g} s"
-                )
-            return _failed("the decision", error)
-        except Exception as error:
-            return _failed("the decision", error)
+        except _ERRORS as error:
+            task = asyncio.current_task()
+            if isinstance(error, asyncio.CancelledError) and task is not None and task.cancelling():
+                raise
+            return _timed_out(self._provider.timeout) if limit.expired() else _failed("the decision", error)
         # Without an instant of its own it may change with any answer.
         return verdict if verdict.until is not None else replace(verdict, foreseen=False)
 
@@ -129,7 +131,7 @@ class Decider(Generic[Spec]):
         assert self._provider.review is not None
         try:
             return _checked(self._provider.review(prepared.rule, verdict, at, context), at)
-        except Exception as error:
+        except _ERRORS as error:
             _log.error("a verdict could not be reviewed", kind=self._provider.kind, exception=traceback_text(error))
             return verdict
 
@@ -140,8 +142,12 @@ class Decider(Generic[Spec]):
                 return found
         # Each namespace has one place in the queue, so they take turns.
         async with self._tenants.setdefault(namespace, asyncio.Lock()), self._long:
-            while (found := await self._step(steps)) is None:
-                pass
+            try:
+                async with asyncio.timeout(LONGEST_SECONDS):
+                    while (found := await self._step(steps)) is None:
+                        pass
+            except TimeoutError:
+                return _timed_out(LONGEST_SECONDS)
         return found
 
     async def _step(self, steps: _Steps) -> Verdict | DecisionFailure | None:
@@ -154,11 +160,9 @@ class Decider(Generic[Spec]):
         try:
             found = self._call(prepared, at, context)
             return _checked((yield from found) if self._provider.pauses else found, at)
-        except NoVerdict as error:
-            return DecisionFailure(error.reason, error.message, error.ready, error.patience, error.retry, error.status)
         except SliceOver:
             raise
-        except Exception as error:
+        except _ERRORS as error:
             return _failed("the decision", error)
 
     def rule(
@@ -179,22 +183,17 @@ class Decider(Generic[Spec]):
         def rule(at: datetime) -> Verdict:
             if at == now:
                 return base
-            if provider.pure:
-                try:
+            try:
+                if provider.pure:
                     if at not in decided:
                         decided[at] = _checked(self._call(prepared, at, context), at)
                     return decided[at]
-                except SliceOver:
-                    raise
-                except Exception as error:
-                    _log.debug(
-                        "no verdict at another instant",
-                        kind=provider.kind,
-                        at=str(at),
-                        error=str(error),
-                    )
-            if base.rule is not None and (later := base.rule(at)) is not None:
-                return later
+                if base.rule is not None and (later := base.rule(at)) is not None:
+                    return _checked(later, at)
+            except SliceOver:
+                raise
+            except _ERRORS as error:
+                _log.debug("no verdict at another instant", kind=provider.kind, at=str(at), error=str(error))
             if base.until is None or at < base.until:
                 return base
             return Verdict(not base.active)
@@ -221,8 +220,36 @@ def _checked(verdict: object, at: datetime) -> Verdict:
         raise TypeError(f"decide answered {verdict!r} instead of a Verdict")
     if verdict.until is not None and verdict.until <= at:
         raise ValueError(f"decide answered a next change at {verdict.until}, which is not after {at}")
-    return verdict
+    if type(verdict.active) is not bool:
+        raise TypeError(f"Verdict.active must be True or False, not {verdict.active!r}")
+    _require(str, "reason and message", (verdict.reason, verdict.message))
+    _require(EventNote, "notes", verdict.notes)
+    _require(Condition, "conditions", verdict.conditions)
+    # Whatever fails only when the status is written would leave an earlier verdict in it, with Ready True.
+    msgspec.json.encode((verdict.reason, verdict.message, verdict.conditions, dict(verdict.status or ())))
+    # This decision is the one that was asked for; otherwise it would be repeated without a pause.
+    return replace(verdict, again=None) if verdict.again is not None and verdict.again <= at else verdict
 
 
-def _failed(what: str, error: Exception) -> DecisionFailure:
-    return DecisionFailure(DECISION_FAILED, f"{what} failed: {type(error).__name__}: {error}")
+def _require(kind: type, field: str, values: Iterable[object]) -> None:
+    for value in values:
+        if not isinstance(value, kind):
+            raise TypeError(f"Verdict.{field} must be {kind.__name__}, not {value!r}")
+
+
+def _timed_out(seconds: float) -> DecisionFailure:
+    return DecisionFailure(DECISION_TIMED_OUT, f"the decision took longer than {seconds:g} s")
+
+
+def _failed(what: str, error: BaseException) -> DecisionFailure:
+    while isinstance(error, BaseExceptionGroup):
+        # A task group wraps the errors of its tasks, of which the first has cancelled the others.
+        error = error.exceptions[0]
+    if isinstance(error, NoVerdict):
+        message = _encodable(error.message)
+        return DecisionFailure(error.reason, message, error.ready, error.patience, error.retry, error.status)
+    return DecisionFailure(DECISION_FAILED, _encodable(f"{what} failed: {type(error).__name__}: {error}"))
+
+
+def _encodable(text: str) -> str:
+    return text.encode(errors="replace").decode()

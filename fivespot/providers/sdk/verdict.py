@@ -85,9 +85,10 @@ class NoVerdict(Exception):
         status: Mapping[str, Any] | None = None,
     ) -> None:
         super().__init__(message)
-        self.reason = reason
-        self.message = message
+        # Converted here, where a wrong type fails the decision and not the report of it.
+        self.reason = str(reason)
+        self.message = str(message)
         self.ready: Literal["False", "Unknown"] = ready
-        self.patience = patience
-        self.retry = retry
+        self.patience = float(patience)
+        self.retry = None if retry is None else float(retry)
         self.status = status
