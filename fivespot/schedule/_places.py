@@ -1,7 +1,7 @@
 """Places and abbreviations that people write in place of a time zone, for hints only, with the zone each stands for.
 
 Keys are what :func:`~.zone_hints.squeezed` leaves of a name. A place that shares its name with a zone of the IANA
-database is not listed. Zones are those whose rules the place has today.
+database is listed only as ambiguous. Zones are those whose rules the place has today.
 """
 
 ABBREVIATIONS: dict[str, tuple[str, tuple[str, ...]]] = {
@@ -86,7 +86,7 @@ _BY_ZONE = {
     "America/Edmonton": "calgary alberta",
     "America/Halifax": "novascotia",
     "America/Los_Angeles": (
-        "sanfrancisco siliconvalley sandiego sanjose seattle sacramento oakland lasvegas california "
+        "sanfrancisco siliconvalley sandiego seattle sacramento oakland lasvegas california "
         "washingtonstate nevada pacific pacifictime"
     ),
     "America/Mexico_City": "guadalajara puebla",
@@ -174,6 +174,13 @@ SEVERAL_ZONES: dict[str, tuple[str, ...]] = {
     "washington": ("America/New_York", "America/Los_Angeles"),
     "birmingham": ("Europe/London", "America/Chicago"),
     "cambridge": ("Europe/London", "America/New_York"),
+    "columbia": ("America/New_York", "America/Chicago", "America/Bogota"),
+    "cordoba": ("Europe/Madrid", "America/Argentina/Cordoba"),
+    "granada": ("Europe/Madrid", "America/Managua", "America/Grenada"),
+    "norfolk": ("America/New_York", "Europe/London", "Pacific/Norfolk"),
+    "sanjose": ("America/Los_Angeles", "America/Costa_Rica"),
+    "sanjuan": ("America/Puerto_Rico", "America/Argentina/San_Juan"),
+    "victoria": ("America/Vancouver", "Australia/Melbourne", "Indian/Mahe"),
     "florida": ("America/New_York", "America/Chicago"),
     "indiana": ("America/Indiana/Indianapolis", "America/Chicago"),
     "kentucky": ("America/Kentucky/Louisville", "America/Chicago"),

@@ -29,6 +29,13 @@ _SHORT: Final = 5
 _OFFSET: Final = re.compile(r"(?:etc/)?(?:utc|gmt|z)? *[+-] *[0-9]{1,2}(?::?[0-9]{2})?", re.ASCII)
 _MACHINE: Final = frozenset({"local", "localtime", "system", "default", "server", "host"})
 _COPIES: Final = ("posix/", "right/", "usrsharezoneinfo")
+_LANDMASSES: Final = {
+    **dict.fromkeys(("africa", "asia", "europe"), "afro-eurasia"),
+    **dict.fromkeys(("america", "us", "usa", "canada", "mexico", "brazil", "chile"), "americas"),
+    "australia": "australia",
+}
+"""Areas of names by where they lie. People confuse Europe with Asia for Tbilisi, and not with America."""
+_NO_CITIES: Final = frozenset({"Australia/North", "Australia/South", "Australia/West"})
 
 
 class ZoneHint(NamedTuple):
@@ -74,7 +81,13 @@ def zone_hint(name: str) -> ZoneHint:
         return ZoneHint(None, abbreviation_hint(written.upper()))
     for copy in _COPIES:
         written = written.removeprefix(copy)
-    return _place_hint(written)
+    hint = _place_hint(written)
+    meant, found = _landmass(written), _landmass(hint.nearest or "")
+    return ZoneHint() if meant and found and meant != found else hint
+
+
+def _landmass(name: str) -> str | None:
+    return _LANDMASSES.get(name.partition("/")[0].lower())
 
 
 def abbreviation_hint(name: str) -> str:
@@ -86,13 +99,15 @@ def abbreviation_hint(name: str) -> str:
 def _place_hint(written: str) -> ZoneHint:
     whole, last = squeezed(written), squeezed(re.split(r"[/\\]", written)[-1])
     by_name, by_city = _by_name(), _by_city()
-    for key, table in ((whole, by_name), (last, by_city), (last, PLACES), (whole, PLACES)):
-        if key in table:
-            return ZoneHint(table[key])
+    if whole in by_name:
+        return ZoneHint(by_name[whole])
     if zones := SEVERAL_ZONES.get(last) or SEVERAL_ZONES.get(whole):
         return ZoneHint(
             None, f"{written} stands for several time zones; write the one that is meant, such as {_either(zones)}"
         )
+    for key, table in ((last, by_city), (last, PLACES), (whole, PLACES)):
+        if key in table:
+            return ZoneHint(table[key])
     if len(countries := _by_country().get(last, ())) == 1:
         return ZoneHint(countries[0])
     countries_of_one = {country: zones[0] for country, zones in _by_country().items() if len(zones) == 1}
@@ -137,7 +152,11 @@ def _by_city() -> dict[str, str]:
     found: dict[str, str] = {}
     for zone in sorted(zone_names()):
         area, _, city = zone.partition("/")
-        if city and area not in {"Etc", "US", "Canada", "Brazil", "Mexico", "Chile", "SystemV"}:
+        if (
+            city
+            and zone not in _NO_CITIES
+            and area not in {"Etc", "US", "Canada", "Brazil", "Mexico", "Chile", "SystemV"}
+        ):
             found.setdefault(squeezed(city.rpartition("/")[2]), zone)
     # A city that two names have is the one that is not a link, as in America/Indianapolis.
     listed = {zone for zones in _by_country().values() for zone in zones}

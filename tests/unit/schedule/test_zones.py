@@ -182,6 +182,26 @@ def test_a_hint_never_names_a_zone_of_another_place() -> None:
 
 
 @pytest.mark.parametrize(
+    "written",
+    [
+        *("Europe/Central", "Europe/Eastern", "Australia/Eastern", "Asia/Pacific", "US/West", "North"),
+        *("America/Victoria", "America/Manchester", "America/St_Petersburg", "Europe/Cordoba", "Europe/Granada"),
+        *("America/San_Jose", "America/San_Juan", "America/Norfolk", "America/Columbia", "Victoria"),
+    ],
+)
+def test_a_namesake_in_another_part_of_the_world_is_no_hint(written: str) -> None:
+    assert zone_hint(written).nearest is None
+
+
+@pytest.mark.parametrize(
+    ("written", "zone"),
+    [("Europe/Tbilisi", "Asia/Tbilisi"), ("America/Honolulu", "Pacific/Honolulu"), ("Asia/Cairo", "Africa/Cairo")],
+)
+def test_a_place_that_is_filed_under_a_neighbouring_area_is_a_hint(written: str, zone: str) -> None:
+    assert zone_hint(written).nearest == zone
+
+
+@pytest.mark.parametrize(
     "name", ["../zones", "Europe/../UTC", "/etc/localtime", "Europe", "zone.tab", "UTC\0", "__init__.py"]
 )
 def test_a_name_is_never_a_path(name: str) -> None:
