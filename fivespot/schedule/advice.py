@@ -1,27 +1,33 @@
-"""Advice on rules that can be followed but probably are not meant: parts without effect, and gaps of a minute.
+"""Advice on rules that can be followed but probably are not meant: parts without effect, and very short gaps.
 
 It depends on the rules alone and not on the time, so that it stays the same until somebody edits them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from datetime import date, timedelta
+from itertools import pairwise
 
+from .evaluate import Bounds, widening
 from .grammar import DAY, DAYS, HOUR, MINUTE, format_time
 from .intervals import Interval, merge
-from .rules import DailyWindow, HourRule, RecurringWindow, SpanWindow, WeeklySchedule
+from .recurrence import Recurrence
+from .rules import DailyWindow, HourRule, RecurringWindow, SpanWindow, WeeklySchedule, window_length
 
-__all__ = ["advice_on", "gap_advice", "hour_rule_advice", "week_of"]
+__all__ = ["advice_on", "day_gap_advice", "gap_advice", "hour_rule_advice", "unused_date", "week_of"]
 
 WEEK = 7 * DAY
+_SHORT_GAP = 5 * MINUTE
+"""A gap in which hardly any machine is drained and up again."""
 
 
 def advice_on(schedule: WeeklySchedule) -> list[str]:
     """Return the advice on a schedule, each as a sentence that begins with the field where there is one."""
     rules = [*schedule.windows, *([schedule.hours] if schedule.hours is not None else [])]
     found = list(hour_rule_advice(schedule.hours)) if schedule.hours is not None else []
-    found += gap_advice(week_of(rules))
+    bridged = widening(schedule)
+    found += [*gap_advice(week_of(rules), bridged), *_recurring_gaps(schedule, bridged)]
     recurs = any(isinstance(rule, RecurringWindow) for rule in rules)
     if (
         not recurs
@@ -34,12 +40,25 @@ def advice_on(schedule: WeeklySchedule) -> list[str]:
             found.append("lagTime has no effect: nothing opens")
     for index, exception in enumerate(schedule.exceptions):
         name = f'exceptions[{index}] ("{exception.date}")'
-        if _is_outside(schedule, exception.date):
-            found.append(f"{name} has no effect: the schedule is not valid on that date")
+        if why := unused_date(schedule, exception.date, ()):
+            found.append(f"{name} has no effect: {why}")
         elif not exception.windows and not _starts_on(rules, exception.date.weekday()):
             day = DAYS[exception.date.weekday()]
             found.append(f"{name} has no effect: it is a {day}, on which nothing starts, and it has no windows")
+        else:
+            pieces = [(start, start + window_length(start, end)) for start, end in exception.windows]
+            found += day_gap_advice(name, pieces, bridged)
     return found
+
+
+def _recurring_gaps(schedule: WeeklySchedule, bridged: int) -> Iterator[str]:
+    """Yield the advice on gaps between windows of the same recurrence."""
+    groups: dict[Recurrence, tuple[int, list[Interval]]] = {}
+    for index, window in enumerate(schedule.windows):
+        if isinstance(window, RecurringWindow) and not window.recurrence.is_weekly:
+            groups.setdefault(window.recurrence, (index, []))[1].append((window.start, window.start + window.length))
+    for index, pieces in groups.values():
+        yield from day_gap_advice(f"windows[{index}]", pieces, bridged)
 
 
 def hour_rule_advice(rule: HourRule, field: str = "") -> Iterator[str]:
@@ -64,24 +83,53 @@ def week_of(rules: Iterable[HourRule | DailyWindow | RecurringWindow | SpanWindo
         elif isinstance(rule, SpanWindow):
             start = rule.from_day * DAY + rule.from_time
             found.append((start, start + rule.length))
-        elif isinstance(rule, DailyWindow):
-            found += [(day * DAY + rule.start, day * DAY + rule.start + rule.length) for day in rule.days]
+        elif isinstance(rule, DailyWindow) or rule.recurrence.is_weekly:
+            days = rule.days if isinstance(rule, DailyWindow) else rule.recurrence.weekdays
+            found += [(day * DAY + rule.start, day * DAY + rule.start + rule.length) for day in days]
     return merge([*found, *((start - WEEK, end - WEEK) for start, end in found if end > WEEK)])
 
 
-def gap_advice(week: list[Interval]) -> list[str]:
-    """Return the advice on gaps of one minute, which come from an end that is taken to be inclusive."""
+def gap_advice(week: list[Interval], bridged: int, closes: str = "it closes") -> list[str]:
+    """Return the advice on short gaps in a week, most of which come from an end that is taken to be inclusive.
+
+    :param bridged: the seconds by which lead and lag time shorten every gap.
+    :param closes: the words for the beginning of a gap.
+    """
     inside = [(start, end) for start, end in week if start < WEEK]
-    following = [*inside[1:], *((start + WEEK, end + WEEK) for start, end in inside[:1])]
-    gaps = [end for (_, end), (start, _) in zip(inside, following, strict=True) if 0 < start - end <= MINUTE]
+    gaps = _short_gaps([*inside, *((start + WEEK, end + WEEK) for start, end in inside[:1])], bridged)
     if not gaps:
         return []
-    end = gaps[0]
-    day, time = DAYS[end // DAY % 7], format_time(end % DAY)
+    end = gaps[0][0]
     more = f", and {len(gaps) - 1} times more a week" if len(gaps) > 1 else ""
-    again = format_time(end % DAY + MINUTE)
-    remedy = f'an end is exclusive, so write "{again}" for it, or machines go and come again'
-    return [f"it closes for one minute at {day} {time}{more}: {remedy}"]
+    return [_gap_text(closes, gaps[0], bridged, f"{DAYS[end // DAY % 7]} {format_time(end % DAY)}{more}")]
+
+
+def day_gap_advice(name: str, pieces: Iterable[Interval], bridged: int) -> list[str]:
+    """As :func:`gap_advice`, for what opens on one date."""
+    gaps = _short_gaps(merge(pieces), bridged)
+    return [_gap_text(f"{name} closes", gap, bridged, format_time(gap[0] % DAY)) for gap in gaps[:1]]
+
+
+def _short_gaps(pieces: list[Interval], bridged: int) -> list[Interval]:
+    return [(end, start) for (_, end), (start, _) in pairwise(pieces) if 0 < start - end - bridged <= _SHORT_GAP]
+
+
+def _gap_text(closes: str, gap: Interval, bridged: int, when: str) -> str:
+    end, start = gap
+    minutes = -((end + bridged - start) // MINUTE)
+    length = "one minute" if minutes == 1 else f"{minutes} minutes"
+    margins = " after leadTime and lagTime" if bridged else ""
+    remedy = "join the windows"
+    if start - end == MINUTE:
+        remedy = f'an end is exclusive, so write "{format_time(end % DAY + MINUTE)}" for it'
+    return f"{closes} for {length}{margins} at {when}: {remedy}, or machines go and come again"
+
+
+def unused_date(bounds: Bounds, day: date, seen: Container[date]) -> str:
+    """Return why an entry for a date has no effect whatever the hours are; empty if it may have one."""
+    if day in seen:
+        return "the date is there twice"
+    return "the schedule is not valid on that date" if _is_outside(bounds, day) else ""
 
 
 def _starts_on(rules: Iterable[HourRule | DailyWindow | RecurringWindow | SpanWindow], weekday: int) -> bool:
@@ -98,7 +146,7 @@ def _starts_on(rules: Iterable[HourRule | DailyWindow | RecurringWindow | SpanWi
     return False
 
 
-def _is_outside(schedule: WeeklySchedule, day: date) -> bool:
+def _is_outside(schedule: Bounds, day: date) -> bool:
     """Whether a date, in whatever zone, lies outside of the validity; a window may reach a week beyond it."""
     opens, closes = schedule.valid_from, schedule.valid_until
     reach = timedelta(days=9)

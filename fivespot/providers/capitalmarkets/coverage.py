@@ -12,8 +12,9 @@ from fivespot.providers.sdk import Context, NoVerdict, Verdict
 from fivespot.runtime import Condition
 from fivespot.schedule import Cause, Evaluation, GrammarError, parse_date
 from fivespot.schedule.fields import within
-from fivespot.schedule.grammar import DAY
+from fivespot.schedule.grammar import DAY, DAYS
 from fivespot.schedule.market import MarketCalendar, MarketTimeline
+from fivespot.schedule.market.advice import WHOLE_DAY
 from fivespot.schedule.market.catalog import Catalog
 from fivespot.schedule.market.exchange import Exchange
 from fivespot.schedule.market.overlay import OverlayPattern
@@ -71,14 +72,25 @@ class Coverage:
         own, exchange = self._own, self.exchange
         if own.sessions:
             return
+        for day in sorted(own.holidays):
+            # A holiday that the data has too is not reported: the data may have caught up with the spec.
+            if exchange.first <= day <= self.last and not (exchange.usual(day) or self._hours(day)):
+                why = f"it is a {DAYS[day.weekday()]}, on which {exchange.code} is closed"
+                yield f'holidays ("{day}") has no effect: {why}'
         for field, entries in (("earlyCloses", own.closes_on()), ("lateOpens", own.opens_on())):
             for day, time in entries.items():
-                if exchange.first <= day <= self.last:
-                    evening = [(start + DAY, DAY) for start, _ in exchange.hours(day + timedelta(1)) if start < 0]
-                    hours = (*exchange.hours(day), *evening)
+                if exchange.first <= day <= self.last and day not in own.holidays:
+                    hours = self._hours(day)
                     # Equal times are not reported: the data may have caught up with the spec.
                     if not any(end >= time if field == "earlyCloses" else start <= time for start, end in hours):
                         yield f'{field} ("{day}") has no effect: {exchange.code} is closed at that time'
+                    elif all(time <= start if field == "earlyCloses" else time >= end for start, end in hours):
+                        yield f'{field} ("{day}") closes the whole day: {WHOLE_DAY}'
+
+    def _hours(self, day: date) -> list[tuple[int, int]]:
+        """Return the exchange's hours on a date, with the evening that belongs to the next trade date."""
+        evening = [(start + DAY, DAY) for start, _ in self.exchange.hours(day + timedelta(1)) if start < 0]
+        return [*self.exchange.hours(day), *evening]
 
     def evaluate(self, at: datetime) -> Evaluation:
         """Return the state at an instant, without any change beyond the horizon.

@@ -46,9 +46,8 @@ class Market:
 
     def advice(self) -> list[str]:
         """Return warnings on parts of the spec that have no effect or are probably not meant."""
-        if self.coverage is not None:
-            return list(self.coverage.advice())
-        return advice_on_calendar(self.timeline.calendar, self.holidays)
+        own = advice_on_calendar(self.timeline.calendar, self.holidays, complete=self.coverage is None)
+        return own if self.coverage is None else [*own, *self.coverage.advice()]
 
     def review(self, verdict: Verdict, at: datetime, context: Context) -> Verdict:
         """Keep ``status.calendar`` up to date, and announce updates of the exchange's data."""
@@ -65,12 +64,13 @@ def prepare(spec: CapitalMarketsScheduleSpec, catalog: Catalog | None = None) ->
     """
     try:
         calendar = read_calendar(spec.model_dump(by_alias=True, exclude_none=True))
+        holidays = tuple(parse_date(day) for day in spec.holidays)
         if spec.exchange is not None:
             from .coverage import Coverage  # noqa: PLC0415 - only managers that use an exchange pay for it
 
             coverage = Coverage(calendar, spec.exchange, spec.extend_until, catalog)
-            return Market(coverage.timeline, coverage=coverage)
-        return Market(MarketTimeline(calendar), tuple(parse_date(day) for day in spec.holidays))
+            return Market(coverage.timeline, holidays, coverage)
+        return Market(MarketTimeline(calendar), holidays)
     except ScheduleError as error:
         raise SpecError(f"spec.{error}") from error
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from datetime import datetime
+from datetime import date, datetime
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -26,6 +26,8 @@ from fivespot.schedule import (
     parse_instant,
     read_schedule,
 )
+from fivespot.schedule.advice import gap_advice, unused_date, week_of
+from fivespot.schedule.evaluate import widening
 from fivespot.schedule.fields import within
 from fivespot.schedule.freeze.events import FeedError, Freeze
 from fivespot.schedule.freeze.sweep import KnownFreezes, Margins, sweep, window_source
@@ -93,6 +95,13 @@ class FreezeCalendar:
                 yield "there are no freezes: add dates, freezes, windows, calendar or configMaps"
             if spec.filter is not None:
                 yield "filter has no effect: it applies to the events of calendar and configMaps"
+        bridged = widening(self.bounds) if spec.active_during else 0
+        yield from gap_advice(week_of(self.bounds.windows), bridged, "the freeze ends")
+        seen: set[date] = set()
+        for index, day in enumerate(map(parse_date, spec.dates or ())):
+            if why := unused_date(self.bounds, day, seen):
+                yield f'dates[{index}] ("{day}") has no effect: {why}'
+            seen.add(day)
 
 
 def decide(calendar: FreezeCalendar, at: datetime, context: Context) -> Steps[Verdict]:

@@ -1,31 +1,41 @@
-"""Advice on calendars that can be followed but probably are not meant: dates without effect, and gaps of a minute."""
+"""Advice on calendars that can be followed but probably are not meant: dates without effect, and very short gaps."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import date
 
-from fivespot.schedule.advice import gap_advice, hour_rule_advice, week_of
+from fivespot.schedule.advice import day_gap_advice, gap_advice, hour_rule_advice, unused_date, week_of
+from fivespot.schedule.evaluate import widening
 from fivespot.schedule.grammar import DAY, DAYS, format_time
 from fivespot.schedule.intervals import Interval, merge
 from fivespot.schedule.rules import HourRule, SpanWindow
 
 from .rules import MarketCalendar
 
-__all__ = ["advice_on_calendar"]
+__all__ = ["WHOLE_DAY", "advice_on_calendar"]
+
+WHOLE_DAY = "write a holiday if that is meant"
 
 
-def advice_on_calendar(calendar: MarketCalendar, holidays: tuple[date, ...]) -> list[str]:
+def advice_on_calendar(calendar: MarketCalendar, holidays: tuple[date, ...], *, complete: bool = True) -> list[str]:
     """Return the advice on a calendar, each as a sentence that begins with the field where there is one.
 
     :param holidays: as they are written, those that are there twice included.
+    :param complete: whether its sessions are all that there are; if not, advice that depends on them is left out.
     """
     found: list[str] = []
     for index, session in enumerate(calendar.sessions):
         if isinstance(session, HourRule):
             found += hour_rule_advice(session, f"sessions[{index}].")
-    week = _week(calendar)
-    return [*found, *gap_advice(week), *_holidays(calendar, holidays, week), *_cuts(calendar, week)]
+    week, bridged = _week(calendar) if complete else None, widening(calendar)
+    found += gap_advice(week or [], bridged)
+    special: dict[date, list[Interval]] = {}
+    for each in calendar.special_sessions:
+        special.setdefault(each.date, []).extend(each.hours.pieces(calendar.breaks))
+    for day, pieces in special.items():
+        found += day_gap_advice(f'specialSessions ("{day}")', pieces, bridged)
+    return [*found, *_holidays(calendar, holidays, week), *_cuts(calendar, week)]
 
 
 def _week(calendar: MarketCalendar) -> list[Interval]:
@@ -46,43 +56,47 @@ def _on(week: list[Interval], weekday: int) -> list[Interval]:
     ]
 
 
-def _holidays(calendar: MarketCalendar, holidays: tuple[date, ...], week: list[Interval]) -> Iterator[str]:
+def _holidays(calendar: MarketCalendar, holidays: tuple[date, ...], week: list[Interval] | None) -> Iterator[str]:
     seen: set[date] = set()
     special = {session.date for session in calendar.special_sessions}
     for index, day in enumerate(holidays):
         name = f'holidays[{index}] ("{day}")'
-        if day in seen:
-            yield f"{name} has no effect: the date is there twice"
-        elif not _on(week, day.weekday()) and day not in special:
+        if why := unused_date(calendar, day, seen):
+            yield f"{name} has no effect: {why}"
+        elif week is not None and not _on(week, day.weekday()) and day not in special:
             yield f"{name} has no effect: it is a {DAYS[day.weekday()]}, on which nothing is open"
         seen.add(day)
 
 
-def _cuts(calendar: MarketCalendar, week: list[Interval]) -> Iterator[str]:
+def _cuts(calendar: MarketCalendar, week: list[Interval] | None) -> Iterator[str]:
     special = {session.date for session in calendar.special_sessions}
     closes, opens = [(e.date, e.close) for e in calendar.early_closes], [(e.date, e.open) for e in calendar.late_opens]
     for field, entries, is_close in (("earlyCloses", closes, True), ("lateOpens", opens, False)):
         seen: set[date] = set()
         for index, (day, time) in enumerate(entries):
-            usual = _on(week, day.weekday())
-            why = ""
+            name = f'{field}[{index}] ("{day}")'
             if day in seen:
-                why = "the date is there twice, and the first entry counts"
+                yield f"{name} has no effect: the date is there twice, and the first entry counts"
+            elif why := unused_date(calendar, day, ()):
+                yield f"{name} has no effect: {why}"
             elif day in special:
-                why = "the date has special sessions, which nothing changes"
+                yield f"{name} has no effect: the date has special sessions, which nothing changes"
             elif day in calendar.holidays:
-                why = "the date is a holiday"
-            elif not usual:
-                why = f"it is a {DAYS[day.weekday()]}, on which nothing is open"
-            elif is_close and usual[-1][1] <= time:
-                why = f"nothing is open after {format_time(usual[-1][1])} on that day of the week"
-            elif not is_close and usual[0][0] >= time:
-                why = f"nothing opens before {format_time(usual[0][0])} on that day of the week"
-            elif is_close and time <= usual[0][0]:
-                yield (
-                    f'{field}[{index}] ("{day}") closes the whole day, before the open at {format_time(usual[0][0])}: '
-                    "write a holiday if that is meant"
-                )
-            if why:
-                yield f'{field}[{index}] ("{day}") has no effect: {why}'
+                yield f"{name} has no effect: the date is a holiday"
+            elif week is not None and (effect := _cut(_on(week, day.weekday()), day, time, is_close=is_close)):
+                yield f"{name} {effect}"
             seen.add(day)
+
+
+def _cut(usual: list[Interval], day: date, time: int, *, is_close: bool) -> str:
+    """Describe an early close or late open that takes nothing of the usual hours, or all of them."""
+    if not usual:
+        return f"has no effect: it is a {DAYS[day.weekday()]}, on which nothing is open"
+    opens, closes = format_time(usual[0][0]), format_time(usual[-1][1])
+    if time >= usual[-1][1]:
+        whole = f"closes the whole day, after the close at {closes}: {WHOLE_DAY}"
+        return f"has no effect: nothing is open after {closes} on that day of the week" if is_close else whole
+    if time <= usual[0][0]:
+        whole = f"closes the whole day, before the open at {opens}: {WHOLE_DAY}"
+        return whole if is_close else f"has no effect: nothing opens before {opens} on that day of the week"
+    return ""

@@ -16,6 +16,7 @@ from fivespot.providers.sdk.status import decided_status
 Json = dict[str, Any]
 NOW = datetime(2027, 1, 4, tzinfo=UTC)
 DAY: Json = {"days": ["mon-fri"], "start": "09:30", "end": "16:00"}
+SPLIT: list[Json] = [{"start": "09:00", "end": "11:59"}, {"start": "12:00", "end": "13:00"}]
 SATURDAY, MONDAY = "2027-01-02", "2027-01-04"
 
 
@@ -38,6 +39,26 @@ TIME_BASED: dict[str, tuple[Json, str]] = {
     ),
     "a minute before midnight": (week({"days": ["mon-sun"], "start": "00:00", "end": "23:59"}), 'so write "24:00"'),
     "a minute over the end of the week": (week({"from": "mon 00:00", "until": "sun 23:59"}), "minute at sun 23:59"),
+    "a few minutes between two windows": (
+        week(DAY, {**DAY, "start": "16:02", "end": "18:00"}),
+        "it closes for 2 minutes at mon 16:00, and 4 times more a week: join the windows",
+    ),
+    "a minute that lead and lag time leave": (
+        week(DAY, {**DAY, "start": "17:00", "end": "18:00"}, leadTime="44m", lagTime="15m"),
+        "it closes for one minute after leadTime and lagTime at mon 16:00",
+    ),
+    "a minute on a date": (
+        week(exceptions=[{"date": MONDAY, "windows": SPLIT}]),
+        'exceptions[0] ("2027-01-04") closes for one minute at 11:59: an end is exclusive',
+    ),
+    "a minute on recurring dates": (
+        week(*({"recurrence": {"rule": "FREQ=MONTHLY;BYDAY=1SA"}, **each} for each in SPLIT)),
+        "windows[0] closes for one minute at 11:59",
+    ),
+    "a minute between weekly recurrences": (
+        week({"recurrence": {"rule": "FREQ=DAILY"}, "start": "00:00", "end": "23:59"}),
+        'so write "24:00"',
+    ),
     "an exception on a day without windows": (
         week(DAY, exceptions=[{"date": SATURDAY}]),
         'exceptions[0] ("2027-01-02") has no effect: it is a sat, on which nothing starts, and it has no windows',
@@ -89,6 +110,31 @@ MARKET: dict[str, tuple[Json, str]] = {
         {"sessions": [DAY], "lateOpens": [{"date": MONDAY, "open": "09:00"}]},
         'lateOpens[0] ("2027-01-04") has no effect: nothing opens before 09:30 on that day of the week',
     ),
+    "late open after the close": (
+        {"sessions": [DAY], "lateOpens": [{"date": MONDAY, "open": "16:00"}]},
+        'lateOpens[0] ("2027-01-04") closes the whole day, after the close at 16:00: write a holiday if that is',
+    ),
+    "holiday after validity": (
+        {"sessions": [DAY], "holidays": [MONDAY], "validUntil": "2026-12-01T00:00:00Z"},
+        'holidays[0] ("2027-01-04") has no effect: the schedule is not valid on that date',
+    ),
+    "a minute between special sessions": (
+        {"specialSessions": [{"date": MONDAY, **each} for each in SPLIT]},
+        'specialSessions ("2027-01-04") closes for one minute at 11:59',
+    ),
+    "holiday of an exchange on a Saturday": (
+        {"exchange": "XNYS", "holidays": [SATURDAY]},
+        'holidays ("2027-01-02") has no effect: it is a sat, on which XNYS is closed',
+    ),
+    "holiday of an exchange twice": ({"exchange": "XNYS", "holidays": [MONDAY, MONDAY]}, "the date is there twice"),
+    "early close of an exchange on a holiday": (
+        {"exchange": "XNYS", "holidays": [MONDAY], "earlyCloses": [{"date": MONDAY, "close": "13:00"}]},
+        "has no effect: the date is a holiday",
+    ),
+    "early close of an exchange before the open": (
+        {"exchange": "XNYS", "earlyCloses": [{"date": MONDAY, "close": "01:00"}]},
+        'earlyCloses ("2027-01-04") closes the whole day',
+    ),
     "holiday on a Saturday": (
         {"sessions": [DAY], "holidays": [SATURDAY]},
         'holidays[0] ("2027-01-02") has no effect: it is a sat, on which nothing is open',
@@ -122,7 +168,9 @@ def test_a_calendar_with_a_probable_mistake_gets_one_piece_of_advice(spec: Json,
     [
         ("TimeBasedSpotSchedule", {}),
         ("TimeBasedSpotSchedule", week(DAY, {**DAY, "start": "16:00", "end": "18:00"})),
-        ("TimeBasedSpotSchedule", week(DAY, {**DAY, "start": "16:02", "end": "18:00"})),
+        ("TimeBasedSpotSchedule", week(DAY, {**DAY, "start": "16:06", "end": "18:00"})),
+        ("TimeBasedSpotSchedule", week(DAY, {**DAY, "start": "16:01", "end": "18:00"}, leadTime="15m")),
+        ("CapitalMarketsSchedule", {"sessions": [DAY, {**DAY, "start": "16:01", "end": "18:00"}], "lagTime": "1m"}),
         ("TimeBasedSpotSchedule", week(DAY, exceptions=[{"date": MONDAY}], validFrom="2027-01-04T12:00:00Z")),
         ("TimeBasedSpotSchedule", week({"from": "fri 12:00", "until": "mon 06:00"}, exceptions=[{"date": SATURDAY}])),
         (
@@ -145,6 +193,19 @@ def test_a_calendar_with_a_probable_mistake_gets_one_piece_of_advice(spec: Json,
 )
 def test_a_schedule_in_order_gets_no_advice(kind: str, spec: Json) -> None:
     assert prepared(kind, spec).advice == ()
+
+
+@pytest.mark.parametrize(
+    ("spec", "advice"),
+    [
+        (week({"days": ["sat-sun"], "start": "00:00", "end": "23:59"}), "the freeze ends for one minute at sat 23:59"),
+        ({"dates": [MONDAY, MONDAY]}, 'dates[1] ("2027-01-04") has no effect: the date is there twice'),
+        ({"dates": [MONDAY], "validUntil": "2026-12-01T00:00:00Z"}, "the schedule is not valid on that date"),
+    ],
+)
+def test_a_change_freeze_with_a_probable_mistake_gets_one_piece_of_advice(spec: Json, advice: str) -> None:
+    (found,) = prepared("ChangeFreezeSchedule", spec).advice
+    assert advice in found
 
 
 def test_the_condition_is_there_as_long_as_the_advice() -> None:
