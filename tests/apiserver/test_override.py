@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -12,6 +13,7 @@ from click.testing import CliRunner
 from structlog.testing import capture_logs
 
 from controlplane import build, kubernetes_version
+from fivespot.cli.cluster.session import Session
 from fivespot.cli.crds.definitions import definitions
 from fivespot.cli.main import cli
 from fivespot.runtime import ConfigError
@@ -171,3 +173,27 @@ def test_what_the_server_refuses_is_one_line(target: Target, ns: str, override: 
         assert words in told
         assert "\n" not in told
     assert set(entries(target, ns)) == {"release-night"}
+
+
+def test_the_last_of_several_overrides_within_a_second_decides(
+    target: Target, ns: str, override: Override, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def now(session: Session) -> datetime:
+        return datetime(2027, 3, 12, tzinfo=UTC)
+
+    monkeypatch.setattr(Session, "now", now)
+    target.kubectl("apply", "--server-side", "-f", "-", stdin=manifest(ns, kind="ManualSchedule", enabled=False))
+    override("set", "manual/hours", "--on", "--for", "2h", "--name", "b")
+    assert "becomes inactive" in override("set", "manual/hours", "--off", "--for", "1h", "--name", "a")
+
+
+def test_a_full_list_of_overrides_is_answered_with_the_way_to_make_room(
+    target: Target, ns: str, override: Override
+) -> None:
+    old = [{"name": f"o{number}", "active": True, "until": "2026-01-01T00:00:00Z"} for number in range(32)]
+    target.kubectl("apply", "--server-side", "-f", "-", stdin=manifest(ns, *old))
+    assert "remove one with fivespot override clear" in override("set", "tbss/hours", "--on", "--force", fails=True)
+
+
+def test_listing_a_schedule_that_does_not_exist_is_an_error(override: Override) -> None:
+    assert "there is no TimeBasedSpotSchedule nowhere" in override("list", "tbss/nowhere", fails=True)

@@ -15,7 +15,7 @@ from fivespot.cli.cluster.flags import (
     output_option,
 )
 from fivespot.cli.console import echo_json, table
-from fivespot.runtime import ConfigError
+from fivespot.runtime import ConfigError, Key
 
 if TYPE_CHECKING:
     from fivespot.cli.cluster.session import Session
@@ -96,7 +96,7 @@ def set_override(
         from .entries import apply_entry, client_side_owner, entry_of  # noqa: PLC0415
         from .instants import read_duration, read_until  # noqa: PLC0415
 
-        now = await session.now()
+        now = found.free_start(await session.now())
         zone = read_zone(timezone, "--timezone") if timezone is not None else found.zone
         end = (
             now + read_duration(duration) if duration is not None else read_until(until or "nextTransition", now, zone)
@@ -185,7 +185,7 @@ async def _rows(session: Session, schedule: str | None, *, all_namespaces: bool)
     from fivespot.cli.cluster.kinds import find_kind  # noqa: PLC0415
 
     from .entries import owners  # noqa: PLC0415
-    from .schedule import list_schedules  # noqa: PLC0415
+    from .schedule import list_schedules, read_schedule  # noqa: PLC0415
 
     kind, _, name = (schedule or "").partition("/")
     namespace = "" if all_namespaces else session.namespace
@@ -194,7 +194,11 @@ async def _rows(session: Session, schedule: str | None, *, all_namespaces: bool)
     kinds = await session.schedule_kinds()
     rows = []
     for resource in [find_kind(kinds, kind)] if kind else [each.resource for each in kinds]:
-        for found in await list_schedules(session.client, resource, namespace):
+        if name and namespace:
+            schedules = [await read_schedule(session.client, resource, Key(namespace, name))]
+        else:
+            schedules = await list_schedules(session.client, resource, namespace)
+        for found in schedules:
             if name in ("", found.key.name):
                 managers = owners(found.body)
                 rows += [_row(found, entry, managers) for entry in found.entries]

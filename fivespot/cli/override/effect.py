@@ -48,6 +48,8 @@ def predict(schedule: LiveSchedule, override: Override, now: datetime, zone: Zon
 
     :param zone: the zone in which instants are shown; None shows them in UTC.
     """
+    if (why := schedule.invalid) is not None:
+        return Effect(False, f"{schedule.label} is invalid, and overrides have no effect until it is corrected: {why}")
     rule = schedule.rule()
     others = [entry for entry in schedule.overrides if entry.name != override.name]
     before = _simulate(schedule, schedule.overrides, rule, now)

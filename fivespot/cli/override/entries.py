@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from fivespot.providers.sdk import Override
+from fivespot.providers.sdk.override_spec import MAX_OVERRIDES
 from fivespot.runtime import Client, ConfigError, ConflictError, InvalidError, NotFoundError, json_patch
 from fivespot.runtime.errors import BadRequestError
 from fivespot.runtime.objects import rfc3339
@@ -38,9 +39,15 @@ def entry_of(override: Override) -> dict[str, Any]:
 async def apply_entry(client: Client, schedule: LiveSchedule, override: Override, *, dry_run: bool = False) -> None:
     """Add the entry, or replace the one of its name, and leave all others as they are.
 
-    :raises ConfigError: the kind takes no overrides, the entry is invalid, or another field manager owns it.
+    :raises ConfigError: the kind takes no overrides, it has too many, the entry is invalid, or
+        another field manager owns it.
     """
     resource, key = schedule.resource, schedule.key
+    if sum(entry.get("name") != override.name for entry in schedule.entries) >= MAX_OVERRIDES:
+        raise ConfigError(
+            f"{schedule.label} has {MAX_OVERRIDES} overrides, which is the limit and includes expired ones; remove one "
+            f"with fivespot override clear {schedule.label} -n {key.namespace} --name NAME"
+        )
     body = {
         "apiVersion": resource.api_version,
         "kind": resource.kind,

@@ -19,7 +19,7 @@ _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _DAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 _TIME: Final = re.compile(r"(?:([a-z]{3}) +)?([01]?[0-9]|2[0-3]):([0-5][0-9])", re.ASCII)
 _DURATION: Final = re.compile(
-    r"(?:(?P<days>[0-9]{1,3})d)?(?:(?P<hours>[0-9]{1,4})h)?(?:(?P<minutes>[0-9]{1,5})m)?(?:(?P<seconds>[0-9]{1,6})s)?",
+    r"(?:(?P<days>[0-9]{1,6})d)?(?:(?P<hours>[0-9]{1,6})h)?(?:(?P<minutes>[0-9]{1,6})m)?(?:(?P<seconds>[0-9]{1,6})s)?",
     re.ASCII,
 )
 _LONGEST: Final = timedelta(days=3660)
@@ -37,7 +37,9 @@ def read_duration(text: str) -> timedelta:
     found = _DURATION.fullmatch(text.strip().lower())
     parts = {unit: int(count) for unit, count in found.groupdict().items() if count} if found is not None else {}
     length = timedelta(**parts)
-    if not timedelta(0) < length <= _LONGEST:
+    if length > _LONGEST:
+        raise ConfigError(f"--for {text} is more than ten years; write --until {FOREVER}")
+    if not length:
         raise ConfigError(f"--for {text!r} is not a duration: write 90m, 2h, 2h30m or 3d")
     return length
 

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 from fivespot.api import InvalidObject, validate
 from fivespot.api.names import ProviderReason
+from fivespot.contract import clean
 from fivespot.providers.capitalmarkets.updates import recorded_exchange
 from fivespot.providers.registry import SHIPPED, shipped_provider
 from fivespot.providers.sdk import Context, NoVerdict, Override, OverrideRecord, Verdict
 from fivespot.providers.sdk.decider import Decider
 from fivespot.providers.sdk.override_spec import OverrideEntry, read_overrides, read_records
+from fivespot.providers.sdk.status import INVALID_SPEC
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime import Client, ConfigError, Key, NotFoundError, Resource, find_condition
 from fivespot.runtime.objects import parse_rfc3339
@@ -81,6 +83,20 @@ class LiveSchedule:
     def records(self) -> dict[str, OverrideRecord]:
         """``status.overrides`` by name."""
         return read_records(self.status.get("overrides"))
+
+    @property
+    def invalid(self) -> str | None:
+        """The provider's words on a spec that it cannot follow; None if it has not refused this one."""
+        ready = find_condition(self.status.get("conditions"), "Ready") or {}
+        current = self.status.get("observedGeneration") == self.body["metadata"].get("generation")
+        return clean(str(ready.get("message", "")), 1024) if current and ready.get("reason") == INVALID_SPEC else None
+
+    def free_start(self, now: datetime) -> datetime:
+        """The first second from now on at which no override starts: of equal starts the name would decide."""
+        taken = {override.begin for override in self.overrides} | {record.start for record in self.records.values()}
+        while now in taken:
+            now += timedelta(seconds=1)
+        return now
 
     @property
     def zone(self) -> Zone | None:

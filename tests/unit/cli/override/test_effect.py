@@ -209,3 +209,12 @@ def test_no_lasting_verdict_is_promised_beyond_what_the_status_announces() -> No
     status = {"active": False, "nextTransitionTime": "2027-03-12T17:00:00Z"}
     found = effect(schedule({}, "OfficeHours", status), on(EVENING))
     assert found.sentence.endswith("until Fri 2027-03-12 19:00 UTC (in 2h30m); then its own schedule decides")
+
+
+@pytest.mark.parametrize("kind", ["TimeBasedSpotSchedule", "CompositeSchedule", "Tide"])
+def test_an_override_of_an_invalid_schedule_is_not_said_to_work(kind: str) -> None:
+    ready = {"type": "Ready", "status": "False", "reason": "InvalidSpec", "message": "spec.timezone: is wrong"}
+    found = schedule({"timezone": "Europe/Munich"}, kind, {"active": False, "conditions": [ready]})
+    assert effect(found, on(EVENING)) == Effect(
+        False, f"{kind}/hours is invalid, and overrides have no effect until it is corrected: spec.timezone: is wrong"
+    )

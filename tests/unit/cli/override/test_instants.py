@@ -87,3 +87,9 @@ def test_other_ends_are_refused(text: str, words: str) -> None:
 def test_a_local_time_needs_a_zone(text: str) -> None:
     with pytest.raises(ConfigError, match="add --timezone Europe/Berlin"):
         read_until(text, NOW, None)
+
+
+@pytest.mark.parametrize("text", ["4000d", "99999h", "3000d20000h"])
+def test_a_duration_that_is_too_long_is_called_so(text: str) -> None:
+    with pytest.raises(ConfigError, match="more than ten years; write --until forever"):
+        read_duration(text)
