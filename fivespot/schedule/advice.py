@@ -5,17 +5,19 @@ It depends on the rules alone and not on the time, so that it stays the same unt
 
 from __future__ import annotations
 
+import re
 from collections.abc import Container, Iterable, Iterator
 from datetime import date, timedelta
 from itertools import pairwise
 
+from .civil import Zone
 from .evaluate import Bounds, widening
 from .grammar import DAY, DAYS, HOUR, MINUTE, format_time
 from .intervals import Interval, merge
 from .recurrence import Recurrence
 from .rules import DailyWindow, HourRule, RecurringWindow, SpanWindow, WeeklySchedule, window_length
 
-__all__ = ["advice_on", "day_gap_advice", "gap_advice", "hour_rule_advice", "unused_date", "week_of"]
+__all__ = ["advice_on", "day_gap_advice", "gap_advice", "hour_rule_advice", "unused_date", "week_of", "zone_advice"]
 
 WEEK = 7 * DAY
 _SHORT_GAP = 5 * MINUTE
@@ -25,7 +27,8 @@ _SHORT_GAP = 5 * MINUTE
 def advice_on(schedule: WeeklySchedule) -> list[str]:
     """Return the advice on a schedule, each as a sentence that begins with the field where there is one."""
     rules = [*schedule.windows, *([schedule.hours] if schedule.hours is not None else [])]
-    found = list(hour_rule_advice(schedule.hours)) if schedule.hours is not None else []
+    found = zone_advice(schedule.zone)
+    found += hour_rule_advice(schedule.hours) if schedule.hours is not None else []
     bridged = widening(schedule)
     found += [*gap_advice(week_of(rules), bridged), *_recurring_gaps(schedule, bridged)]
     recurs = any(isinstance(rule, RecurringWindow) for rule in rules)
@@ -59,6 +62,16 @@ def _recurring_gaps(schedule: WeeklySchedule, bridged: int) -> Iterator[str]:
             groups.setdefault(window.recurrence, (index, []))[1].append((window.start, window.start + window.length))
     for index, pieces in groups.values():
         yield from day_gap_advice(f"windows[{index}]", pieces, bridged)
+
+
+def zone_advice(zone: Zone) -> list[str]:
+    """Return the advice on a zone that exists, and is not what people take its name for."""
+    if offset := re.fullmatch("Etc/GMT([+-][1-9][0-9]?)", zone.name):
+        meaning = f"is UTC{-int(offset[1]):+}, since the signs of these names are reversed, and has no summer time"
+        return [f'timezone "{zone.name}" {meaning}: write the name of the place, such as Europe/Berlin']
+    if place := {"EST": "America/New_York", "MST": "America/Denver"}.get(zone.name):
+        return [f'timezone "{zone.name}" has no summer time: write {place}, or the name of another place']
+    return []
 
 
 def hour_rule_advice(rule: HourRule, field: str = "") -> Iterator[str]:

@@ -26,7 +26,7 @@ from fivespot.schedule import (
     parse_instant,
     read_schedule,
 )
-from fivespot.schedule.advice import gap_advice, unused_date, week_of
+from fivespot.schedule.advice import gap_advice, unused_date, week_of, zone_advice
 from fivespot.schedule.evaluate import widening
 from fivespot.schedule.fields import within
 from fivespot.schedule.freeze.events import FeedError, Freeze
@@ -90,6 +90,7 @@ class FreezeCalendar:
     def advice(self) -> Iterator[str]:
         """Yield warnings on the spec."""
         spec = self.spec
+        yield from zone_advice(self.bounds.zone)
         if spec.calendar is None and not spec.config_maps:
             if not (self._listed or spec.windows):
                 yield "there are no freezes: add dates, freezes, windows, calendar or configMaps"

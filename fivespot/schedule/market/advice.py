@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import date
 
-from fivespot.schedule.advice import day_gap_advice, gap_advice, hour_rule_advice, unused_date, week_of
+from fivespot.schedule.advice import day_gap_advice, gap_advice, hour_rule_advice, unused_date, week_of, zone_advice
 from fivespot.schedule.evaluate import widening
 from fivespot.schedule.grammar import DAY, DAYS, format_time
 from fivespot.schedule.intervals import Interval, merge
@@ -24,7 +24,7 @@ def advice_on_calendar(calendar: MarketCalendar, holidays: tuple[date, ...], *, 
     :param holidays: as they are written, those that are there twice included.
     :param complete: whether its sessions are all that there are; if not, advice that depends on them is left out.
     """
-    found: list[str] = []
+    found = zone_advice(calendar.zone)
     for index, session in enumerate(calendar.sessions):
         if isinstance(session, HourRule):
             found += hour_rule_advice(session, f"sessions[{index}].")

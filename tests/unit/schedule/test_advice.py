@@ -222,3 +222,11 @@ def test_the_condition_is_there_as_long_as_the_advice() -> None:
 
 def test_lead_and_lag_times_around_a_window_get_no_advice() -> None:
     assert prepared("TimeBasedSpotSchedule", week(DAY, leadTime="15m", lagTime="15m")).advice == ()
+
+
+@pytest.mark.parametrize("kind", ["TimeBasedSpotSchedule", "CapitalMarketsSchedule", "ChangeFreezeSchedule"])
+@pytest.mark.parametrize(
+    ("zone", "words"), [("Etc/GMT+1", "is UTC-1"), ("Etc/GMT-10", "is UTC+10"), ("EST", "write America/New_York")]
+)
+def test_a_zone_that_is_not_what_its_name_suggests_gets_advice(kind: str, zone: str, words: str) -> None:
+    assert words in "".join(prepared(kind, {"timezone": zone}).advice)
