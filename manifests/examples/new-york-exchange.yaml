@@ -1,4 +1,5 @@
-# Open while the New York Stock Exchange is, from the end of 2026 through 2027. Add the next year's dates in time.
+# Open while the New York Stock Exchange is, from the end of 2026 through 2027, with which the schedule ends
+# (validUntil): add the next year's dates in time, and move it.
 apiVersion: spotschedules.5spot.finos.org/v1alpha1
 kind: CapitalMarketsSchedule
 metadata:
@@ -26,6 +27,7 @@ spec:
       close: "13:00"
     - date: "2027-11-26"
       close: "13:00"
+  validUntil: "2028-01-01T00:00:00-05:00"
 ---
 apiVersion: 5spot.finos.org/v1beta1
 kind: ScheduledMachine

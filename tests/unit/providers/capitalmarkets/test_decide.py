@@ -297,6 +297,28 @@ def test_the_hong_kong_example_is_closed_on_every_holiday_of_2027_and_ends_with_
     assert max(opened) == date(2027, 12, 31)
 
 
+@pytest.mark.parametrize(
+    ("file", "name", "exchange"),
+    [
+        ("manifests/examples/new-york-exchange.yaml", "new-york-exchange", "XNYS"),
+        ("manifests/examples/hong-kong-exchange.yaml", "hong-kong-exchange", "XHKG"),
+        ("docs/capitalmarketsschedule.md", "hong-kong", "XHKG"),
+    ],
+)
+def test_an_example_with_a_year_of_holidays_opens_on_the_days_of_its_exchange_and_then_ends(
+    file: str, name: str, exchange: str
+) -> None:
+    text = (Path(__file__).parents[4] / file).read_text().partition(f"  name: {name}\n")[2]
+    example = yaml.safe_load(text.partition("```")[0].partition("\n---")[0])["spec"]
+
+    def days(spec: Json) -> set[date]:
+        timeline = prepare(validate(CapitalMarketsScheduleSpec, spec)).timeline
+        changes = timeline.transitions(datetime(2027, 1, 1, tzinfo=UTC), datetime(2028, 3, 1, tzinfo=UTC))
+        return {at.date() for at, active in changes if active}
+
+    assert days(example) == days({"exchange": exchange, "validUntil": "2028-01-01T00:00:00Z"})
+
+
 def test_a_disabled_calendar_says_so_and_no_override_brings_it_back() -> None:
     spec = {"sessions": [{"days": ["mon-sun"], "start": "00:00", "end": "24:00"}], "enabled": False}
     verdict = decide(prepare(validate(CapitalMarketsScheduleSpec, spec)), datetime(2027, 1, 4, tzinfo=UTC))
