@@ -320,6 +320,21 @@ async def test_a_reference_that_is_missing_from_the_start_says_so(fivespot_clust
         assert "outside the schedule" not in message
 
 
+@pytest.mark.parametrize(
+    ("kind", "cause"), [("ManualSchedul", "ManualSchedul"), ("TimeBasedSpotSchedule", "nowhere does not exist")]
+)
+async def test_a_reference_that_never_resolved_is_not_called_outside_the_schedule(
+    fivespot_cluster: EmbeddedCluster, kind: str, cause: str
+) -> None:
+    async with one_machine(fivespot_cluster) as (one, _):
+        await add_machine(one.system, "lost", "nowhere", kind=kind)
+        await asyncio.sleep(30)
+        found = await fivespot_cluster.client.get(_scheduled_machines(), Key("default", "lost"))
+        message = found.decode()["status"]["message"]
+        assert cause in message
+        assert "outside the schedule" not in message
+
+
 def _scheduled_machines() -> Any:
     from simulation.fleet import SCHEDULED_MACHINES  # noqa: PLC0415
 
