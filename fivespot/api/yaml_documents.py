@@ -16,6 +16,8 @@ __all__ = ["decode_text", "load_documents"]
 
 _INT: Final = "tag:yaml.org,2002:int"
 _FLOAT: Final = "tag:yaml.org,2002:float"
+_BOOL: Final = "tag:yaml.org,2002:bool"
+_LARGEST_WHOLE: Final = 2**63
 _TIMESTAMP: Final = "tag:yaml.org,2002:timestamp"
 _MERGE: Final = "tag:yaml.org,2002:merge"
 _MOST_VALUES: Final = 5_000_000
@@ -24,6 +26,8 @@ _MOST_VALUES: Final = 5_000_000
 
 class _Loader(yaml.SafeLoader):
     """Parses YAML as kubectl does: dates and times of day are strings, and keys are unique."""
+
+    bool_values = yaml.SafeLoader.bool_values | {"y": True, "n": False}
 
     def construct_document(self, node: yaml.Node) -> Any:
         if _count_values(node, {}) > _MOST_VALUES:
@@ -36,6 +40,11 @@ class _Loader(yaml.SafeLoader):
         except (ValueError, LookupError, TypeError, AttributeError):
             # PyYAML converts without checking: 0x_, an integer of 5,000 digits, !!bool maybe.
             raise ConfigError(f"line {node.start_mark.line + 1}: not a valid {node.tag.rpartition(':')[2]}") from None
+
+    def construct_number(self, node: yaml.ScalarNode) -> float:
+        # kubectl sends JSON, which it writes without a fraction where there is none.
+        number = self.construct_yaml_float(node)
+        return int(number) if number.is_integer() and abs(number) < _LARGEST_WHOLE else number
 
     def construct_mapping(self, node: yaml.MappingNode, deep: bool = False) -> dict[Hashable, Any]:
         seen: set[Any] = set()
@@ -66,17 +75,21 @@ _Loader.yaml_implicit_resolvers = {
 
 _Loader.add_implicit_resolver(
     _INT,
-    re.compile(r"^(?:[-+]?0b[0-1_]+|[-+]?0[0-7_]+|[-+]?(?:0|[1-9][0-9_]*)|[-+]?0x[0-9a-fA-F_]+)$"),
+    re.compile(r"^(?:[-+]?0b[0-1_]+|[-+]?0o?[0-7_]+|[-+]?(?:0|[1-9][0-9_]*)|[-+]?0x[0-9a-fA-F_]+)$"),
     list("-+0123456789"),
 )
 
 _Loader.add_implicit_resolver(
     _FLOAT,
     re.compile(
-        r"^(?:[-+]?[0-9][0-9_]*\.[0-9_]*(?:[eE][-+]?[0-9]+)?|[-+]?\.[0-9][0-9_]*|[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN))$"
+        r"^(?:[-+]?(?:[0-9][0-9_]*(?:\.[0-9_]*)?|\.[0-9][0-9_]*)(?:[eE][-+]?[0-9]{1,2})?"
+        r"|[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN))$"
     ),
     list("-+0123456789."),
 )
+
+_Loader.add_implicit_resolver(_BOOL, re.compile("^[yYnN]$"), list("yYnN"))
+_Loader.add_constructor(_FLOAT, _Loader.construct_number)
 
 
 def decode_text(raw: bytes) -> str:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from fivespot.api import names
+from fivespot.forecast.spec_fields import envelope_problems
 from fivespot.providers.references import Target, targets_of
 from fivespot.providers.registry import SHIPPED, shipped_provider
 from fivespot.providers.sdk import Provider
@@ -75,11 +76,11 @@ def find_grants(objects: Sequence[Mapping[str, Any]]) -> list[Schedule]:
 def _of_group(objects: Sequence[Mapping[str, Any]]) -> list[Schedule]:
     found: dict[str, Schedule] = {}
     for body in objects:
+        if body["kind"] in SHIPPED and body.get("apiVersion") != names.PROVIDER_API_VERSION:
+            raise ConfigError(
+                f"{body['kind']}: apiVersion is {body.get('apiVersion')!r}, it must be {names.PROVIDER_API_VERSION}"
+            )
         if group_of(str(body.get("apiVersion"))) != names.PROVIDER_GROUP:
-            if body["kind"] in SHIPPED:
-                raise ConfigError(
-                    f"{body['kind']}: apiVersion is {body.get('apiVersion')!r}, it must be {names.PROVIDER_API_VERSION}"
-                )
             continue
         metadata = body.get("metadata")
         metadata = metadata if isinstance(metadata, Mapping) else {}
@@ -87,6 +88,8 @@ def _of_group(objects: Sequence[Mapping[str, Any]]) -> list[Schedule]:
         if not isinstance(name, str) or not name:
             raise ConfigError(f"{body['kind']}: metadata.name is required")
         schedule = Schedule(body["kind"], name, str(namespace), body)
+        if body["kind"] in SHIPPED and (problems := "; ".join(envelope_problems(body))):
+            raise ConfigError(f"{schedule}: {problems}")
         if found.setdefault(schedule.identity, schedule) is not schedule:
             raise ConfigError(f"{schedule.title} occurs twice")
     return list(found.values())

@@ -3,12 +3,34 @@
 from __future__ import annotations
 
 import difflib
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-__all__ = ["unknown_fields", "without_nulls"]
+from fivespot.api.types import DNS_SUBDOMAIN_PATTERN
+
+__all__ = ["envelope_problems", "unknown_fields", "without_nulls"]
 
 _PRESERVE: Final = "x-kubernetes-preserve-unknown-fields"
+_TOP: Final = ("apiVersion", "kind", "metadata", "spec", "status")
+_METADATA: Final = (
+    *("name", "generateName", "namespace", "labels", "annotations", "finalizers", "ownerReferences", "uid", "selfLink"),
+    *("resourceVersion", "generation", "managedFields", "creationTimestamp", "deletionTimestamp"),
+    "deletionGracePeriodSeconds",
+)
+_LONGEST_NAME: Final = 253
+
+
+def envelope_problems(body: Mapping[str, Any]) -> Iterator[str]:
+    """Describe the mistakes outside the spec of an object that has a name."""
+    for name in body:
+        if name not in _TOP:
+            near = difflib.get_close_matches(name, _TOP, n=1, cutoff=0.7)
+            yield f"{name}: there is no such field; {f'did you mean {near[0]}?' if near else 'indent it under spec'}"
+    metadata = body["metadata"]
+    yield from unknown_fields(metadata, {"type": "object", "properties": {name: {} for name in _METADATA}}, "metadata")
+    if len(metadata["name"]) > _LONGEST_NAME or not re.fullmatch(DNS_SUBDOMAIN_PATTERN, metadata["name"]):
+        yield "metadata.name: must be lower-case letters, digits, '-' and '.', such as office-hours"
 
 
 def unknown_fields(value: object, schema: Mapping[str, Any], at: str = "spec") -> Iterator[str]:

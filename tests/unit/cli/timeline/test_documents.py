@@ -21,7 +21,7 @@ def read(tmp_path: Path, text: str) -> list[dict[str, object]]:
 def test_dates_and_times_of_day_are_texts(tmp_path: Path) -> None:
     [body] = read(
         tmp_path,
-        "kind: A\nspec: {day: 2027-11-26, at: 2027-01-01T00:00:00Z, open: 08:00, close: 18:30, late: 1:30, n: 10, "
+        "kind: A\nspec: {day: 2027-11-26, at: 2027-01-01T00:00:00Z, open: 08:00, close: 18:30, late: 1:30, i: 10, "
         "f: 1.5, yes: true, none: null, octal: 010}\n",
     )
     assert body["spec"] == {
@@ -30,12 +30,21 @@ def test_dates_and_times_of_day_are_texts(tmp_path: Path) -> None:
         "open": "08:00",
         "close": "18:30",
         "late": "1:30",
-        "n": 10,
+        "i": 10,
         "f": 1.5,
         "true": True,
         "none": None,
         "octal": 8,
     }
+
+
+@pytest.mark.parametrize(
+    ("written", "value"),
+    [("08", 8), ("13.0", 13), ("1e3", 1000), ("0o17", 15), ("08.30", 8.3), ("y", True), ("N", False), ("9-17", "9-17")],
+)
+def test_scalars_have_the_type_that_kubectl_gives_them(tmp_path: Path, written: str, value: object) -> None:
+    [body] = read(tmp_path, f"kind: A\nspec: {written}")
+    assert (body["spec"], type(body["spec"])) == (value, type(value))
 
 
 def test_many_documents_lists_and_json_are_read_in_order(tmp_path: Path) -> None:

@@ -292,6 +292,26 @@ def test_a_schedule_without_spec_is_refused_as_the_server_refuses_it(spec: Json)
         prepare(Schedule("TimeBasedSpotSchedule", "x", "", body), shipped_provider("TimeBasedSpotSchedule"))
 
 
+SESSION: Json = {"days": ["mon"], "start": "09:00", "end": "10:00"}
+
+
+@pytest.mark.parametrize(
+    ("more", "words"),
+    [
+        ({"windows": []}, "windows: there is no such field; indent it under spec"),
+        ({"sepc": {}}, "sepc: there is no such field; did you mean spec?"),
+        ({"metadata": {"name": "a", "label": {}}}, "metadata.label: there is no such field; did you mean labels?"),
+        ({"metadata": {"name": "Office_Hours"}}, "metadata.name: must be lower-case letters"),
+        ({"apiVersion": "spotschedules.5spot.finos.org/v1"}, "it must be spotschedules.5spot.finos.org/v1alpha1"),
+        ({"kind": "CapitalMarketsSchedule", "spec": {"sessions": [{**SESSION, "daysOfWeek": []}]}}, "write days alone"),
+    ],
+)
+def test_an_object_that_the_server_refuses_has_no_preview(more: Json, words: str) -> None:
+    with pytest.raises(ConfigError) as caught:
+        forecast([{**timebased(), **more}], MONDAY)
+    assert words in str(caught.value)
+
+
 def test_a_null_counts_as_absent_as_on_the_server() -> None:
     body = {
         "spec": {"timezone": None, "enabled": None, "windows": [{"days": ["mon"], "start": "08:00", "end": "09:00"}]}
