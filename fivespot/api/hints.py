@@ -16,18 +16,19 @@ from pydantic import GetCoreSchemaHandler, GetJsonSchemaHandler
 from pydantic.json_schema import JsonSchemaValue
 from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
-from fivespot.runtime.crd import Cel
+from fivespot.runtime.crd import Cel, Extra
 from fivespot.schedule import ScheduleError, UnknownZone, load_zone
 from fivespot.schedule.zone_hints import ABBREVIATIONS, OFFSET_HINT, abbreviation_hint
 
 __all__ = [
     "DAY_HINTS",
-    "DURATION_HINTS",
     "TIME_HINTS",
     "ExplainedPattern",
+    "duration_hints",
     "explain_zone",
     "explained",
     "hinted",
+    "list_hint",
     "zone_message",
 ]
 
@@ -36,12 +37,16 @@ Hints = tuple[tuple[str, str], ...]
 _LOWER: Final = "self.lowerAscii()"
 _GROUP: Final = 8
 _UPPER: Final = "self.upperAscii()"
-_DAY_NAMES: Final = "^(mon|tues|wednes|thurs|fri|satur|sun)days?$"
+_DAY_NAME: Final = "(mon|tues|wednes|thurs|fri|satur|sun)days?"
+_HOURS: Final = "".join(f"{hour:02}" for hour in range(24))
+_HOUR_AT: Final = f"2 * (int(self.find('[0-9]+')) % 12 + ({_LOWER}.endsWith('pm') ? 12 : 0))"
+"""The place in :data:`_HOURS` of the hour in a time such as 5pm: the server cannot bound ``string(n)``."""
 _DAYS: Final = "^(mon|tue|wed|thu|fri|sat|sun)([-,](mon|tue|wed|thu|fri|sat|sun))*$"
 
 DAY_HINTS: Final[Hints] = (
     (f"{_LOWER}.matches('{_DAYS}')", _LOWER),
-    (f"{_LOWER}.matches('{_DAY_NAMES}')", f"{_LOWER}.substring(0, 3)"),
+    (f"{_LOWER}.matches('^{_DAY_NAME}$')", f"{_LOWER}.substring(0, 3)"),
+    (f"{_LOWER}.matches('^{_DAY_NAME}-{_DAY_NAME}$')", f"{_LOWER}.substring(0, 3) + {_LOWER}.find('-...')"),
     (f"{_LOWER} in ['weekdays', 'workdays', '1-5']", "'mon-fri'"),
     (f"{_LOWER} in ['weekend', 'weekends', '6-7']", "'sat-sun'"),
 )
@@ -53,16 +58,38 @@ TIME_HINTS: Final[Hints] = (
     ("self.matches('^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$')", "self.substring(0, 5)"),
     ("self.matches('^([01][0-9]|2[0-3])$')", "self + ':00'"),
     ("self.matches('^[0-9]$')", "'0' + self + ':00'"),
+    (
+        f"{_LOWER}.matches('^(0?[1-9]|1[0-2])(:[0-5][0-9])? ?[ap]m$')",
+        f"'{_HOURS}'.substring({_HOUR_AT}).substring(0, 2) + (self.contains(':') ? self.find(':..') : ':00')",
+    ),
 )
 
-DURATION_HINTS: Final[Hints] = (
+_DURATION_HINTS: Final[Hints] = (
     (
-        f"{_LOWER}.matches('^[0-9]+ *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$')",
+        f"{_LOWER}.matches('^[0-9]{{1,6}} *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$')",
         f"self.find('[0-9]+') + {_LOWER}.find('[smh]')",
     ),
-    (f"{_LOWER}.matches('^pt[0-9]+[hms]$')", f"{_LOWER}.substring(2)"),
-    ("self.matches('^[0-9]+$')", "self + 's'"),
+    (f"{_LOWER}.matches('^pt[0-9]{{1,6}}[hms]$')", f"{_LOWER}.substring(2)"),
+    ("self.matches('^[0-9]{1,6}$')", "self + 's'"),
 )
+
+
+def duration_hints(hours: int) -> Hints:
+    """Return the hints for durations, none of which is longer than the field allows."""
+    return tuple(
+        (f"{written} && duration({right}) <= duration('{hours}h')", right) for written, right in _DURATION_HINTS
+    )
+
+
+def list_hint(example: str) -> Extra:
+    """Have the API server answer a string in place of a list with an example of the list.
+
+    It evaluates no CEL rule of an object that has a value of the wrong type, but it does quote a ``pattern`` that a
+    string fails. A pattern applies to strings alone, so that of a list refuses nothing that its type does not.
+
+    :param example: has to be a valid regular expression too: no hyphens within brackets.
+    """
+    return Extra({"pattern": f"a list in brackets, such as {example}"})
 
 
 def hinted(rule: Cel, hints: Hints, parse: Callable[[str], object]) -> Cel:

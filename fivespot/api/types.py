@@ -14,12 +14,13 @@ from pydantic.alias_generators import to_camel
 
 from fivespot.api.hints import (
     DAY_HINTS,
-    DURATION_HINTS,
     TIME_HINTS,
     ExplainedPattern,
+    duration_hints,
     explain_zone,
     explained,
     hinted,
+    list_hint,
     zone_message,
 )
 from fivespot.api.names import RESERVED_PREFIXES
@@ -80,7 +81,7 @@ def _at_most(hours: int) -> Cel:
         f"must be a whole number of s, m or h, such as 90m, and at most {hours}h",
         check=lambda text: _is_at_most(text, hours),
     )
-    return hinted(rule, DURATION_HINTS, partial(parse_duration, at_most=timedelta(hours=hours)))
+    return hinted(rule, duration_hints(hours), partial(parse_duration, at_most=timedelta(hours=hours)))
 
 
 def _is_at_most(text: str, hours: int) -> bool:
@@ -123,6 +124,8 @@ def instant_message(text: str, others: str = "") -> str:
     """Return the message for a value that is neither a timestamp nor one of the field's keywords."""
     nearest = nearest_instant(text)
     hint = f'; did you mean "{nearest}"?' if nearest else ""
+    if nearest and nearest.endswith("Z") and not text.strip().upper().endswith(("Z", "UTC", "GMT")):
+        hint += " Z is UTC: for a local time write its offset, such as +01:00"
     return f"must be an instant: date, time and offset of RFC 3339, such as 2027-01-31T06:00:00Z{others}{hint}"
 
 
@@ -242,6 +245,11 @@ DayExpression = Annotated[
         lambda text: parse_days([text]),
     ),
 ]
+
+DAY_LIST: Final = list_hint("[mon, tue]")
+HOUR_LIST: Final = list_hint('["9", "10"]')
+WINDOW_LIST: Final = list_hint('[{days: [mon], start: "08:00", end: "18:00"}]')
+"""Hints for lists that people write as one string, such as `mon-fri` or a cron line."""
 
 StartTime = Annotated[
     str,

@@ -63,6 +63,7 @@ _COLLECTIVE = {
     "every day": "mon-sun",
     "all": "mon-sun",
     "*": "mon-sun",
+    "0-7": "mon-sun",
 }
 _SHORT_DAYS = (
     *("mo", "tu", "we", "th", "fr", "sa", "su"),

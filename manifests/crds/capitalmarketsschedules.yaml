@@ -148,6 +148,7 @@ spec:
                 description: The sessions of every week, in addition to those of the exchange if there is one.
                 type: array
                 default: []
+                pattern: 'a list in brackets, such as [{days: [mon], start: "08:00", end: "18:00"}]'
                 items:
                   description: 'A session of every week, in one of three forms: {days, start, end, breaks}, {from,
                     until}, or {days, hoursOfDay}.'
@@ -164,7 +165,10 @@ spec:
                           ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                           ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                           ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ? ''; did
-                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                          ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                          * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 : 0))).substring(0,
+                          2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?'' : ('''')))))))'
                         rule: self.matches(r'^([01][0-9]|2[0-3]):[0-5][0-9]$')
                     open:
                       description: Another name of start.
@@ -177,7 +181,10 @@ spec:
                           ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                           ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                           ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ? ''; did
-                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                          ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                          * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 : 0))).substring(0,
+                          2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?'' : ('''')))))))'
                         rule: self.matches(r'^([01][0-9]|2[0-3]):[0-5][0-9]$')
                     end:
                       description: Local time of day "HH:MM" at which it closes; 24:00 is the end of the day, and
@@ -191,7 +198,10 @@ spec:
                           ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                           ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                           ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ? ''; did
-                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                          ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                          * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 : 0))).substring(0,
+                          2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?'' : ('''')))))))'
                         rule: self.matches(r'^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$')
                     close:
                       description: Another name of end.
@@ -204,12 +214,16 @@ spec:
                           ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                           ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                           ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ? ''; did
-                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                          ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                          * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 : 0))).substring(0,
+                          2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?'' : ('''')))))))'
                         rule: self.matches(r'^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$')
                     days:
                       description: 'Days that the session opens on: mon to sun, ranges such as mon-fri, lists with
                         commas.'
                       type: array
+                      pattern: a list in brackets, such as [mon, tue]
                       items:
                         type: string
                         maxLength: 128
@@ -219,10 +233,11 @@ spec:
                           messageExpression: '''must be days: mon, tue, wed, thu, fri, sat or sun in lower case,
                             a range such as mon-fri or fri-mon, or several with commas'' + (self.lowerAscii().matches(''^(mon|tue|wed|thu|fri|sat|sun)([-,](mon|tue|wed|thu|fri|sat|sun))*$'')
                             ? ''; did you mean "'' + self.lowerAscii() + ''"?'' : (self.lowerAscii().matches(''^(mon|tues|wednes|thurs|fri|satur|sun)days?$'')
-                            ? ''; did you mean "'' + self.lowerAscii().substring(0, 3) + ''"?'' : (self.lowerAscii()
-                            in [''weekdays'', ''workdays'', ''1-5''] ? ''; did you mean "'' + ''mon-fri'' + ''"?''
-                            : (self.lowerAscii() in [''weekend'', ''weekends'', ''6-7''] ? ''; did you mean "''
-                            + ''sat-sun'' + ''"?'' : ('''')))))'
+                            ? ''; did you mean "'' + self.lowerAscii().substring(0, 3) + ''"?'' : (self.lowerAscii().matches(''^(mon|tues|wednes|thurs|fri|satur|sun)days?-(mon|tues|wednes|thurs|fri|satur|sun)days?$'')
+                            ? ''; did you mean "'' + self.lowerAscii().substring(0, 3) + self.lowerAscii().find(''-...'')
+                            + ''"?'' : (self.lowerAscii() in [''weekdays'', ''workdays'', ''1-5''] ? ''; did you
+                            mean "'' + ''mon-fri'' + ''"?'' : (self.lowerAscii() in [''weekend'', ''weekends'',
+                            ''6-7''] ? ''; did you mean "'' + ''sat-sun'' + ''"?'' : (''''))))))'
                           rule: self.matches(r'^[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*(-[ \t]*(mon|tue|wed|thu|fri|sat|sun)[
                             \t]*)?(,[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*(-[ \t]*(mon|tue|wed|thu|fri|sat|sun)[
                             \t]*)?)*$')
@@ -245,7 +260,11 @@ spec:
                                 ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                                 ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                                 ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ?
-                                ''; did you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                                ''; did you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                                ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                                * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 :
+                                0))).substring(0, 2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?''
+                                : ('''')))))))'
                               rule: self.matches(r'^([01][0-9]|2[0-3]):[0-5][0-9]$')
                           end:
                             description: Local time of day "HH:MM" at which it ends.
@@ -258,7 +277,11 @@ spec:
                                 ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                                 ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                                 ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ?
-                                ''; did you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                                ''; did you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                                ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                                * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 :
+                                0))).substring(0, 2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?''
+                                : ('''')))))))'
                               rule: self.matches(r'^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$')
                         required:
                         - start
@@ -282,6 +305,7 @@ spec:
                     daysOfWeek:
                       description: Another name of days, that of the existing 5-Spot.
                       type: array
+                      pattern: a list in brackets, such as [mon, tue]
                       items:
                         type: string
                         maxLength: 128
@@ -291,10 +315,11 @@ spec:
                           messageExpression: '''must be days: mon, tue, wed, thu, fri, sat or sun in lower case,
                             a range such as mon-fri or fri-mon, or several with commas'' + (self.lowerAscii().matches(''^(mon|tue|wed|thu|fri|sat|sun)([-,](mon|tue|wed|thu|fri|sat|sun))*$'')
                             ? ''; did you mean "'' + self.lowerAscii() + ''"?'' : (self.lowerAscii().matches(''^(mon|tues|wednes|thurs|fri|satur|sun)days?$'')
-                            ? ''; did you mean "'' + self.lowerAscii().substring(0, 3) + ''"?'' : (self.lowerAscii()
-                            in [''weekdays'', ''workdays'', ''1-5''] ? ''; did you mean "'' + ''mon-fri'' + ''"?''
-                            : (self.lowerAscii() in [''weekend'', ''weekends'', ''6-7''] ? ''; did you mean "''
-                            + ''sat-sun'' + ''"?'' : ('''')))))'
+                            ? ''; did you mean "'' + self.lowerAscii().substring(0, 3) + ''"?'' : (self.lowerAscii().matches(''^(mon|tues|wednes|thurs|fri|satur|sun)days?-(mon|tues|wednes|thurs|fri|satur|sun)days?$'')
+                            ? ''; did you mean "'' + self.lowerAscii().substring(0, 3) + self.lowerAscii().find(''-...'')
+                            + ''"?'' : (self.lowerAscii() in [''weekdays'', ''workdays'', ''1-5''] ? ''; did you
+                            mean "'' + ''mon-fri'' + ''"?'' : (self.lowerAscii() in [''weekend'', ''weekends'',
+                            ''6-7''] ? ''; did you mean "'' + ''sat-sun'' + ''"?'' : (''''))))))'
                           rule: self.matches(r'^[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*(-[ \t]*(mon|tue|wed|thu|fri|sat|sun)[
                             \t]*)?(,[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*(-[ \t]*(mon|tue|wed|thu|fri|sat|sun)[
                             \t]*)?)*$')
@@ -303,6 +328,7 @@ spec:
                       description: Whole hours of those days, 0 to 23; a range such as 9-15 includes its last hour
                         and runs until 15:59. Each hour belongs to its own local date.
                       type: array
+                      pattern: a list in brackets, such as ["9", "10"]
                       items:
                         type: string
                         maxLength: 128
@@ -391,7 +417,10 @@ spec:
                           ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                           ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                           ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ? ''; did
-                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                          ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                          * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 : 0))).substring(0,
+                          2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?'' : ('''')))))))'
                         rule: self.matches(r'^([01][0-9]|2[0-3]):[0-5][0-9]$')
                   required:
                   - date
@@ -426,7 +455,10 @@ spec:
                           ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                           ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                           ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ? ''; did
-                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                          ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                          * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 : 0))).substring(0,
+                          2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?'' : ('''')))))))'
                         rule: self.matches(r'^([01][0-9]|2[0-3]):[0-5][0-9]$')
                   required:
                   - date
@@ -452,7 +484,10 @@ spec:
                           ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                           ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                           ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ? ''; did
-                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                          ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                          * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 : 0))).substring(0,
+                          2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?'' : ('''')))))))'
                         rule: self.matches(r'^([01][0-9]|2[0-3]):[0-5][0-9]$')
                     open:
                       description: Another name of start.
@@ -465,7 +500,10 @@ spec:
                           ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                           ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                           ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ? ''; did
-                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                          ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                          * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 : 0))).substring(0,
+                          2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?'' : ('''')))))))'
                         rule: self.matches(r'^([01][0-9]|2[0-3]):[0-5][0-9]$')
                     end:
                       description: Local time of day "HH:MM" at which it closes; 24:00 is the end of the day, and
@@ -479,7 +517,10 @@ spec:
                           ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                           ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                           ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ? ''; did
-                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                          ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                          * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 : 0))).substring(0,
+                          2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?'' : ('''')))))))'
                         rule: self.matches(r'^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$')
                     close:
                       description: Another name of end.
@@ -492,7 +533,10 @@ spec:
                           ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                           ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                           ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ? ''; did
-                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                          ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                          * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 : 0))).substring(0,
+                          2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?'' : ('''')))))))'
                         rule: self.matches(r'^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$')
                     date:
                       description: The local date YYYY-MM-DD that the session opens on. A date may have several.
@@ -519,7 +563,11 @@ spec:
                                 ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                                 ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                                 ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ?
-                                ''; did you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                                ''; did you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                                ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                                * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 :
+                                0))).substring(0, 2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?''
+                                : ('''')))))))'
                               rule: self.matches(r'^([01][0-9]|2[0-3]):[0-5][0-9]$')
                           end:
                             description: Local time of day "HH:MM" at which it ends.
@@ -532,7 +580,11 @@ spec:
                                 ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                                 ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                                 ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ?
-                                ''; did you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                                ''; did you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                                ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                                * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 :
+                                0))).substring(0, 2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?''
+                                : ('''')))))))'
                               rule: self.matches(r'^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$')
                         required:
                         - start
@@ -590,11 +642,13 @@ spec:
                 maxLength: 32
                 x-kubernetes-validations:
                 - message: must be a whole number of s, m or h, such as 90m, and at most 168h
-                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 168h'' + (self.lowerAscii().matches(''^[0-9]+
-                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') ? ''; did you mean "'' + self.find(''[0-9]+'')
-                    + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]+[hms]$'')
-                    ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]+$'')
-                    ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 168h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]''))
+                    <= duration(''168h'') ? ''; did you mean "'' + self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]'')
+                    + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'') && duration(self.lowerAscii().substring(2))
+                    <= duration(''168h'') ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'')
+                    && duration(self + ''s'') <= duration(''168h'') ? ''; did you mean "'' + self + ''s'' + ''"?''
+                    : (''''))))'
                   rule: self.matches('^0*[0-9]{1,6}[smh]$') && duration(self) <= duration('168h')
               lagTime:
                 description: 'Time by which each session closes later, so that work in progress can end: a whole
@@ -603,11 +657,13 @@ spec:
                 maxLength: 32
                 x-kubernetes-validations:
                 - message: must be a whole number of s, m or h, such as 90m, and at most 168h
-                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 168h'' + (self.lowerAscii().matches(''^[0-9]+
-                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') ? ''; did you mean "'' + self.find(''[0-9]+'')
-                    + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]+[hms]$'')
-                    ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]+$'')
-                    ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 168h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]''))
+                    <= duration(''168h'') ? ''; did you mean "'' + self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]'')
+                    + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'') && duration(self.lowerAscii().substring(2))
+                    <= duration(''168h'') ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'')
+                    && duration(self + ''s'') <= duration(''168h'') ? ''; did you mean "'' + self + ''s'' + ''"?''
+                    : (''''))))'
                   rule: self.matches('^0*[0-9]{1,6}[smh]$') && duration(self) <= duration('168h')
               overrides:
                 description: Decisions for a time, over what the schedule says. Of those that have started and not

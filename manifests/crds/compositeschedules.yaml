@@ -176,11 +176,13 @@ spec:
                 maxLength: 32
                 x-kubernetes-validations:
                 - message: must be a whole number of s, m or h, such as 90m, and at most 168h
-                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 168h'' + (self.lowerAscii().matches(''^[0-9]+
-                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') ? ''; did you mean "'' + self.find(''[0-9]+'')
-                    + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]+[hms]$'')
-                    ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]+$'')
-                    ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 168h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]''))
+                    <= duration(''168h'') ? ''; did you mean "'' + self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]'')
+                    + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'') && duration(self.lowerAscii().substring(2))
+                    <= duration(''168h'') ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'')
+                    && duration(self + ''s'') <= duration(''168h'') ? ''; did you mean "'' + self + ''s'' + ''"?''
+                    : (''''))))'
                   rule: self.matches('^0*[0-9]{1,6}[smh]$') && duration(self) <= duration('168h')
               lagTime:
                 description: 'Time by which each closing of the result moves later: a whole number of s, m or h,
@@ -189,11 +191,13 @@ spec:
                 maxLength: 32
                 x-kubernetes-validations:
                 - message: must be a whole number of s, m or h, such as 90m, and at most 168h
-                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 168h'' + (self.lowerAscii().matches(''^[0-9]+
-                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') ? ''; did you mean "'' + self.find(''[0-9]+'')
-                    + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]+[hms]$'')
-                    ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]+$'')
-                    ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 168h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]''))
+                    <= duration(''168h'') ? ''; did you mean "'' + self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]'')
+                    + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'') && duration(self.lowerAscii().substring(2))
+                    <= duration(''168h'') ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'')
+                    && duration(self + ''s'') <= duration(''168h'') ? ''; did you mean "'' + self + ''s'' + ''"?''
+                    : (''''))))'
                   rule: self.matches('^0*[0-9]{1,6}[smh]$') && duration(self) <= duration('168h')
               overrides:
                 description: Decisions for a time, over what the schedule says. Of those that have started and not

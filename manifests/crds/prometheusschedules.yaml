@@ -68,11 +68,13 @@ spec:
                 maxLength: 32
                 x-kubernetes-validations:
                 - message: must be a whole number of s, m or h, such as 90m, and at most 24h
-                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]+
-                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') ? ''; did you mean "'' + self.find(''[0-9]+'')
-                    + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]+[hms]$'')
-                    ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]+$'')
-                    ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]''))
+                    <= duration(''24h'') ? ''; did you mean "'' + self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]'')
+                    + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'') && duration(self.lowerAscii().substring(2))
+                    <= duration(''24h'') ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'')
+                    && duration(self + ''s'') <= duration(''24h'') ? ''; did you mean "'' + self + ''s'' + ''"?''
+                    : (''''))))'
                   rule: self.matches('^0*[0-9]{1,6}[smh]$') && duration(self) <= duration('24h')
               interval:
                 description: Time between two queries, at least 5s. It varies by a tenth, so that queries are spread.
@@ -82,11 +84,13 @@ spec:
                 maxLength: 32
                 x-kubernetes-validations:
                 - message: must be a whole number of s, m or h, such as 90m, and at most 24h
-                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]+
-                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') ? ''; did you mean "'' + self.find(''[0-9]+'')
-                    + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]+[hms]$'')
-                    ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]+$'')
-                    ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]''))
+                    <= duration(''24h'') ? ''; did you mean "'' + self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]'')
+                    + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'') && duration(self.lowerAscii().substring(2))
+                    <= duration(''24h'') ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'')
+                    && duration(self + ''s'') <= duration(''24h'') ? ''; did you mean "'' + self + ''s'' + ''"?''
+                    : (''''))))'
                   rule: self.matches('^0*[0-9]{1,6}[smh]$') && duration(self) <= duration('24h')
                 - message: must be at least 5s
                   rule: '!self.matches(''^0*([0-4]s|0m|0h)$'')'
@@ -98,11 +102,13 @@ spec:
                 maxLength: 32
                 x-kubernetes-validations:
                 - message: must be a whole number of s, m or h, such as 90m, and at most 24h
-                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]+
-                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') ? ''; did you mean "'' + self.find(''[0-9]+'')
-                    + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]+[hms]$'')
-                    ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]+$'')
-                    ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]''))
+                    <= duration(''24h'') ? ''; did you mean "'' + self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]'')
+                    + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'') && duration(self.lowerAscii().substring(2))
+                    <= duration(''24h'') ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'')
+                    && duration(self + ''s'') <= duration(''24h'') ? ''; did you mean "'' + self + ''s'' + ''"?''
+                    : (''''))))'
                   rule: self.matches('^0*[0-9]{1,6}[smh]$') && duration(self) <= duration('24h')
                 - message: must be at least 5s
                   rule: '!self.matches(''^0*([0-4]s|0m|0h)$'')'

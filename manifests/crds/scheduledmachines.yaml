@@ -299,11 +299,13 @@ spec:
                 maxLength: 32
                 x-kubernetes-validations:
                 - message: must be a whole number of s, m or h, such as 90m, and at most 24h
-                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]+
-                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') ? ''; did you mean "'' + self.find(''[0-9]+'')
-                    + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]+[hms]$'')
-                    ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]+$'')
-                    ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]''))
+                    <= duration(''24h'') ? ''; did you mean "'' + self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]'')
+                    + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'') && duration(self.lowerAscii().substring(2))
+                    <= duration(''24h'') ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'')
+                    && duration(self + ''s'') <= duration(''24h'') ? ''; did you mean "'' + self + ''s'' + ''"?''
+                    : (''''))))'
                   rule: self.matches('^0*[0-9]{1,6}[smh]$') && duration(self) <= duration('24h')
               nodeDrainTimeout:
                 description: 'Limit on the time for draining: a whole number of s, m or h, at most 24h; 0s means
@@ -314,11 +316,13 @@ spec:
                 maxLength: 32
                 x-kubernetes-validations:
                 - message: must be a whole number of s, m or h, such as 90m, and at most 24h
-                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]+
-                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') ? ''; did you mean "'' + self.find(''[0-9]+'')
-                    + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]+[hms]$'')
-                    ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]+$'')
-                    ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]''))
+                    <= duration(''24h'') ? ''; did you mean "'' + self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]'')
+                    + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'') && duration(self.lowerAscii().substring(2))
+                    <= duration(''24h'') ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'')
+                    && duration(self + ''s'') <= duration(''24h'') ? ''; did you mean "'' + self + ''s'' + ''"?''
+                    : (''''))))'
                   rule: self.matches('^0*[0-9]{1,6}[smh]$') && duration(self) <= duration('24h')
               killSwitch:
                 description: True removes the machine at once, without grace period and drain.

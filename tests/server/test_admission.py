@@ -299,6 +299,9 @@ REFUSED_SCHEDULES: dict[str, tuple[Json, str, str]] = {
     "abbreviated zone": ({"timezone": "CEST"}, "spec.timezone", "CEST is Central European Summer Time; write"),
     "offset for a zone": ({"timezone": "UTC-5"}, "spec.timezone", "UTC-5 is an offset, which does not follow summer"),
     "unit of a lead time": ({"leadTime": "15 min"}, "spec.leadTime", 'did you mean "15m"?'),
+    "text for days": ({"daysOfWeek": "mon-fri"}, "spec.daysOfWeek", "a list in brackets, such as [mon, tue]"),
+    "text for hours": ({"hoursOfDay": "9-17"}, "spec.hoursOfDay", 'a list in brackets, such as ["9", "10"]'),
+    "cron line": ({"windows": "0 9 * * 1-5"}, "spec.windows", "a list in brackets, such as [{days: [mon], start:"),
     "name of a day": ({"daysOfWeek": ["Monday"]}, "spec.daysOfWeek[0]", 'did you mean "mon"?'),
     "time without zero": (
         {"exceptions": [{"date": "2027-01-04", "windows": [{"start": "9:00", "end": "10:00"}]}]},

@@ -11,8 +11,11 @@ from typing import Annotated, ClassVar, Final, Literal
 from pydantic import Field
 
 from fivespot.api.types import (
+    DAY_LIST,
+    HOUR_LIST,
     SPAN_HAS_LENGTH,
     VALIDITY_IN_ORDER,
+    WINDOW_LIST,
     ApiModel,
     DayExpression,
     EndTime,
@@ -65,7 +68,9 @@ def _one_name(name: str, other: str, attribute: str, other_attribute: str) -> Ce
     return Cel(
         f"!has(self.{name}) || !has(self.{other})",
         f"{name} and {other} are two names of one field: write {name} alone",
-        check=lambda item: not (getattr(item, attribute) and getattr(item, other_attribute)),
+        check=lambda item: any(
+            each not in item.model_fields_set or getattr(item, each) is None for each in (attribute, other_attribute)
+        ),
     )
 
 
@@ -165,7 +170,7 @@ class TradingSession(_Hours, ApiModel):
         SPAN_HAS_LENGTH,
     )
 
-    days: Annotated[list[DayExpression], Field(max_length=16)] | None = None
+    days: Annotated[list[DayExpression], Field(max_length=16), DAY_LIST] | None = None
     """Days that the session opens on: mon to sun, ranges such as mon-fri, lists with commas."""
     start: StartTime | None = None
     """Local time of day "HH:MM" at which the session opens."""
@@ -180,9 +185,9 @@ class TradingSession(_Hours, ApiModel):
     """Day and local time at which it closes: the first such time after from."""
     # Without a default in the schema: the server would write it into list entries, which users' tools compare with
     # the applied manifest.
-    days_of_week: Annotated[list[DayExpression], Field(max_length=16), undefaulted()] = Field(default=[])
+    days_of_week: Annotated[list[DayExpression], Field(max_length=16), DAY_LIST, undefaulted()] = Field(default=[])
     """Another name of days, that of the existing 5-Spot."""
-    hours_of_day: Annotated[list[HourExpression], Field(max_length=16), undefaulted()] = Field(default=[])
+    hours_of_day: Annotated[list[HourExpression], Field(max_length=16), HOUR_LIST, undefaulted()] = Field(default=[])
     """Whole hours of those days, 0 to 23; a range such as 9-15 includes its last hour and runs until 15:59. Each hour
     belongs to its own local date."""
     open: StartTime | None = None
@@ -279,7 +284,7 @@ class CapitalMarketsScheduleSpec(ApiModel):
     """IANA name of the market's time zone, such as America/New_York. Leave it out with exchange."""
     enabled: bool | None = None
     """False: never active. True by default."""
-    sessions: Annotated[list[TradingSession], Field(max_length=32)] = Field(default=[])
+    sessions: Annotated[list[TradingSession], Field(max_length=32), WINDOW_LIST] = Field(default=[])
     """The sessions of every week, in addition to those of the exchange if there is one."""
     holidays: Annotated[list[LocalDate], Field(max_length=366)] = Field(default=[])
     """Local dates YYYY-MM-DD on which the market is closed from midnight to midnight."""

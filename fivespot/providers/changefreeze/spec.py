@@ -10,6 +10,7 @@ from fivespot.api.types import (
     DATE_PATTERN,
     INSTANT_PATTERN,
     VALIDITY_IN_ORDER,
+    WINDOW_LIST,
     ApiModel,
     Instant,
     LocalDate,
@@ -87,7 +88,7 @@ class ChangeFreezeScheduleSpec(ApiModel):
     """Local dates YYYY-MM-DD that are frozen from midnight to midnight."""
     freezes: Annotated[list[FreezePeriod], Field(max_length=128)] | None = None
     """Single freezes, each from a date or instant until another."""
-    windows: Annotated[list[Window], Field(max_length=32)] | None = None
+    windows: Annotated[list[Window], Field(max_length=32), WINDOW_LIST] | None = None
     """Recurring freezes, written like the windows of a TimeBasedSpotSchedule."""
     calendar: Annotated[str, Field(max_length=MAX_BYTES)] | None = None
     """An iCalendar text (RFC 5545) whose events are freezes. All feeds of a schedule together may have 1 MiB and 2,000

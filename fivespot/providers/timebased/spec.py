@@ -11,8 +11,11 @@ from typing import Annotated, ClassVar, Final
 from pydantic import Field
 
 from fivespot.api.types import (
+    DAY_LIST,
+    HOUR_LIST,
     SPAN_HAS_LENGTH,
     VALIDITY_IN_ORDER,
+    WINDOW_LIST,
     ApiModel,
     DayExpression,
     EndTime,
@@ -85,7 +88,7 @@ class Window(ApiModel):
         SPAN_HAS_LENGTH,
     )
 
-    days: Annotated[list[DayExpression], Field(min_length=1, max_length=7)] | None = None
+    days: Annotated[list[DayExpression], Field(min_length=1, max_length=7), DAY_LIST] | None = None
     """Days that the window starts on, such as mon-fri."""
     start: StartTime | None = None
     """Local time of day "HH:MM" at which the window opens."""
@@ -131,17 +134,17 @@ class TimeBasedSpotScheduleSpec(ApiModel):
 
     RULES = (VALIDITY_IN_ORDER,)
 
-    days_of_week: Annotated[list[DayExpression], Field(max_length=64)] = Field(default=[])
+    days_of_week: Annotated[list[DayExpression], Field(max_length=64), DAY_LIST] = Field(default=[])
     """Days of the weekly hours: mon to sun, ranges such as mon-fri, lists with commas. None: the weekly hours are
     never active."""
-    hours_of_day: Annotated[list[HourExpression], Field(max_length=64)] = Field(default=[])
+    hours_of_day: Annotated[list[HourExpression], Field(max_length=64), HOUR_LIST] = Field(default=[])
     """Whole hours of those days, 0 to 23; a range such as 9-17 includes its last hour and runs until 17:59. Each hour
     belongs to its own local date: mon-fri with 22-6 includes Monday 00:00 to 06:59."""
     timezone: TimeZone = "UTC"
     """IANA name of the time zone, such as Europe/Berlin."""
     enabled: bool = True
     """Whether the schedule can be active; false means never."""
-    windows: Annotated[list[Window], Field(max_length=32)] | None = None
+    windows: Annotated[list[Window], Field(max_length=32), WINDOW_LIST] | None = None
     """Windows to the minute, of every week or of recurring dates, in addition to the weekly hours. Windows that touch
     or overlap are one."""
     exceptions: Annotated[list[DateExceptionSpec], Field(max_length=366), list_map("date")] | None = None

@@ -10,6 +10,7 @@ from fivespot.api import InvalidObject, validate
 from fivespot.apiserver.schema.cel_rules import check_rules
 from fivespot.apiserver.schema.node import compile_schema
 from fivespot.providers.capitalmarkets.spec import CapitalMarketsScheduleSpec
+from fivespot.providers.changefreeze.spec import ChangeFreezeScheduleSpec
 from fivespot.providers.manual.provider import ManualScheduleSpec
 from fivespot.providers.sdk.override_spec import OverrideEntry
 from fivespot.providers.timebased.spec import TimeBasedSpotScheduleSpec
@@ -43,6 +44,11 @@ BOTH = {
     "9:00": ({"windows": [{**WINDOW, "start": "9:00"}]}, '"09:00"'),
     "9": ({"windows": [{**WINDOW, "start": "9"}]}, '"09:00"'),
     "09.00": ({"windows": [{**WINDOW, "end": "09.00"}]}, '"09:00"'),
+    "9am": ({"windows": [{**WINDOW, "start": "9am"}]}, '"09:00"'),
+    "5:30 PM": ({"windows": [{**WINDOW, "end": "5:30 PM"}]}, '"17:30"'),
+    "12am": ({"windows": [{**WINDOW, "end": "12am"}]}, '"00:00"'),
+    "12pm": ({"windows": [{**WINDOW, "end": "12pm"}]}, '"12:00"'),
+    "Monday-Friday": ({"daysOfWeek": ["Monday-Friday"]}, '"mon-fri"'),
     "17:00:00": ({"windows": [{**WINDOW, "end": "17:00:00"}]}, '"17:00"'),
 }
 
@@ -125,3 +131,33 @@ PYTHON: dict[str, tuple[type[Any], Json, str]] = {
 @pytest.mark.parametrize(("model", "spec", "words"), PYTHON.values(), ids=PYTHON)
 def test_a_value_of_another_form_is_answered_with_the_form_to_write(model: type[Any], spec: Json, words: str) -> None:
     assert words in told(model, spec)
+
+
+@pytest.mark.parametrize("written", ["200h", "169 hours", "PT200H", "999999", "99999999999999999999999h"])
+def test_the_server_does_not_hint_at_a_duration_that_it_refuses_too(written: str) -> None:
+    assert at_apply(TimeBasedSpotScheduleSpec, {"leadTime": written}).endswith("at most 168h")
+
+
+def test_an_instant_without_an_offset_is_not_silently_taken_for_utc() -> None:
+    spec = {"timezone": "Europe/Berlin", "validUntil": "2027-01-01 08:00"}
+    assert '"2027-01-01T08:00:00Z"? Z is UTC: for a local time write its' in told(TimeBasedSpotScheduleSpec, spec)
+
+
+def test_all_days_of_a_cron_line_are_not_taken_for_sunday() -> None:
+    assert 'did you mean "mon-sun"?' in told(TimeBasedSpotScheduleSpec, {"daysOfWeek": ["0-7"]})
+
+
+@pytest.mark.parametrize(
+    ("model", "field"),
+    [
+        (TimeBasedSpotScheduleSpec, "windows"),
+        (CapitalMarketsScheduleSpec, "sessions"),
+        (ChangeFreezeScheduleSpec, "windows"),
+    ],
+)
+def test_a_span_of_the_same_moment_is_refused_by_the_server_and_python_in_every_kind(
+    model: type[Any], field: str
+) -> None:
+    spec = {field: [{"from": "mon 08:00", "until": "mon  08:00"}]}
+    assert "from and until must differ; the whole week is" in told(model, spec)
+    assert "from and until must differ; the whole week is" in at_apply(model, spec)

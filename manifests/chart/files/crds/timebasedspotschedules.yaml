@@ -44,6 +44,7 @@ spec:
                   the weekly hours are never active.'
                 type: array
                 default: []
+                pattern: a list in brackets, such as [mon, tue]
                 items:
                   type: string
                   maxLength: 128
@@ -53,9 +54,11 @@ spec:
                     messageExpression: '''must be days: mon, tue, wed, thu, fri, sat or sun in lower case, a range
                       such as mon-fri or fri-mon, or several with commas'' + (self.lowerAscii().matches(''^(mon|tue|wed|thu|fri|sat|sun)([-,](mon|tue|wed|thu|fri|sat|sun))*$'')
                       ? ''; did you mean "'' + self.lowerAscii() + ''"?'' : (self.lowerAscii().matches(''^(mon|tues|wednes|thurs|fri|satur|sun)days?$'')
-                      ? ''; did you mean "'' + self.lowerAscii().substring(0, 3) + ''"?'' : (self.lowerAscii() in
-                      [''weekdays'', ''workdays'', ''1-5''] ? ''; did you mean "'' + ''mon-fri'' + ''"?'' : (self.lowerAscii()
-                      in [''weekend'', ''weekends'', ''6-7''] ? ''; did you mean "'' + ''sat-sun'' + ''"?'' : ('''')))))'
+                      ? ''; did you mean "'' + self.lowerAscii().substring(0, 3) + ''"?'' : (self.lowerAscii().matches(''^(mon|tues|wednes|thurs|fri|satur|sun)days?-(mon|tues|wednes|thurs|fri|satur|sun)days?$'')
+                      ? ''; did you mean "'' + self.lowerAscii().substring(0, 3) + self.lowerAscii().find(''-...'')
+                      + ''"?'' : (self.lowerAscii() in [''weekdays'', ''workdays'', ''1-5''] ? ''; did you mean
+                      "'' + ''mon-fri'' + ''"?'' : (self.lowerAscii() in [''weekend'', ''weekends'', ''6-7''] ?
+                      ''; did you mean "'' + ''sat-sun'' + ''"?'' : (''''))))))'
                     rule: self.matches(r'^[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*(-[ \t]*(mon|tue|wed|thu|fri|sat|sun)[
                       \t]*)?(,[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*(-[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*)?)*$')
                 maxItems: 64
@@ -65,6 +68,7 @@ spec:
                   to 06:59.'
                 type: array
                 default: []
+                pattern: a list in brackets, such as ["9", "10"]
                 items:
                   type: string
                   maxLength: 128
@@ -167,6 +171,7 @@ spec:
                 description: Windows to the minute, of every week or of recurring dates, in addition to the weekly
                   hours. Windows that touch or overlap are one.
                 type: array
+                pattern: 'a list in brackets, such as [{days: [mon], start: "08:00", end: "18:00"}]'
                 items:
                   description: 'A window, in one of three forms: {days, start, end}, {from, until}, or {recurrence,
                     start, end}.'
@@ -175,6 +180,7 @@ spec:
                     days:
                       description: Days that the window starts on, such as mon-fri.
                       type: array
+                      pattern: a list in brackets, such as [mon, tue]
                       items:
                         type: string
                         maxLength: 128
@@ -184,10 +190,11 @@ spec:
                           messageExpression: '''must be days: mon, tue, wed, thu, fri, sat or sun in lower case,
                             a range such as mon-fri or fri-mon, or several with commas'' + (self.lowerAscii().matches(''^(mon|tue|wed|thu|fri|sat|sun)([-,](mon|tue|wed|thu|fri|sat|sun))*$'')
                             ? ''; did you mean "'' + self.lowerAscii() + ''"?'' : (self.lowerAscii().matches(''^(mon|tues|wednes|thurs|fri|satur|sun)days?$'')
-                            ? ''; did you mean "'' + self.lowerAscii().substring(0, 3) + ''"?'' : (self.lowerAscii()
-                            in [''weekdays'', ''workdays'', ''1-5''] ? ''; did you mean "'' + ''mon-fri'' + ''"?''
-                            : (self.lowerAscii() in [''weekend'', ''weekends'', ''6-7''] ? ''; did you mean "''
-                            + ''sat-sun'' + ''"?'' : ('''')))))'
+                            ? ''; did you mean "'' + self.lowerAscii().substring(0, 3) + ''"?'' : (self.lowerAscii().matches(''^(mon|tues|wednes|thurs|fri|satur|sun)days?-(mon|tues|wednes|thurs|fri|satur|sun)days?$'')
+                            ? ''; did you mean "'' + self.lowerAscii().substring(0, 3) + self.lowerAscii().find(''-...'')
+                            + ''"?'' : (self.lowerAscii() in [''weekdays'', ''workdays'', ''1-5''] ? ''; did you
+                            mean "'' + ''mon-fri'' + ''"?'' : (self.lowerAscii() in [''weekend'', ''weekends'',
+                            ''6-7''] ? ''; did you mean "'' + ''sat-sun'' + ''"?'' : (''''))))))'
                           rule: self.matches(r'^[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*(-[ \t]*(mon|tue|wed|thu|fri|sat|sun)[
                             \t]*)?(,[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*(-[ \t]*(mon|tue|wed|thu|fri|sat|sun)[
                             \t]*)?)*$')
@@ -204,7 +211,10 @@ spec:
                           ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                           ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                           ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ? ''; did
-                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                          ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                          * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 : 0))).substring(0,
+                          2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?'' : ('''')))))))'
                         rule: self.matches(r'^([01][0-9]|2[0-3]):[0-5][0-9]$')
                     end:
                       description: Local time of day "HH:MM" at which the window closes; 24:00 is the end of the
@@ -218,7 +228,10 @@ spec:
                           ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                           ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                           ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ? ''; did
-                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                          you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                          ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                          * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 : 0))).substring(0,
+                          2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?'' : ('''')))))))'
                         rule: self.matches(r'^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$')
                     from:
                       description: Day and local time at which a window of several days opens, such as "mon 06:00".
@@ -303,7 +316,11 @@ spec:
                                 ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                                 ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                                 ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ?
-                                ''; did you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                                ''; did you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                                ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                                * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 :
+                                0))).substring(0, 2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?''
+                                : ('''')))))))'
                               rule: self.matches(r'^([01][0-9]|2[0-3]):[0-5][0-9]$')
                           end:
                             description: Local time of day "HH:MM" at which it closes; 24:00 is the end of the day,
@@ -317,7 +334,11 @@ spec:
                                 ? ''; did you mean "'' + self.replace(''.'', '':'') + ''"?'' : (self.matches(''^([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]$'')
                                 ? ''; did you mean "'' + self.substring(0, 5) + ''"?'' : (self.matches(''^([01][0-9]|2[0-3])$'')
                                 ? ''; did you mean "'' + self + '':00'' + ''"?'' : (self.matches(''^[0-9]$'') ?
-                                ''; did you mean "'' + ''0'' + self + '':00'' + ''"?'' : (''''))))))'
+                                ''; did you mean "'' + ''0'' + self + '':00'' + ''"?'' : (self.lowerAscii().matches(''^(0?[1-9]|1[0-2])(:[0-5][0-9])?
+                                ?[ap]m$'') ? ''; did you mean "'' + ''000102030405060708091011121314151617181920212223''.substring(2
+                                * (int(self.find(''[0-9]+'')) % 12 + (self.lowerAscii().endsWith(''pm'') ? 12 :
+                                0))).substring(0, 2) + (self.contains('':'') ? self.find('':..'') : '':00'') + ''"?''
+                                : ('''')))))))'
                               rule: self.matches(r'^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$')
                         required:
                         - start
@@ -354,11 +375,13 @@ spec:
                 maxLength: 32
                 x-kubernetes-validations:
                 - message: must be a whole number of s, m or h, such as 90m, and at most 168h
-                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 168h'' + (self.lowerAscii().matches(''^[0-9]+
-                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') ? ''; did you mean "'' + self.find(''[0-9]+'')
-                    + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]+[hms]$'')
-                    ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]+$'')
-                    ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 168h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]''))
+                    <= duration(''168h'') ? ''; did you mean "'' + self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]'')
+                    + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'') && duration(self.lowerAscii().substring(2))
+                    <= duration(''168h'') ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'')
+                    && duration(self + ''s'') <= duration(''168h'') ? ''; did you mean "'' + self + ''s'' + ''"?''
+                    : (''''))))'
                   rule: self.matches('^0*[0-9]{1,6}[smh]$') && duration(self) <= duration('168h')
               lagTime:
                 description: 'Time by which each window closes later, so that work in progress can end: a whole
@@ -367,11 +390,13 @@ spec:
                 maxLength: 32
                 x-kubernetes-validations:
                 - message: must be a whole number of s, m or h, such as 90m, and at most 168h
-                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 168h'' + (self.lowerAscii().matches(''^[0-9]+
-                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') ? ''; did you mean "'' + self.find(''[0-9]+'')
-                    + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]+[hms]$'')
-                    ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]+$'')
-                    ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                  messageExpression: '''must be a whole number of s, m or h, such as 90m, and at most 168h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]''))
+                    <= duration(''168h'') ? ''; did you mean "'' + self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]'')
+                    + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'') && duration(self.lowerAscii().substring(2))
+                    <= duration(''168h'') ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'')
+                    && duration(self + ''s'') <= duration(''168h'') ? ''; did you mean "'' + self + ''s'' + ''"?''
+                    : (''''))))'
                   rule: self.matches('^0*[0-9]{1,6}[smh]$') && duration(self) <= duration('168h')
               overrides:
                 description: Decisions for a time, over what the schedule says. Of those that have started and not
