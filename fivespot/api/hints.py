@@ -81,15 +81,16 @@ def duration_hints(hours: int) -> Hints:
     )
 
 
-def list_hint(example: str) -> Extra:
-    """Have the API server answer a string in place of a list with an example of the list.
+def list_hint(description: str) -> Extra:
+    """Have the API server answer a string in place of a list with a description of the list.
 
     It evaluates no CEL rule of an object that has a value of the wrong type, but it does quote a ``pattern`` that a
     string fails. A pattern applies to strings alone, so that of a list refuses nothing that its type does not.
 
-    :param example: has to be a valid regular expression too: no hyphens within brackets.
+    :param description: has to be a valid regular expression for editors and linters too: no braces, and no hyphens
+        within brackets.
     """
-    return Extra({"pattern": f"a list in brackets, such as {example}"})
+    return Extra({"pattern": description})
 
 
 def hinted(rule: Cel, hints: Hints, parse: Callable[[str], object]) -> Cel:

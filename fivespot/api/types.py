@@ -246,9 +246,9 @@ DayExpression = Annotated[
     ),
 ]
 
-DAY_LIST: Final = list_hint("[mon, tue]")
-HOUR_LIST: Final = list_hint('["9", "10"]')
-WINDOW_LIST: Final = list_hint('[{days: [mon], start: "08:00", end: "18:00"}]')
+DAY_LIST: Final = list_hint("a list in brackets, such as [mon, tue]")
+HOUR_LIST: Final = list_hint('a list in brackets, such as ["9", "10"]')
+WINDOW_LIST: Final = list_hint("a list of entries, each with days, start and end")
 """Hints for lists that people write as one string, such as `mon-fri` or a cron line."""
 
 StartTime = Annotated[

@@ -148,7 +148,7 @@ spec:
                 description: The sessions of every week, in addition to those of the exchange if there is one.
                 type: array
                 default: []
-                pattern: 'a list in brackets, such as [{days: [mon], start: "08:00", end: "18:00"}]'
+                pattern: a list of entries, each with days, start and end
                 items:
                   description: 'A session of every week, in one of three forms: {days, start, end, breaks}, {from,
                     until}, or {days, hoursOfDay}.'

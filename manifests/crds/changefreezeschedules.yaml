@@ -177,7 +177,7 @@ spec:
               windows:
                 description: Recurring freezes, written like the windows of a TimeBasedSpotSchedule.
                 type: array
-                pattern: 'a list in brackets, such as [{days: [mon], start: "08:00", end: "18:00"}]'
+                pattern: a list of entries, each with days, start and end
                 items:
                   description: 'A window, in one of three forms: {days, start, end}, {from, until}, or {recurrence,
                     start, end}.'

@@ -171,7 +171,7 @@ spec:
                 description: Windows to the minute, of every week or of recurring dates, in addition to the weekly
                   hours. Windows that touch or overlap are one.
                 type: array
-                pattern: 'a list in brackets, such as [{days: [mon], start: "08:00", end: "18:00"}]'
+                pattern: a list of entries, each with days, start and end
                 items:
                   description: 'A window, in one of three forms: {days, start, end}, {from, until}, or {recurrence,
                     start, end}.'

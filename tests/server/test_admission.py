@@ -301,7 +301,7 @@ REFUSED_SCHEDULES: dict[str, tuple[Json, str, str]] = {
     "unit of a lead time": ({"leadTime": "15 min"}, "spec.leadTime", 'did you mean "15m"?'),
     "text for days": ({"daysOfWeek": "mon-fri"}, "spec.daysOfWeek", "a list in brackets, such as [mon, tue]"),
     "text for hours": ({"hoursOfDay": "9-17"}, "spec.hoursOfDay", 'a list in brackets, such as ["9", "10"]'),
-    "cron line": ({"windows": "0 9 * * 1-5"}, "spec.windows", "a list in brackets, such as [{days: [mon], start:"),
+    "cron line": ({"windows": "0 9 * * 1-5"}, "spec.windows", "a list of entries, each with days, start and end"),
     "name of a day": ({"daysOfWeek": ["Monday"]}, "spec.daysOfWeek[0]", 'did you mean "mon"?'),
     "time without zero": (
         {"exceptions": [{"date": "2027-01-04", "windows": [{"start": "9:00", "end": "10:00"}]}]},
