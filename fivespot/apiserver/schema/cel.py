@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from functools import lru_cache
 from importlib import import_module
 from typing import Any, Final
@@ -12,9 +13,15 @@ from .cel_types import TYPE_FUNCTIONS
 
 __all__ = ["CelError", "Program", "compile_expression"]
 
-_TYPES: Final = {"string": "STRING", "integer": "INT", "number": "DOUBLE", "boolean": "BOOL"}
+_TYPES: Final = {"string": "STRING", "integer": "INT", "boolean": "BOOL"}
+"""Numbers are dynamic, because kube-apiserver compares doubles with integers, and the library only at run time."""
 _OPTIONAL_OLD: Final = "cel.bind(oldSelf, size(before) == 0 ? optional.none() : optional.of(before[0]), {})"
 """The library takes no optional as a variable, so one is made from a list of at most one value."""
+_CONVERTED: Final = (
+    "cel.bind(self, [self].map(value, {0})[0], cel.bind(before, before.map(value, {0}), "
+    "cel.bind(oldSelf, before[0], {1})))"
+)
+_DOUBLE: Final = re.compile(r"[<>]=?\s*-?\d+\.\d|\d\.\d+\s*[<>]")
 _CONFIG: Final = "extensions: [{name: lists}, {name: sets}, {name: two-var-comprehensions}]"
 """Extensions that the library offers by name only."""
 _COMPLAINTS: Final = ("INVALID_ARGUMENT: ", " [INVALID_ARGUMENT]", "NOT_FOUND: ", "UNKNOWN: ")
@@ -61,17 +68,32 @@ def _words(error: object) -> str:
 
 
 def compile_expression(
-    expression: str, own: str, *, optional_old: bool = False, variables: tuple[tuple[str, str], ...] = ()
+    expression: str,
+    own: str,
+    *,
+    optional_old: bool = False,
+    variables: tuple[tuple[str, str], ...] = (),
+    conversion: str = "",
 ) -> Program:
     """Compile an expression.
 
     :param own: the schema type of ``self``; "" when it is dynamic.
     :param optional_old: ``oldSelf`` is an optional.
     :param variables: more variables with their types, such as ``STRING``, ``list INT`` and "" for a dynamic one.
+    :param conversion: an expression that makes ``self`` and ``oldSelf`` of the given ``value``; "" for none.
     :raises CelError: it is invalid.
     """
+    if _DOUBLE.search(expression):
+        # As for numbers: only dynamic integers can be compared with a double.
+        own = own.replace("integer", "")
+        variables = tuple((name, type_.replace("INT", "")) for name, type_ in variables)
+    # A line break ends a comment at the end of the expression.
+    text = f"{expression}\n" if optional_old or conversion else expression
+    if optional_old:
+        text = _OPTIONAL_OLD.format(text)
+    if conversion:
+        text = _CONVERTED.format(conversion, text)
     try:
-        text = _OPTIONAL_OLD.format(expression) if optional_old else expression
         return Program(_environment(own, variables).compile(with_optionals(text)))
     except (RuntimeError, ValueError, TypeError) as error:
         raise CelError(_words(error)) from None

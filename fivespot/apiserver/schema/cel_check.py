@@ -15,8 +15,10 @@ from typing import Final
 from fivespot.apiserver.status import FieldCause
 
 from .cel import CelError, compile_expression
+from .cel_times import time_type
 from .formats import go_duration
-from .node import Node, ValidationRule, cel_name, go_pattern
+from .node import Node, ValidationRule, cel_name
+from .patterns import go_pattern
 from .validation import format_value
 
 __all__ = ["rule_problems"]
@@ -33,8 +35,6 @@ _SCALARS: Final = {"string": "STRING", "integer": "INT", "boolean": "BOOL"}
 """Numbers are dynamic, because kube-apiserver compares doubles with integers, and the library does not."""
 _FIELD_PATH: Final = re.compile(r"(?:\.[A-Za-z_]\w*|\['[^']+'\])+")
 _STEP: Final = re.compile(r"\.([A-Za-z_]\w*)|\['([^']+)'\]")
-_CONVERTED: Final = frozenset({"byte", "date", "date-time", "datetime", "duration"})
-"""Formats whose values are not strings in kube-apiserver."""
 
 
 @dataclass
@@ -80,6 +80,9 @@ def _has_type(node: Node) -> bool:
 def _text_problems(rule: ValidationRule, node: Node, where: str) -> list[FieldCause]:
     causes = []
     raw = rule.raw
+    if "\n" in rule.rule.strip() and not rule.message and not rule.message_expression:
+        words = "Required value: message must be specified if rule contains line breaks"
+        causes.append(FieldCause(f"{where}.message", "FieldValueRequired", words))
     for name in ("message", "messageExpression"):
         text = raw.get(name) or ""
         problem = ""
@@ -117,7 +120,7 @@ def _is_member_path(path: str, node: Node) -> bool:
 
 def _problem(expression: str, rule: ValidationRule, node: Node, expected: str) -> str:
     try:
-        found = _result_type(expression, node.type, optional_old=rule.optional_old_self)
+        found = _result_type(expression, "" if time_type(node) else node.type, optional_old=rule.optional_old_self)
         if missing := _MISSING.search(expression):
             return f"undeclared reference to '{missing.group().rstrip('(')}'"
         typed = _typed(expression, rule, node)
@@ -201,13 +204,10 @@ def _at(node: Node, path: str) -> Node | None:
 
 def _type(node: Node | None) -> str:
     """The type of a member in the notation of :func:`compile_expression`; "" for a dynamic one."""
-    if (
-        node is None
-        or node.nullable
-        or node.int_or_string
-        or node.format in {"byte", "date", "date-time", "datetime", "duration"}
-    ):
+    if node is None or node.nullable or node.int_or_string or node.format == "byte":
         return ""
+    if time_type(node):
+        return time_type(node).upper()
     if node.type in _SCALARS:
         return _SCALARS[node.type]
     if node.type == "array" and node.items is not None:

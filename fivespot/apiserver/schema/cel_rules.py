@@ -13,6 +13,7 @@ from fivespot.apiserver.json_codec import decode_json, encode_json, json_equal
 from fivespot.apiserver.status import FieldCause
 
 from .cel import CelError, Program, compile_expression
+from .cel_times import cel_time, conversion
 from .node import Node, ValidationRule, cel_name
 from .validation import ABSENT, format_value, identity, lists_alike
 
@@ -71,9 +72,9 @@ def _apply(rule: ValidationRule, value: Any, node: Node, path: str, old: Any, ca
     own = to_cel(value, node)
     before = (to_cel(_in_order_of(value, old, node), node),) if present else ()
     try:
-        if _program(rule, node.type).evaluate(own, *before) is True:
+        if _program(rule, node).evaluate(own, *before) is True:
             return
-        message = _message(rule, node.type, own, *before)
+        message = _message(rule, node, own, *before)
     except CelError as error:
         message = f"{error} evaluating rule: {rule.message or rule.rule.strip()}"
     causes.append(_cause(rule, value, path, message))
@@ -92,10 +93,10 @@ def _in_order_of(new: Any, old: Any, node: Node | None) -> Any:
     return old
 
 
-def _message(rule: ValidationRule, kind: str, own: Any, *old: Any) -> str:
+def _message(rule: ValidationRule, node: Node, own: Any, *old: Any) -> str:
     if rule.message_expression:
         try:
-            message = compile_expression(rule.message_expression, kind).evaluate(own, *old)
+            message = _compiled(rule.message_expression, node, optional_old=rule.optional_old_self).evaluate(own, *old)
         except CelError:
             message = None
         if isinstance(message, str) and message.strip() and "\n" not in message:
@@ -164,14 +165,21 @@ def _held(rule: ValidationRule, value: Any, node: Node, old: Any) -> bool:
 def _holds(rule: ValidationRule, node: Node, seen: bytes, old: bytes | None) -> bool:
     before = () if old is None else (to_cel(decode_json(old), node),)
     try:
-        return _program(rule, node.type).evaluate(to_cel(decode_json(seen), node), *before) is True
+        return _program(rule, node).evaluate(to_cel(decode_json(seen), node), *before) is True
     except CelError:
         return False
 
 
-@lru_cache(maxsize=4096)
-def _program(rule: ValidationRule, kind: str) -> Program:
-    return compile_expression(rule.rule, kind, optional_old=rule.optional_old_self)
+def _program(rule: ValidationRule, node: Node) -> Program:
+    return _compiled(rule.rule, node, optional_old=rule.optional_old_self)
+
+
+def _compiled(expression: str, node: Node, *, optional_old: bool) -> Program:
+    return _cached(expression, node.type, optional_old=optional_old, conversion=conversion(node, expression))
+
+
+_cached: Final = lru_cache(maxsize=4096)(compile_expression)
+"""By text and not by level, because a test suite installs the same CRDs in every server that it starts."""
 
 
 def _is_visible(name: str, node: Node) -> bool:
@@ -183,18 +191,15 @@ def _is_visible(name: str, node: Node) -> bool:
 
 
 def to_cel(value: Any, node: Node | None) -> Any:
-    """Convert a value for CEL: escaped names, doubles for numbers, bytes for format byte.
-
-    Times and durations stay strings, because the library takes no timestamps from outside: rules that compare them need
-    ``timestamp()`` or ``duration()`` here, which kube-apiserver accepts too.
-    """
+    """Convert a value for CEL: escaped names, doubles for numbers, bytes for format byte, times as CEL writes them."""
     if node is None or node.plain or value is None:
         return value
     if isinstance(value, dict):
         return {
             (cel_name(name) if name in node.properties else name): to_cel(member, node.child(name))
             for name, member in value.items()
-            if _is_visible(name, node)
+            # A field that is null counts as missing.
+            if _is_visible(name, node) and (member is not None or name not in node.properties)
         }
     if isinstance(value, list):
         return [to_cel(item, node.items) for item in value]
@@ -205,4 +210,4 @@ def to_cel(value: Any, node: Node | None) -> Any:
             return base64.b64decode(value)
         except ValueError:
             return value
-    return value
+    return cel_time(value, node) if isinstance(value, str) else value

@@ -11,15 +11,15 @@ from typing import Final
 
 from fivespot.apiserver.names import label_problem, subdomain_problem
 
-__all__ = ["FORMATS", "go_duration", "is_format"]
+__all__ = ["FORMATS", "duration_seconds", "go_duration", "is_format"]
 
 _DURATION: Final = re.compile(r"[-+]?(?:0|(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h)"
                               r"(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))*)")  # fmt: skip
-_COUNTED: Final = re.compile(r"\d+\s*([A-Za-zµ]+)")
-_UNITS: Final = (
-    ("ns", "nano"), ("us", "µs", "micro"), ("ms", "milli"), ("s", "sec"), ("m", "min"), ("h", "hr", "hour"),
-    ("d", "day"), ("w", "wk", "week"),
-)  # fmt: skip
+_COUNTED: Final = re.compile(r"(\d+)\s*([A-Za-zµ]+)")
+_UNITS: Final = {
+    ("ns", "nano"): 1e-9, ("us", "µs", "micro"): 1e-6, ("ms", "milli"): 1e-3, ("s", "sec"): 1, ("m", "min"): 60,
+    ("h", "hr", "hour"): 3600, ("d", "day"): 86_400, ("w", "wk", "week"): 604_800,
+}  # fmt: skip
 _TIME: Final = re.compile(r"\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(?:\.\d+)?(?:[Zz]|[-+]\d\d:\d\d)")
 _MICRO: Final = re.compile(r".*\.\d{6}(?:[Zz]|[-+]\d\d:\d\d)")
 _HOST: Final = re.compile(
@@ -48,12 +48,17 @@ def go_duration(text: str) -> float | None:
     return sign * sum(float(number) * _UNIT_SECONDS[unit] for number, unit in parts)
 
 
-def _is_duration(text: str) -> bool:
-    return _DURATION.fullmatch(text) is not None or any(_is_unit(found.group(1)) for found in _COUNTED.finditer(text))
-
-
-def _is_unit(unit: str) -> bool:
-    return any(unit.lower() in variants or unit.startswith(variants[-1]) for variants in _UNITS)
+def duration_seconds(text: str) -> float | None:
+    """Parse a string of format ``duration``, which may also be ``2d`` or ``3 weeks``; None when it is invalid."""
+    if (seconds := go_duration(text)) is not None:
+        return seconds
+    parts = [
+        float(count) * factor
+        for count, unit in _COUNTED.findall(text)
+        for variants, factor in _UNITS.items()
+        if unit.lower() in variants or unit.startswith(variants[-1])
+    ]
+    return sum(parts) if parts else None
 
 
 def _is_host(text: str) -> bool:
@@ -155,7 +160,7 @@ FORMATS: Final[dict[str, Callable[[str], bool]]] = {
     "date": _is_date,
     "date-time": _is_time,
     "datetime": _is_time,
-    "duration": _is_duration,
+    "duration": lambda text: duration_seconds(text) is not None,
     "email": lambda text: _MAIL.fullmatch(text) is not None,
     "hexcolor": _matches("#?(?:[0-9a-fA-F]{3}|[0-9a-fA-F]{6})"),
     "hostname": _is_host,

@@ -10,8 +10,9 @@ from typing import Any, Final, TypeAlias
 from fivespot.apiserver.json_codec import encode_json
 
 from .formats import FORMATS
+from .patterns import go_pattern
 
-__all__ = ["Node", "ValidationRule", "cel_name", "compile_schema", "go_pattern"]
+__all__ = ["Node", "ValidationRule", "cel_name", "compile_schema"]
 
 PythonType: TypeAlias = type[Any]
 _NO_NODES: Final[Mapping[str, Node]] = {}
@@ -152,12 +153,15 @@ _LIMITS: Final = (
 )  # fmt: skip
 
 
-def compile_schema(raw: Mapping[str, Any], *, custom: bool = False) -> Node:
+def compile_schema(raw: Mapping[str, Any], *, custom: bool = False, shared: dict[int, Node] | None = None) -> Node:
     """Compile a structural OpenAPI v3 schema.
 
     :param custom: it describes a custom resource, not a Go type.
+    :param shared: the nodes of levels that are compiled already, by the ``id`` of their schemas.
     :raises ValueError: a pattern is invalid.
     """
+    if shared is not None and id(raw) in shared:
+        return shared[id(raw)]
     additional = raw.get("additionalProperties")
     node = Node(
         raw=raw,
@@ -167,11 +171,14 @@ def compile_schema(raw: Mapping[str, Any], *, custom: bool = False) -> Node:
         embedded=bool(raw.get("x-kubernetes-embedded-resource")),
         int_or_string=bool(raw.get("x-kubernetes-int-or-string")),
         properties={
-            name: compile_schema(inner, custom=custom) for name, inner in (raw.get("properties") or {}).items()
+            name: compile_schema(inner, custom=custom, shared=shared)
+            for name, inner in (raw.get("properties") or {}).items()
         },
         additional=_additional(additional, custom=custom),
         closed=additional is False,
-        items=compile_schema(raw["items"], custom=custom) if isinstance(raw.get("items"), Mapping) else None,
+        items=compile_schema(raw["items"], custom=custom, shared=shared)
+        if isinstance(raw.get("items"), Mapping)
+        else None,
         required=tuple(raw.get("required") or ()),
         default=encode_json(raw["default"]) if raw.get("default") is not None else None,
         enum=tuple(raw.get("enum") or ()),
@@ -197,13 +204,15 @@ def compile_schema(raw: Mapping[str, Any], *, custom: bool = False) -> Node:
     node.plain = (
         node.type not in {"number", ""}
         and not node.preserve
-        and not (node.type == "string" and node.format == "byte")
+        and not (node.type == "string" and node.format in {"byte", "date", "duration"})
         and all(cel_name(name) == name for name in node.properties)
-        and all(inner.plain for inner in below)
+        and all(inner.plain and not inner.nullable for inner in below)
     )
     limited = node.enum or node.limits or node.format or node.pattern is not None or node.int_or_string
     if not (limited or node.all_of or node.any_of or node.one_of or node.negated is not None):
         node.scalar = _SCALARS.get(node.type)
+    if shared is not None:
+        shared[id(raw)] = node
     return node
 
 
@@ -226,34 +235,3 @@ def _rule(raw: Mapping[str, Any]) -> ValidationRule:
         optional_old_self=bool(raw.get("optionalOldSelf")),
         raw=raw,
     )
-
-
-_PERL_ONLY: Final = re.compile(r"\(\?(?:[=!>]|<[=!]|P=|\()|\\[1-9Z]|(?<!\\)[*+?}]\+")
-"""Syntax of Python's engine that RE2 does not have: look-around, back-references, atomic and possessive forms."""
-
-
-def go_pattern(text: str) -> re.Pattern[str]:
-    """Compile a pattern with RE2's meaning: ``$`` is the end of the text, and classes are ASCII.
-
-    :raises ValueError: RE2 refuses it.
-    """
-    found = _PERL_ONLY.search(text)
-    if found:
-        raise ValueError(f"error parsing regexp: invalid or unsupported Perl syntax: `{found.group()}`")
-    translated = []
-    in_class = escaped = False
-    for letter in text:
-        if escaped:
-            translated.append(r"\Z" if letter == "z" and not in_class else "\\" + letter)
-            escaped = False
-        elif letter == "\\":
-            escaped = True
-        elif letter == "$" and not in_class:
-            translated.append(r"\Z")
-        else:
-            in_class = letter == "[" or (in_class and letter != "]")
-            translated.append(letter)
-    try:
-        return re.compile("".join(translated) + ("\\" if escaped else ""), re.ASCII)
-    except (re.error, RecursionError, OverflowError) as error:
-        raise ValueError(f"error parsing regexp: {error}") from None

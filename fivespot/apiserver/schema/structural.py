@@ -9,7 +9,8 @@ from fivespot.apiserver.status import FieldCause
 
 from .cel_check import rule_problems
 from .formats import is_format
-from .node import Node, compile_schema, go_pattern
+from .node import Node, compile_schema
+from .patterns import go_pattern
 from .validation import format_value
 
 __all__ = ["ROOT", "schema_problems", "schema_warnings"]
@@ -39,6 +40,8 @@ def schema_problems(raw: Raw, path: str = ROOT) -> list[FieldCause]:
         found.append(
             _cause(f"{path}.type", "FieldValueInvalid", f"{format_value(raw['type'])}: must be object at the root")
         )
+    if "additionalProperties" in raw:
+        found.append(_forbid(f"{path}.additionalProperties", "must not be used at the root"))
     _level(raw, path, found)
     _type_members(raw, path, found)
     if not found:
@@ -125,6 +128,11 @@ def _type(raw: Raw, kind: str, path: str, found: list[FieldCause]) -> None:
         supported = ", ".join(f'"{name}"' for name in _TYPES)
         words = f"{format_value(kind)}: supported values: {supported}"
         found.append(_cause(f"{path}.type", "FieldValueNotSupported", words))
+    if kind == "null":
+        found.append(_forbid(f"{path}.type", "type cannot be set to null, use nullable as an alternative"))
+    if raw.get("x-kubernetes-preserve-unknown-fields") and raw.get("x-kubernetes-int-or-string"):
+        words = "true: must be false if x-kubernetes-int-or-string is true"
+        found.append(_cause(f"{path}.x-kubernetes-preserve-unknown-fields", "FieldValueInvalid", words))
     if raw.get("x-kubernetes-preserve-unknown-fields") is False:
         words = "false: must be true or undefined"
         found.append(_cause(f"{path}.x-kubernetes-preserve-unknown-fields", "FieldValueInvalid", words))
@@ -167,7 +175,7 @@ def _type_members(raw: Raw, path: str, found: list[FieldCause], *, root: bool = 
         return
     where = f"{path}.properties[metadata]"
     named = metadata.get("properties") or {}
-    if set(metadata) - {"type", "properties", "description"} or set(named) - _METADATA_PROPERTIES:
+    if set(metadata) - {"type", "properties"} or set(named) - _METADATA_PROPERTIES:
         words = "must not specify anything other than name and generateName, but metadata is implicitly specified"
         found.append(_forbid(where, words))
     for name, inner in named.items():

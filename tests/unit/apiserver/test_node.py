@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from fivespot.apiserver.schema.node import cel_name, go_pattern
+from fivespot.apiserver.schema.node import cel_name
+from fivespot.apiserver.schema.patterns import go_pattern
 
 
 @pytest.mark.parametrize(
