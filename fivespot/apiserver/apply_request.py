@@ -46,18 +46,17 @@ def decode_configuration(
     if given_metadata.get("name", target.name) in {None, ""}:
         raise bad_request(no_name(target.name))
     versioned = given_metadata.get("resourceVersion", "0") not in {None, ""}
+    where = f"(/{target.name}; {given[0]}, Kind={given[1]})"
     try:
         metadata = decode_metadata(config, kind.kind, served.name, unknown)
     except StatusError as fault:
-        where = f"(/{target.name}; {given[0]}, Kind={given[1]})"
         raise internal(f"failed to create typed patch object {where}: {fault.message}") from None
     if not versioned and not kind.strategy.unconditional:
         raise version_required(kind.group, kind.plural, target.name)
     # An empty map is owned, although it is not stored.
     metadata |= emptied
-    if unknown and options.validation == "Strict":
-        words = ", ".join(f'unknown field "{path}"' for path in sorted(unknown))
-        raise bad_request(f"error strict decoding YAML: {words}")
+    if unknown:
+        raise internal(f"failed to create typed patch object {where}: .{min(unknown)}: field not declared in schema")
     if metadata.setdefault("name", target.name) != target.name:
         raise bad_request(
             f"the name of the object ({metadata['name']}) does not match the name on the URL ({target.name})"
@@ -71,10 +70,7 @@ def decode_configuration(
         raise bad_request(f"error strict decoding patch: error converting YAML to JSON: {words}")
     if kind.namespaced:
         metadata["namespace"] = target.namespace
-    warnings = [*document.complaints, *(f'unknown field "{path}"' for path in sorted(unknown))]
-    if options.validation != "Warn":
-        warnings = []
-    return config, warnings
+    return config, document.complaints if options.validation == "Warn" else []
 
 
 def _object_type(version: str, kind: str) -> str:

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from .columns import AGE, NAME, age
 from .kinds import TableColumn
-from .workloads import selector_text
+from .label_selectors import selector_text
 
 __all__ = ["COLUMNS"]
 

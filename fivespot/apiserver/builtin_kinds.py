@@ -2,23 +2,24 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Any, Final
 
 from .builtin_columns import COLUMNS
-from .builtin_schemas import SCHEMAS
+from .builtin_schemas import DEFINITION_SCHEMA, schema_of
 from .builtin_strategies import (
     DataStrategy,
     DisruptionBudgetStrategy,
     LeaseStrategy,
     NamespaceStrategy,
-    NodeStrategy,
-    PodStrategy,
     SecretStrategy,
     ServiceAccountStrategy,
 )
 from .certificates import SigningRequestStrategy
 from .events import EventStrategy, NewEventStrategy, from_core_event, to_core_event
 from .kinds import Served, ServedKind, Strategy
+from .nodes import NodeStrategy
+from .pods import PodStrategy
 from .roles import RBAC_GROUP, RoleBindingStrategy, RoleStrategy
 from .services import ServiceStrategy
 from .workloads import DeploymentStrategy, ReplicaSetStrategy, StatefulSetStrategy
@@ -33,6 +34,16 @@ _SCALE: Final = {
 }
 
 
+@cache
+def _served(group: str, version: str, name: str, *, status: bool, scale: bool) -> Served:
+    """A served version, compiled once for all servers of a process."""
+    struct = {"events.k8s.io": "EventsEvent", "apiextensions.k8s.io": ""}.get(group, name)
+    schema = schema_of(struct) if struct else DEFINITION_SCHEMA
+    return Served.of(
+        version, schema, status=status, scale=_SCALE if scale else None, columns=COLUMNS[name], struct=struct
+    )
+
+
 def _kind(
     group: str,
     version: str,
@@ -43,10 +54,7 @@ def _kind(
     namespaced: bool = True,
     **options: Any,
 ) -> ServedKind:
-    schema = SCHEMAS[name] if (f"{group}/{name}" not in SCHEMAS) else SCHEMAS[f"{group}/{name}"]
-    served = Served.of(
-        version, schema, status=options.pop("status", False), scale=options.pop("scale", None), columns=COLUMNS[name]
-    )
+    served = _served(group, version, name, status=options.pop("status", False), scale=options.pop("scale", False))
     return ServedKind(
         group, name, plural, plural.removesuffix("s"), namespaced, {version: served}, version,
         short_names=short, strategy=strategy, **options,
@@ -86,7 +94,7 @@ def built_in_kinds(definitions: Strategy) -> list[ServedKind]:
                 strategy,
                 short,
                 status=True,
-                scale=_SCALE,
+                scale=True,
                 generated=True,
                 categories=_ALL,
             )

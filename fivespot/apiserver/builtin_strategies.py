@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import base64
-import json
 import re
 from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
+import msgspec
+
 from .field_errors import forbidden_field, invalid_value, required_value
 from .kinds import Strategy
-from .names import qualified_problem, value_problem
-from .schema.cel_library import parse_quantity
+from .label_selectors import selector_problems
+from .metadata import is_standard_finalizer
+from .names import qualified_problem
 from .schema.validation import format_value
 from .status import FieldCause
 
@@ -21,11 +23,11 @@ __all__ = [
     "DisruptionBudgetStrategy",
     "LeaseStrategy",
     "NamespaceStrategy",
-    "NodeStrategy",
-    "PodStrategy",
     "SecretStrategy",
     "ServiceAccountStrategy",
-    "pod_defaults",
+    "StatusStrategy",
+    "amount_problem",
+    "restore",
 ]
 
 Object = dict[str, Any]
@@ -48,11 +50,6 @@ _SECRET_DOCUMENTS: Final[Mapping[str, str]] = {
     "kubernetes.io/dockercfg": ".dockercfg",
     "kubernetes.io/dockerconfigjson": ".dockerconfigjson",
 }
-_EFFECTS: Final = ("NoSchedule", "PreferNoSchedule", "NoExecute")
-_NODE_INFO: Final = (
-    "architecture", "bootID", "containerRuntimeVersion", "kernelVersion", "kubeProxyVersion", "kubeletVersion",
-    "machineID", "operatingSystem", "osImage", "systemUUID",
-)  # fmt: skip
 _PERCENT: Final = re.compile(r"[0-9]+%")
 
 
@@ -72,49 +69,11 @@ def _too_long(field: str) -> FieldCause:
     return FieldCause(field, "FieldValueTooLong", f"Too long: may not be more than {_SIZE_LIMIT} bytes")
 
 
-def _taint_problems(taints: list[Object]) -> list[FieldCause]:
-    causes = []
-    seen: set[tuple[str, str]] = set()
-    for number, taint in enumerate(taints):
-        path = f"metadata.taints[{number}]"
-        key, value, effect = (taint.get(name, "") for name in ("key", "value", "effect"))
-        if problem := qualified_problem(key):
-            causes.append(invalid_value(f"{path}.key", key, problem))
-        if problem := value_problem(value):
-            causes.append(invalid_value(f"{path}.value", value, problem))
-        if not effect:
-            causes.append(required_value(f"{path}.effect"))
-        elif effect not in _EFFECTS:
-            listed = ", ".join(f'"{each}"' for each in _EFFECTS)
-            words = f"Unsupported value: {format_value(effect)}: supported values: {listed}"
-            causes.append(FieldCause(f"{path}.effect", "FieldValueNotSupported", words))
-        if (key, effect) in seen:
-            words = f"Duplicate value: {format_value(taint)}: taints must be unique by key and effect pair"
-            causes.append(FieldCause(path, "FieldValueDuplicate", words))
-        seen.add((key, effect))
-    return causes
-
-
-def pod_defaults(pod: Object) -> None:
-    """Set the defaults that a pod and a template of pods have in common."""
-    spec = pod.setdefault("spec", {})
-    for name in ("containers", "initContainers"):
-        for container in spec.get(name) or ():
-            image = container.get("image", "")
-            tag = image.rpartition("/")[2].partition(":")[2]
-            latest = "@" not in image and tag in {"", "latest"}
-            container.setdefault("resources", {})
-            container.setdefault("terminationMessagePath", "/dev/termination-log")
-            container.setdefault("terminationMessagePolicy", "File")
-            container.setdefault("imagePullPolicy", "Always" if latest else "IfNotPresent")
-            for port in container.get("ports") or ():
-                if isinstance(port, dict):
-                    port.setdefault("protocol", "TCP")
-    spec.setdefault("restartPolicy", "Always")
-    spec.setdefault("terminationGracePeriodSeconds", 30)
-    spec.setdefault("dnsPolicy", "ClusterFirst")
-    spec.setdefault("securityContext", {})
-    spec.setdefault("schedulerName", "default-scheduler")
+def restore(new: Object, old: Object, name: str) -> None:
+    """Give a member its old value, or remove it if it had none."""
+    new.pop(name, None)
+    if name in old:
+        new[name] = old[name]
 
 
 class StatusStrategy(Strategy):
@@ -124,32 +83,44 @@ class StatusStrategy(Strategy):
         new.pop("status", None)
 
     def prepare_update(self, new: Object, old: Object, subresource: str) -> None:
-        kept = "spec" if subresource == "status" else "status"
-        new.pop(kept, None)
-        if kept in old:
-            new[kept] = old[kept]
+        restore(new, old, "spec" if subresource == "status" else "status")
 
 
 class NamespaceStrategy(StatusStrategy):
     label_names = True
     deletes_many = False
-    selectable = ("status.phase", "name")
+    selectable = ("status.phase",)
 
     def prepare_create(self, new: Object) -> None:
-        new["spec"] = {"finalizers": ["kubernetes"]}
+        given = new.get("spec", {}).get("finalizers", [])
+        new["spec"] = {"finalizers": given if "kubernetes" in given else [*given, "kubernetes"]}
         new["status"] = {"phase": "Active"}
 
     def prepare_update(self, new: Object, old: Object, subresource: str) -> None:
-        new["spec"] = old.get("spec", {})
-        if subresource != "status":
-            new["status"] = old.get("status", {})
+        super().prepare_update(new, old, subresource)
+        if subresource != "finalize":
+            restore(new, old, "spec")
+
+    def validate(self, new: Object, old: Object | None) -> list[FieldCause]:
+        words = "name is neither a standard finalizer name nor is it fully qualified"
+        causes = [
+            invalid_value("spec.finalizers" if old is None else f"spec.finalizers[{number}]", name, problem)
+            for number, name in enumerate(new["spec"].get("finalizers", ()))
+            if (problem := qualified_problem(name) or ("" if is_standard_finalizer(name) else words))
+        ]
+        phase, state = ("Terminating", "not empty") if "deletionTimestamp" in new["metadata"] else ("Active", "empty")
+        if (given := new["status"]["phase"]) != phase:
+            causes.append(
+                invalid_value("status.Phase", given, f"may only be '{phase}' if `deletionTimestamp` is {state}")
+            )
+        return causes
 
     def default(self, new: Object) -> None:
         metadata = new["metadata"]
         metadata["labels"] = {**metadata.get("labels", {}), "kubernetes.io/metadata.name": metadata.get("name", "")}
 
     def fields(self, body: Object) -> Mapping[str, str]:
-        return {"status.phase": body.get("status", {}).get("phase", ""), "name": body["metadata"]["name"]}
+        return {"status.phase": body.get("status", {}).get("phase", "")}
 
 
 class DataStrategy(Strategy):
@@ -218,12 +189,13 @@ class SecretStrategy(DataStrategy):
             if not {"username", "password"} & set(data):
                 causes += [required_value(f"data[{key}]") for key in ("username", "password")]
         else:
-            causes += [required_value(f"data[{key}]") for key in _SECRET_KEYS.get(kind, ()) if key not in data]
+            given = {key for key, value in data.items() if value or key != "ssh-privatekey"}
+            causes += [required_value(f"data[{key}]") for key in _SECRET_KEYS.get(kind, ()) if key not in given]
         key = _SECRET_DOCUMENTS.get(kind, "")
         if key in data:
             try:
-                json.loads(base64.b64decode(data[key]))
-            except ValueError as error:
+                msgspec.json.decode(base64.b64decode(data[key]), type=dict[str, Any] | None)
+            except (ValueError, msgspec.DecodeError) as error:
                 causes.append(invalid_value(f"data[{key}]", "<secret contents redacted>", str(error)))
         return causes
 
@@ -232,6 +204,7 @@ class SecretStrategy(DataStrategy):
 
 
 class LeaseStrategy(Strategy):
+    standard_finalizers = False
     unconditional = False
     create_on_update = True
 
@@ -251,96 +224,19 @@ class LeaseStrategy(Strategy):
         return causes
 
 
-class NodeStrategy(StatusStrategy):
-    selectable = ("spec.unschedulable",)
-
-    def prepare_create(self, new: Object) -> None:
-        """Keep the status: a kubelet registers its Node with it."""
-        self._add_zero_values(new)
-
-    def prepare_update(self, new: Object, old: Object, subresource: str) -> None:
-        super().prepare_update(new, old, subresource)
-        self._add_zero_values(new)
-
-    @staticmethod
-    def _add_zero_values(new: Object) -> None:
-        """Add the members that the Go type shows even when they are empty."""
-        status = new.get("status", {})
-        new.setdefault("spec", {})
-        new["status"] = {
-            **status,
-            "daemonEndpoints": status.get("daemonEndpoints") or {"kubeletEndpoint": {"Port": 0}},
-            "nodeInfo": {**dict.fromkeys(_NODE_INFO, ""), **status.get("nodeInfo", {})},
-        }
-
-    def default(self, new: Object) -> None:
-        status = new.get("status", {})
-        if status.get("capacity") and "allocatable" not in status:
-            status["allocatable"] = dict(status["capacity"])
-
-    def validate(self, new: Object, old: Object | None) -> list[FieldCause]:
-        taints = new.get("spec", {}).get("taints", [])
-        causes = [] if old is not None and old.get("spec", {}).get("taints", []) == taints else _taint_problems(taints)
-        for part in ("capacity", "allocatable"):
-            for name, value in new.get("status", {}).get(part, {}).items():
-                if parse_quantity(str(value)) < 0:
-                    causes.append(invalid_value(f"status.{part}.{name}", value, "must be greater than or equal to 0"))
-        return causes
-
-    def fields(self, body: Object) -> Mapping[str, str]:
-        return {"spec.unschedulable": "true" if body.get("spec", {}).get("unschedulable") else "false"}
-
-
 class ServiceAccountStrategy(Strategy):
     returns_deleted = True
     actions = MappingProxyType({"token": {"group": "authentication.k8s.io", "version": "v1", "kind": "TokenRequest"}})
 
-
-class PodStrategy(StatusStrategy):
-    returns_deleted = True
-    actions = MappingProxyType({
-        "binding": {"group": "", "version": "v1", "kind": "Binding"},
-        "eviction": {"group": "policy", "version": "v1", "kind": "Eviction"},
-    })  # fmt: skip
-    selectable = ("spec.nodeName", "spec.restartPolicy", "spec.serviceAccountName", "status.phase", "status.podIP")
-
     def default(self, new: Object) -> None:
-        pod_defaults(new)
-        new["spec"].setdefault("enableServiceLinks", True)
-
-    def prepare_create(self, new: Object) -> None:
-        new["status"] = {"phase": "Pending"}
-
-    def prepare_update(self, new: Object, old: Object, subresource: str) -> None:
-        if subresource == "binding":
-            return
-        super().prepare_update(new, old, subresource)
-        if subresource == "status":
-            new["metadata"].pop("ownerReferences", None)
-            if "ownerReferences" in old["metadata"]:
-                new["metadata"]["ownerReferences"] = old["metadata"]["ownerReferences"]
-
-    def validate(self, new: Object, old: Object | None) -> list[FieldCause]:
-        containers = new.get("spec", {}).get("containers") or []
-        causes = [] if containers else [required_value("spec.containers")]
-        for number, container in enumerate(containers):
-            path = f"spec.containers[{number}]"
-            causes += [required_value(f"{path}.{name}") for name in ("name", "image") if not container.get(name)]
-        return causes
-
-    def fields(self, body: Object) -> Mapping[str, str]:
-        spec, status = body.get("spec", {}), body.get("status", {})
-        return {
-            "spec.nodeName": spec.get("nodeName", ""),
-            "spec.restartPolicy": spec.get("restartPolicy", ""),
-            "spec.serviceAccountName": spec.get("serviceAccountName", ""),
-            "status.phase": status.get("phase", ""),
-            "status.podIP": status.get("podIP", ""),
-        }
+        if "secrets" in new:
+            new["secrets"] = [{"name": each["name"]} if "name" in each else {} for each in new["secrets"]]
 
 
 class DisruptionBudgetStrategy(StatusStrategy):
     """The strategy of PodDisruptionBudgets."""
+
+    standard_finalizers = False
 
     def prepare_create(self, new: Object) -> None:
         names = ("disruptionsAllowed", "currentHealthy", "desiredHealthy", "expectedPods")
@@ -354,21 +250,17 @@ class DisruptionBudgetStrategy(StatusStrategy):
         causes += [
             invalid_value(f"spec.{name}", spec[name], problem)
             for name in ("minAvailable", "maxUnavailable")
-            if (problem := _amount_problem(spec.get(name)))
+            if (problem := amount_problem(spec.get(name)))
         ]
         policy = spec.get("unhealthyPodEvictionPolicy")
         if policy is not None and policy not in {"AlwaysAllow", "IfHealthyBudget"}:
             words = f'Unsupported value: {format_value(policy)}: supported values: "AlwaysAllow", "IfHealthyBudget"'
             causes.append(FieldCause("spec.unhealthyPodEvictionPolicy", "FieldValueNotSupported", words))
-        for key, value in (spec.get("selector") or {}).get("matchLabels", {}).items():
-            if problem := qualified_problem(key):
-                causes.append(invalid_value("spec.selector.matchLabels", key, problem))
-            if problem := value_problem(value):
-                causes.append(invalid_value("spec.selector.matchLabels", value, problem))
-        return causes
+        return causes + selector_problems(spec.get("selector", {}), "spec.selector")
 
 
-def _amount_problem(value: Any) -> str:
+def amount_problem(value: Any, *, bounded: bool = True) -> str:
+    """Validate a count or a percentage, which is at most 100 if bounded; "" when valid."""
     if isinstance(value, int):
         return "must be greater than or equal to 0" if value < 0 else ""
     if not isinstance(value, str):
@@ -378,4 +270,4 @@ def _amount_problem(value: Any) -> str:
             "a valid percent string must be a numeric string followed by an ending '%' (e.g. '1%',  or '93%', regex "
             "used for validation is '[0-9]+%')"
         )
-    return "must not be greater than 100%" if int(value[:-1]) > 100 else ""
+    return "must not be greater than 100%" if bounded and int(value[:-1]) > 100 else ""

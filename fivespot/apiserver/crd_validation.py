@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from .custom_validation import default_problems
 from .field_errors import invalid_value, required_value, unsupported_value
+from .jsonpath import find
 from .names import label1035_problem, subdomain_problem
 from .schema import ROOT, schema_problems
 from .schema.validation import format_value
@@ -21,6 +22,12 @@ _COLUMN_FORMATS: Final = ("byte", "date", "date-time", "double", "float", "int32
 _SIMPLE_PATH: Final = re.compile(r"(?:\.[A-Za-z_][\w-]*)+")
 _WARNING_LIMIT: Final = 256
 _SELECTABLE_LIMIT: Final = 8
+_APPROVAL: Final = "api-approved.kubernetes.io"
+_NOT_BESIDE_STATUS: Final = (
+    "additionalProperties", "allOf", "anyOf", "default", "enum", "maxProperties", "minProperties", "not", "oneOf",
+    "x-kubernetes-embedded-resource", "x-kubernetes-map-type",
+)  # fmt: skip
+"""Members that the root of a schema must not have when the status is validated apart from the rest."""
 
 
 def versions_of(body: Mapping[str, Any]) -> list[Object]:
@@ -31,29 +38,66 @@ def versions_of(body: Mapping[str, Any]) -> list[Object]:
 def definition_problems(new: Object, old: Object | None) -> list[FieldCause]:
     """Validate a definition; the spec only when it changes."""
     spec = new.get("spec", {})
+    causes = _approval_problems(new, old)
     if old is not None and spec == old.get("spec"):
-        return []
-    causes = _names_problems(new, spec)
+        return causes
+    name, names = new["metadata"].get("name", ""), spec.get("names", {})
+    if old is None and name != f"{names.get('plural', '')}.{spec.get('group', '')}":
+        causes.append(invalid_value("metadata.name", name, 'must be spec.names.plural+"."+spec.group'))
+    causes += _names_problems(spec)
     causes += _version_problems(spec)
     causes += _conversion_problems(spec.get("conversion") or {})
     if spec.get("preserveUnknownFields"):
         causes.append(invalid_value("spec.preserveUnknownFields", True, "must be false"))
-    if not new.get("status", {}).get("storedVersions"):
-        causes.append(invalid_value("status.storedVersions", None, "must have at least one stored version"))
+    causes += _stored_problems(new.get("status", {}).get("storedVersions") or [], versions_of(new))
     if old is not None:
+        conditions = old.get("status", {}).get("conditions") or ()
+        established = any((each.get("type"), each.get("status")) == ("Established", "True") for each in conditions)
         causes += [
-            invalid_value(f"spec.{name}", spec.get(name), "field is immutable")
-            for name in ("group", "scope")
-            if spec.get(name) != old.get("spec", {}).get(name)
+            invalid_value(path, find(new, f".{path}"), "field is immutable")
+            for path in (*(("spec.scope", "spec.names.kind") if established else ()), "spec.group", "spec.names.plural")
+            if find(new, f".{path}") != find(old, f".{path}")
         ]
     return causes
 
 
-def _names_problems(new: Object, spec: Object) -> list[FieldCause]:
+def _stored_problems(stored: list[str], versions: list[Object]) -> list[FieldCause]:
+    if not stored:
+        return [invalid_value("status.storedVersions", None, "must have at least one stored version")]
+    names = {each.get("name") for each in versions}
+    causes = [
+        invalid_value("status.storedVersions", stored, f"must have the storage version {each.get('name')}")
+        for each in versions
+        if each.get("storage") and each.get("name", "") not in stored
+    ]
+    words = (
+        "missing from spec.versions; {0} was previously a storage version, and must remain in spec.versions until a "
+        "storage migration ensures no data remains persisted in {0} and removes {0} from status.storedVersions"
+    )
+    return causes + [
+        invalid_value(f"status.storedVersions[{number}]", name, words.format(name))
+        for number, name in enumerate(stored)
+        if name and name not in names
+    ]
+
+
+def _approval_problems(new: Object, old: Object | None) -> list[FieldCause]:
+    """Validate the annotation that definitions in the groups of the Kubernetes project need."""
+    approval = new["metadata"].get("annotations", {}).get(_APPROVAL, "")
+    protected = f".{new.get('spec', {}).get('group', '')}".endswith((".k8s.io", ".kubernetes.io"))
+    if not protected or (old is not None and old["metadata"].get("annotations", {}).get(_APPROVAL, "") == approval):
+        return []
+    field, words = f"metadata.annotations[{_APPROVAL}]", f'protected groups must have approval annotation "{_APPROVAL}"'
+    if not approval:
+        return [required_value(field, words)]
+    if not re.match(r"unapproved|\w+://[^/]", approval):
+        return [invalid_value(field, approval, f'{words} with either a URL or a reason starting with "unapproved"')]
+    return []
+
+
+def _names_problems(spec: Object) -> list[FieldCause]:
     causes = []
-    names, group, name = spec.get("names", {}), spec.get("group", ""), new["metadata"].get("name", "")
-    if name != f"{names.get('plural', '')}.{group}":
-        causes.append(invalid_value("metadata.name", name, 'must be spec.names.plural+"."+spec.group'))
+    names, group = spec.get("names", {}), spec.get("group", "")
     if not group:
         causes.append(required_value("spec.group"))
     elif problem := subdomain_problem(group):
@@ -121,7 +165,7 @@ def _version_problems(spec: Object) -> list[FieldCause]:
             if number == 0 and name:
                 causes.append(invalid_value("spec.version", name, problem))
         if name in seen:
-            causes.append(invalid_value(path, name, "must be unique"))
+            causes.append(invalid_value("spec.versions", name, "must contain unique version names"))
         seen.add(name)
         causes += _deprecation_problems(each, path)
     return causes + _parts_problems(versions)
@@ -145,6 +189,10 @@ def _parts_problems(versions: list[Object]) -> list[FieldCause]:
         elif not alike["schema"] or number == 0:
             where = ROOT if alike["schema"] else f"{path}.schema.openAPIV3Schema"
             causes += schema_problems(schema, where) or default_problems(schema, where)
+            sharing = versions if alike["schema"] else [each]
+            if any("status" in version.get("subresources", {}) for version in sharing):
+                words = "is not allowed at the root of the schema if the status subresource is enabled"
+                causes += [invalid_value(where, name, words) for name in _NOT_BESIDE_STATUS if name in schema]
         for part, check in (
             ("additionalPrinterColumns", _columns_problems),
             ("subresources", _subresources_problems),
@@ -237,7 +285,7 @@ def _is_selectable(path: str, schema: Object) -> bool:
     if not _SIMPLE_PATH.fullmatch(path):
         return False
     names = path.split(".")[1:]
-    if len(names) < 2 or names[0] == "metadata":
+    if names[0] == "metadata":
         return False
     inner: Any = schema
     for name in names:

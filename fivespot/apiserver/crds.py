@@ -30,13 +30,14 @@ class DefinitionStrategy(Strategy):
     """The strategy of CustomResourceDefinitions."""
 
     unconditional = False
+    standard_finalizers = False
 
     def prepare_create(self, new: Object) -> None:
         storage = [each.get("name", "") for each in versions_of(new) if each.get("storage") is True]
         new["status"] = {
-            "conditions": [],
+            "conditions": None,
             "acceptedNames": {"plural": "", "kind": ""},
-            "storedVersions": storage,
+            "storedVersions": storage[:1],
         }
 
     def prepare_update(self, new: Object, old: Object, subresource: str) -> None:
@@ -58,6 +59,10 @@ class DefinitionStrategy(Strategy):
                 names["singular"] = names["kind"].lower()
             if not names.get("listKind"):
                 names["listKind"] = f"{names['kind']}List"
+        for version in versions_of(new):
+            version |= {name: version.get(name, False) for name in ("served", "storage")}
+        storage = [each.get("name", "") for each in versions_of(new) if each["storage"]]
+        new.setdefault("status", {}).setdefault("storedVersions", storage[:1])
         spec.setdefault("conversion", {"strategy": "None"})
         if spec.get("preserveUnknownFields") is False:
             del spec["preserveUnknownFields"]
@@ -87,6 +92,7 @@ class DefinitionStrategy(Strategy):
 
 class _CustomStrategy(Strategy):
     unconditional = False
+    standard_finalizers = False
 
     def __init__(self, selectable: tuple[str, ...]) -> None:
         self.selectable = selectable

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
 from .embedded import embedded_problems
-from .kinds import Object, content_of
+from .field_errors import invalid_value
+from .kinds import Object, Served, content_of
 from .schema import ABSENT, BLOCKED, Node, check_rules, compile_schema, is_blocking, list_problems, prune, validate
 from .schema.validation import format_value
 from .status import FieldCause
@@ -16,9 +17,9 @@ from .status import FieldCause
 __all__ = ["custom_problems", "default_problems"]
 
 
-def custom_problems(new: Object, old: Object | None, node: Node, subresource: str) -> list[FieldCause]:
+def custom_problems(new: Object, old: Object | None, served: Served, subresource: str) -> list[FieldCause]:
     """Validate a write of a custom resource, without its metadata."""
-    body = content_of(new)
+    body, node = content_of(new), served.node
     before: Any = ABSENT if old is None else content_of(old)
     if subresource == "status":
         # kube-apiserver takes a missing status for null here, and does not check embedded resources.
@@ -26,11 +27,32 @@ def custom_problems(new: Object, old: Object | None, node: Node, subresource: st
     else:
         causes = validate(body, node, "", before) + embedded_problems(body, node, "")
     causes += list_problems(body, node, before)
+    if served.scale:
+        causes += _scale_problems(body, served.scale, subresource)
     if not node.ruled:
         return causes
     if is_blocking(causes):
         return [*causes, BLOCKED]
     return causes + check_rules(_ruled(new), node, "", ABSENT if old is None else _ruled(old))
+
+
+def _scale_problems(body: Object, scale: Mapping[str, str], subresource: str) -> Iterator[FieldCause]:
+    """Validate the fields that the scale subresource reads, whatever the schema says of them."""
+    for name, wanted in (("specReplicasPath", int), ("statusReplicasPath", int), ("labelSelectorPath", str)):
+        path = scale.get(name)
+        if not path or (name == "specReplicasPath" and subresource == "status"):
+            continue
+        value: Any = body
+        steps = path.split(".")[1:]
+        while steps and isinstance(value, dict):
+            value = value.get(steps.pop(0), ABSENT)
+        if value is ABSENT or (value is None and steps):
+            continue
+        if steps or type(value) is not wanted:
+            yield invalid_value(path, wanted(), f"{path} accessor error: {format_value(value)} is of the wrong type")
+        elif isinstance(value, int) and not 0 <= value < 2**31:
+            words = "a non-negative integer" if value < 0 else f"less than or equal to {2**31 - 1}"
+            yield invalid_value(path, value, f"should be {words}")
 
 
 def default_problems(schema: Mapping[str, Any], path: str) -> list[FieldCause]:

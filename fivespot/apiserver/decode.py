@@ -12,6 +12,7 @@ from .body import Document, decode
 from .clock import micro_time, timestamp
 from .cluster import Object
 from .embedded import decode_embedded
+from .go_types import normalize
 from .kinds import Served, ServedKind
 from .messages import ApiRequest
 from .metadata import decode_metadata
@@ -148,6 +149,11 @@ def _typed(rest: Object, kind: ServedKind, served: Served) -> None:
             raise bad_request(_unhandled(kind, served, f"json: cannot unmarshal number: {cause.message}"))
         if cause.reason == "FieldValueTypeInvalid":
             raise _wrong_type(rest, kind, served, cause.field)
+    if served.struct:
+        try:
+            normalize(rest, served.struct).pop("metadata")
+        except ValueError as error:
+            raise bad_request(_unhandled(kind, served, str(error))) from None
 
 
 def _wrong_type(rest: Object, kind: ServedKind, served: Served, path: str) -> StatusError:

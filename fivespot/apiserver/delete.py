@@ -11,7 +11,7 @@ from .options import DeleteOptions
 from .status import conflict, forbidden
 from .store import Entry
 
-__all__ = ["FOREGROUND", "ORPHAN", "Deleter"]
+__all__ = ["FOREGROUND", "ORPHAN", "Deleter", "is_held"]
 
 FOREGROUND: Final = "foregroundDeletion"
 ORPHAN: Final = "orphan"
@@ -57,26 +57,26 @@ class Deleter:
         """Remove an object or, when something holds it, mark it as deleting; returns it and whether it is gone."""
         body = self._cluster.decode(entry, kind, served)
         metadata = body["metadata"]
-        finalizers = _finalizers(metadata.get("finalizers", []), propagation)
+        known = metadata.pop("finalizers", [])
+        # The garbage collector does not follow events.
+        finalizers = known if kind.place == ("", "events") else _finalizers(known, propagation)
         if _is_definition(kind) and not entry.deleting and CLEANUP not in finalizers:
             finalizers = [*finalizers, CLEANUP]
-        held = _is_namespace(kind) and bool(body.get("spec", {}).get("finalizers"))
-        if not finalizers and not held:
+        if finalizers:
+            metadata["finalizers"] = finalizers
+        if not is_held(kind, body):
             if not dry_run:
-                self._cluster.remove(kind, entry.key)
+                metadata["resourceVersion"] = str(self._cluster.remove(kind, entry.key).version)
             if kind.strategy.returns_deleted and kind.generated:
                 # Without a kubelet a pod's grace period is zero, which the answer includes.
                 metadata |= {"deletionTimestamp": self._cluster.now(), "deletionGracePeriodSeconds": 0}
                 metadata["generation"] += 1
             return body, True
-        known = metadata.get("finalizers", [])
-        if entry.deleting and (finalizers == known or propagation == "Background"):
+        if entry.deleting and finalizers == known:
             # kube-apiserver writes the object back, which is a change if it reads differently from how it is stored.
             if not dry_run and (entry.emptied or not self._cluster.holds(entry, kind, served, body)):
                 self._cluster.put(kind, served, body)
             return body, False
-        if finalizers:
-            metadata["finalizers"] = finalizers
         if not entry.deleting:
             metadata["deletionTimestamp"] = self._cluster.now()
             if not _is_namespace(kind) and not _is_definition(kind):
@@ -92,12 +92,18 @@ class Deleter:
         return body, False
 
 
+def is_held(kind: ServedKind, body: Object) -> bool:
+    """Whether finalizers keep a deleted object from being removed; a namespace also has some in its spec."""
+    return bool(body["metadata"].get("finalizers") or (_is_namespace(kind) and body.get("spec", {}).get("finalizers")))
+
+
 def _finalizers(known: list[str], propagation: str) -> list[str]:
-    kept = [name for name in known if name not in {FOREGROUND, ORPHAN}]
-    asked = {"Foreground": [FOREGROUND], "Orphan": [ORPHAN]}.get(propagation, [])
-    if not asked and kept == known:
+    """The finalizers of an object after a deletion; without a policy, those that it has say how it propagates."""
+    if not propagation:
         return known
-    return kept + asked
+    asked = {"Foreground": [FOREGROUND], "Orphan": [ORPHAN]}.get(propagation, [])
+    finalizers = [name for name in known if name not in {FOREGROUND, ORPHAN}] + asked
+    return known if set(finalizers) == set(known) else finalizers
 
 
 def _terminating(body: Object, now: str) -> None:

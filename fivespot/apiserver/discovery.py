@@ -58,7 +58,7 @@ class DiscoveryDocuments:
 
     def _version(self, group: str, version: str) -> ApiResponse:
         if not self._registry.serves(group, version):
-            if not group:
+            if any(not kind.custom for kind in self._registry.kinds(group)):
                 raise nothing_served()
             return text_response(404, "404 page not found\n")
         resources: list[dict[str, Any]] = []

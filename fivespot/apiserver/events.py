@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, ClassVar, Final
 
 from .field_errors import invalid_value, required_value
+from .go_types import normalize
 from .kinds import Strategy
 from .names import qualified_problem
 from .status import FieldCause
@@ -35,12 +36,12 @@ _IMMUTABLE: Final = (
 
 def to_core_event(body: Object) -> Object:
     """Convert an event of events.k8s.io to the core group."""
-    return {_RENAMED.get(name, name): value for name, value in body.items()}
+    return normalize({_RENAMED.get(name, name): value for name, value in body.items()}, "Event")
 
 
 def from_core_event(body: Object) -> Object:
     """Convert an event of the core group to events.k8s.io."""
-    return {_BACK.get(name, name): value for name, value in body.items()}
+    return normalize({_BACK.get(name, name): value for name, value in body.items()}, "EventsEvent")
 
 
 class EventStrategy(Strategy):
@@ -50,6 +51,8 @@ class EventStrategy(Strategy):
         *(f"involvedObject.{name}" for name in _REFERENCE_FIELDS), "reason", "reportingComponent", "source", "type",
     )  # fmt: skip
     create_on_update = True
+    path_names = True
+    standard_finalizers = False
     reporter = "reportingComponent"
     """The name of the reporting component in the form of the request."""
 
@@ -97,6 +100,7 @@ class NewEventStrategy(EventStrategy):
         "reportingController": "reportingComponent",
     }
     reporter = "reportingController"
+    path_names = False
 
     def validate(self, new: Object, old: Object | None) -> list[FieldCause]:
         event = to_core_event(new)

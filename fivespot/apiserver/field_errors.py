@@ -8,7 +8,7 @@ from typing import Any
 from .schema.validation import format_value
 from .status import FieldCause
 
-__all__ = ["forbidden_field", "invalid_value", "required_value", "unsupported_value"]
+__all__ = ["duplicate_value", "forbidden_field", "invalid_value", "required_value", "unsupported_value"]
 
 
 def invalid_value(field: str, value: Any, detail: str) -> FieldCause:
@@ -17,6 +17,10 @@ def invalid_value(field: str, value: Any, detail: str) -> FieldCause:
 
 def required_value(field: str, detail: str = "") -> FieldCause:
     return FieldCause(field, "FieldValueRequired", f"Required value: {detail}" if detail else "Required value")
+
+
+def duplicate_value(field: str, value: Any) -> FieldCause:
+    return FieldCause(field, "FieldValueDuplicate", f"Duplicate value: {format_value(value)}")
 
 
 def forbidden_field(field: str, detail: str) -> FieldCause:

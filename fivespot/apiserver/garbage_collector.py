@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from .cluster import Cluster
-from .delete import FOREGROUND, ORPHAN, Deleter
+from .delete import FOREGROUND, ORPHAN, Deleter, is_held
 from .kinds import Served, ServedKind
 from .store import Entry, Event
 
@@ -19,6 +19,8 @@ _Found = tuple[ServedKind, Served, Entry]
 class _Owner(enum.Enum):
     PRESENT = "present"
     ABSENT = "absent"
+    WAITING = "waiting"
+    """It is being deleted in the foreground."""
     UNKNOWN = "unknown"
     """The kind is not served, or the reference cannot be resolved: the dependant is kept."""
 
@@ -26,6 +28,11 @@ class _Owner(enum.Enum):
 def any_version(kind: ServedKind) -> Served:
     """A served version of a kind, preferably the storage version."""
     return kind.versions.get(kind.storage) or next(iter(kind.versions.values()))
+
+
+def _waits(entry: Entry) -> bool:
+    """Whether an object is being deleted in the foreground."""
+    return entry.deleting and FOREGROUND in entry.decode()["metadata"].get("finalizers", ())
 
 
 class GarbageCollector:
@@ -51,13 +58,16 @@ class GarbageCollector:
         if event.deleted:
             if new.uid in self._dependants:
                 self._deleted.add(new.uid)
-                self._later(lambda: self._owner_deleted(new.uid))
-            for owner in new.owners:
-                self._later(lambda uid=owner: self._foreground(uid))  # type: ignore[misc]
+                self._later(lambda: self._check_dependants(new.uid))
         elif new.deleting:
             self._later(lambda: self._propagate(new.uid))
         elif new.owners and (event.old is None or event.old.owners != new.owners):
             self._later(lambda: self._check_owners(new.uid))
+        # A dependant stops blocking when it is gone, and when its reference is removed or changed.
+        for owner in event.old.owners if event.old is not None else ():
+            found = self._cluster.store.find(owner)
+            if found is not None and found[2].deleting:
+                self._later(lambda uid=owner: self._release(uid))  # type: ignore[misc]
 
     def kinds_changed(self) -> None:
         """Check the objects again whose owners were of unknown kinds."""
@@ -79,7 +89,7 @@ class GarbageCollector:
         for owner in after - before:
             self._dependants.setdefault(owner, set()).add(uid)
 
-    def _owner_deleted(self, uid: str) -> None:
+    def _check_dependants(self, uid: str) -> None:
         for dependant in sorted(self._dependants.get(uid, ())):
             self._later(lambda each=dependant: self._check_owners(each))  # type: ignore[misc]
 
@@ -88,17 +98,31 @@ class GarbageCollector:
         found = self._find(uid)
         if found is None or found[2].deleting or not found[2].owners:
             return
-        kind, served, entry = found
         owners = self._owners(found)
+        present = {owner for owner, state in owners.items() if state is _Owner.PRESENT}
         if _Owner.UNKNOWN in owners.values():
             self._unresolved.add(uid)
-        elif _Owner.PRESENT not in owners.values():
-            body = self._cluster.decode(entry, kind, served)
-            finalizers = body["metadata"].get("finalizers", [])
-            policy = "Orphan" if ORPHAN in finalizers else "Foreground" if FOREGROUND in finalizers else "Background"
-            self._deleter.mark(kind, served, entry, policy)
-        elif _Owner.ABSENT in owners.values():
-            self._drop_owners(found, {owner for owner, state in owners.items() if state is _Owner.PRESENT})
+        elif present:
+            if len(present) < len(owners):
+                self._drop_owners(found, present)
+        elif _Owner.WAITING in owners.values() and uid in self._dependants:
+            if any(_waits(entry) for _, _, entry in self._dependants_of(uid)):
+                # Objects that own each other would wait forever.
+                found = self._unblock(found)
+            self._deleter.mark(*found, "Foreground")
+        else:
+            self._deleter.mark(*found, "")
+
+    def _dependants_of(self, uid: str) -> list[_Found]:
+        return [found for each in sorted(self._dependants.get(uid, ())) if (found := self._find(each))]
+
+    def _unblock(self, dependant: _Found) -> _Found:
+        kind, served, entry = dependant
+        body = self._cluster.decode(entry, kind, served)
+        for reference in body["metadata"]["ownerReferences"]:
+            if reference.get("blockOwnerDeletion"):
+                reference["blockOwnerDeletion"] = False
+        return kind, served, self._cluster.put(kind, served, body)
 
     def _owners(self, dependant: _Found) -> dict[str, _Owner]:
         """The owners of an object by uid."""
@@ -117,7 +141,9 @@ class GarbageCollector:
             return _Owner.UNKNOWN
         # Owners in another namespace do not count.
         owner = self._cluster.find(kind, dependant.namespace, reference.get("name", ""))
-        return _Owner.PRESENT if owner is not None and owner.uid == uid else _Owner.ABSENT
+        if owner is None or owner.uid != uid:
+            return _Owner.ABSENT
+        return _Owner.WAITING if _waits(owner) else _Owner.PRESENT
 
     def _drop_owners(self, dependant: _Found, kept: set[str]) -> None:
         kind, served, entry = dependant
@@ -136,40 +162,22 @@ class GarbageCollector:
         kind, served, entry = found
         finalizers = self._cluster.decode(entry, kind, served)["metadata"].get("finalizers", [])
         if ORPHAN in finalizers:
-            for dependant in sorted(self._dependants.get(uid, ())):
-                held = self._find(dependant)
-                if held is not None:
-                    self._drop_owners(held, set(held[2].owners) - {uid})
+            for held in self._dependants_of(uid):
+                self._drop_owners(held, set(held[2].owners) - {uid})
             self._finish(uid, ORPHAN)
         elif FOREGROUND in finalizers:
-            self._foreground(uid)
+            self._check_dependants(uid)
+            self._later(lambda: self._release(uid))
 
-    def _foreground(self, uid: str) -> None:
+    def _release(self, uid: str) -> None:
+        """End a foreground deletion that no dependant blocks."""
         found = self._find(uid)
-        if found is None or not found[2].deleting:
+        if found is None or not _waits(found[2]):
             return
-        kind, served, entry = found
-        if FOREGROUND not in self._cluster.decode(entry, kind, served)["metadata"].get("finalizers", []):
-            return
-        waiting = False
-        for dependant in sorted(self._dependants.get(uid, ())):
-            held = self._find(dependant)
-            if held is None:
-                continue
-            body = self._cluster.decode(held[2], held[0], held[1])
-            blocks = any(
-                owner.get("uid") == uid and owner.get("blockOwnerDeletion")
-                for owner in body["metadata"]["ownerReferences"]
-            )
-            waiting = waiting or blocks
-            others = {owner: state for owner, state in self._owners(held).items() if owner != uid}
-            if _Owner.UNKNOWN in others.values():
-                continue
-            if _Owner.PRESENT in others.values():
-                self._drop_owners(held, {owner for owner, state in others.items() if state is _Owner.PRESENT})
-            elif not held[2].deleting:
-                self._deleter.mark(*held, "Foreground" if blocks else "Background")
-        if not waiting or not self._dependants.get(uid):
+        # Lazily: the first dependant that blocks is enough, and there is one call for each that goes.
+        dependants = filter(None, map(self._find, self._dependants.get(uid, ())))
+        references = (each for _, _, entry in dependants for each in entry.decode()["metadata"]["ownerReferences"])
+        if not any(each.get("uid") == uid and each.get("blockOwnerDeletion") for each in references):
             self._finish(uid, FOREGROUND)
 
     def _finish(self, uid: str, finalizer: str) -> None:
@@ -178,9 +186,10 @@ class GarbageCollector:
             return
         kind, served, entry = found
         body = self._cluster.decode(entry, kind, served)
-        finalizers = [each for each in body["metadata"].get("finalizers", []) if each != finalizer]
+        finalizers = [each for each in body["metadata"].pop("finalizers", []) if each != finalizer]
         if finalizers:
             body["metadata"]["finalizers"] = finalizers
+        if is_held(kind, body):
             self._cluster.put(kind, served, body)
         else:
             self._cluster.remove(kind, entry.key)

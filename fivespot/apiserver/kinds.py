@@ -17,6 +17,8 @@ __all__ = ["Object", "Registry", "Served", "ServedKind", "Strategy", "TableColum
 Object = dict[str, Any]
 
 _VERSION: Final = re.compile(r"v(\d+)(?:(alpha|beta)(\d+))?")
+_GO_TYPES: Final[dict[int, Node]] = {}
+"""Compiled parts of built-in kinds, which have most of them in common."""
 
 
 def content_of(body: Mapping[str, Any]) -> Object:
@@ -69,6 +71,10 @@ class Strategy:
     """Whether names are DNS labels instead of subdomains."""
     path_names = False
     """Whether names are any path segments."""
+    standard_finalizers = True
+    """Whether finalizers without a prefix must be those of Kubernetes."""
+    versions_annotations = False
+    """Whether changes of annotations increase the generation."""
     parts: tuple[str, ...] = ()
     """Subresources that are parts of the object, beside ``status``."""
     actions: ClassVar[Mapping[str, Mapping[str, str]]] = MappingProxyType({})
@@ -94,6 +100,10 @@ class Strategy:
         """Check an object beyond its schema."""
         return []
 
+    def update_problems(self, new: Object, old: Object, subresource: str) -> list[FieldCause]:
+        """Check what an update of the resource or of a subresource changes."""
+        return []
+
     def fields(self, body: Object) -> Mapping[str, str]:
         """The values of :attr:`selectable` in an object."""
         return {}
@@ -106,6 +116,7 @@ class Served:
     :param schema: of the whole object, as published.
     :param node: compiled, without apiVersion, kind and metadata.
     :param whole: compiled, with metadata that takes anything.
+    :param struct: the Go type of a built-in kind.
     """
 
     name: str
@@ -116,6 +127,7 @@ class Served:
     scale: Mapping[str, str] | None = None
     columns: tuple[TableColumn, ...] = ()
     warning: str = ""
+    struct: str = ""
 
     @classmethod
     def of(cls, name: str, schema: Mapping[str, Any], *, custom: bool = False, **options: Any) -> Served:
@@ -126,7 +138,7 @@ class Served:
         body = {**schema, "properties": shown, "required": required}
         if not shown:
             del body["properties"]
-        node = compile_schema(body, custom=custom)
+        node = compile_schema(body, custom=custom, shared=None if custom else _GO_TYPES)
         properties = {**node.properties, "metadata": Node(raw={}, preserve=True)}
         whole = Node(raw=schema, preserve=node.preserve, additional=node.additional, properties=properties)
         return cls(name, schema, node, whole, **options)

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from .cluster import Cluster, Object
 from .crds import CLEANUP, DEFINITIONS, kind_of, resource_of
-from .delete import Deleter
+from .delete import Deleter, is_held
 from .garbage_collector import GarbageCollector, any_version
 from .kinds import Served, ServedKind
 from .store import Event, Notifier
@@ -193,10 +193,9 @@ class Lifecycle:
         if remaining:
             return
         body = self._cluster.decode(entry, kind, served)
-        body["spec"] = {
-            "finalizers": [each for each in body.get("spec", {}).get("finalizers", []) if each != "kubernetes"]
-        }
-        if body["metadata"].get("finalizers") or body["spec"]["finalizers"]:
+        others = [each for each in body["spec"].get("finalizers", []) if each != "kubernetes"]
+        body["spec"] = {"finalizers": others} if others else {}
+        if is_held(kind, body):
             if body["spec"] != entry.decode().get("spec"):
                 self._cluster.put(kind, served, body)
         else:

@@ -99,10 +99,12 @@ def strip(fields: FieldSet, ignored: Collection[str] = ()) -> FieldSet:
 
 
 def ignored_parts(kind: ServedKind, served: Served, subresource: str) -> tuple[str, ...]:
-    """Return the parts of a custom resource that a write cannot change."""
-    if not (kind.custom and served.status):
+    """Return the parts of an object that a write cannot change, and so does not come to own."""
+    if not served.status:
         return ()
-    return ("metadata", "spec") if subresource == "status" else ("status",)
+    if subresource == "status" or subresource in kind.strategy.parts:
+        return ("metadata", "spec") if kind.custom else ("spec",)
+    return ("status",)
 
 
 def read_managers(metadata: Mapping[str, Any]) -> FieldManagers:
@@ -119,7 +121,7 @@ def read_managers(metadata: Mapping[str, Any]) -> FieldManagers:
             entry.get("apiVersion", ""),
             entry.get("subresource", ""),
         )
-        if fields:
+        if fields and owner.operation in {"Apply", "Update"}:
             managers[owner] = FieldManager(fields, entry.get("time") or "")
     return managers
 

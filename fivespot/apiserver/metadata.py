@@ -17,8 +17,11 @@ __all__ = [
     "EMPTY",
     "METADATA_SCHEMA",
     "decode_metadata",
+    "deduplicate_owners",
     "finalizer_warnings",
+    "is_standard_finalizer",
     "keep_system_fields",
+    "label_problems",
     "metadata_problems",
     "set_creation_fields",
     "update_problems",
@@ -168,9 +171,8 @@ def set_creation_fields(metadata: dict[str, Any], uid: str, now: str) -> None:
 def keep_system_fields(new: dict[str, Any], old: Mapping[str, Any]) -> None:
     """Restore system fields that an update may omit but not change."""
     new.pop("selfLink", None)
-    if "creationTimestamp" in old:
-        new["creationTimestamp"] = old["creationTimestamp"]
-    for name in ("uid", "deletionTimestamp", "deletionGracePeriodSeconds"):
+    new |= {name: old[name] for name in ("creationTimestamp", "deletionTimestamp") if name in old}
+    for name in ("uid", "deletionGracePeriodSeconds"):
         if name in old:
             new.setdefault(name, old[name])
     if "generation" in old:
@@ -179,18 +181,32 @@ def keep_system_fields(new: dict[str, Any], old: Mapping[str, Any]) -> None:
         new.pop("generation", None)
 
 
+def deduplicate_owners(metadata: dict[str, Any]) -> list[str]:
+    """Remove owner references that are there twice; returns the warnings."""
+    owners = metadata.get("ownerReferences", ())
+    repeated = [owner.get("uid", "") for number, owner in enumerate(owners) if owner in owners[:number]]
+    if not repeated:
+        return []
+    metadata["ownerReferences"] = [owner for number, owner in enumerate(owners) if owner not in owners[:number]]
+    words = (
+        ".metadata.ownerReferences contains duplicate entries; API server dedups owner references in 1.20+, and may "
+        "reject such requests as early as 1.24; please fix your requests; duplicate UID(s) observed: "
+    )
+    return [words + ", ".join(repeated)]
+
+
 def metadata_problems(
     metadata: Mapping[str, Any],
     *,
     namespaced: bool,
     label_names: bool = False,
-    core: bool = False,
+    standard_finalizers: bool = False,
     path_names: bool = False,
     embedded: bool = False,
 ) -> list[FieldCause]:
     """Validate the metadata of an object before it is stored.
 
-    :param core: a kind of the core group, whose finalizers without a prefix must be standard ones.
+    :param standard_finalizers: finalizers without a prefix must be those of Kubernetes.
     :param path_names: names are any path segments (roles).
     :param embedded: the object is part of another; its name is any path segment.
     :param label_names: names of this kind are DNS labels (namespaces), not subdomains.
@@ -198,7 +214,9 @@ def metadata_problems(
     problem_of = is_path_segment if path_names or embedded else label_problem if label_names else subdomain_problem
     causes: list[FieldCause] = []
     generated = metadata.get("generateName", "")
-    if generated and (problem := problem_of(generated.rstrip("-.") or "-")):
+    # A prefix may end with a dash.
+    masked = generated[:-2] + "a" if len(generated) > 1 and generated.endswith("-") else generated
+    if generated and (problem := problem_of(masked)):
         causes.append(invalid_value("metadata.generateName", generated, problem))
     name = metadata.get("name", "")
     if not name:
@@ -211,9 +229,12 @@ def metadata_problems(
         causes.append(FieldCause("metadata.namespace", "FieldValueRequired", "Required value"))
     elif embedded and namespace and (problem := label_problem(namespace)):
         causes.append(invalid_value("metadata.namespace", namespace, problem))
+    if metadata.get("generation", 0) < 0:
+        words = "must be greater than or equal to 0"
+        causes.append(invalid_value("metadata.generation", metadata["generation"], words))
     causes += _words_problems(metadata)
     causes += _owner_problems(metadata, embedded=embedded)
-    causes += _finalizer_problems(metadata, core=core)
+    causes += _finalizer_problems(metadata, standard=standard_finalizers)
     return causes
 
 
@@ -222,18 +243,24 @@ def custom_name_problem(name: str) -> str:
     return is_path_segment(name) or subdomain_problem(name)
 
 
-def _words_problems(metadata: Mapping[str, Any]) -> list[FieldCause]:
+def label_problems(labels: Mapping[str, str], path: str) -> list[FieldCause]:
+    """Validate labels, or a selector that is a map of them."""
     causes = []
-    for key, value in metadata.get("labels", {}).items():
+    for key, value in labels.items():
         if problem := qualified_problem(key):
-            causes.append(invalid_value("metadata.labels", key, problem))
+            causes.append(invalid_value(path, key, problem))
         if problem := value_problem(value):
-            causes.append(invalid_value("metadata.labels", value, problem))
+            causes.append(invalid_value(path, value, problem))
+    return causes
+
+
+def _words_problems(metadata: Mapping[str, Any]) -> list[FieldCause]:
+    causes = label_problems(metadata.get("labels", {}), "metadata.labels")
     total = 0
     for key, value in metadata.get("annotations", {}).items():
         if problem := qualified_problem(key.lower()):
             causes.append(invalid_value("metadata.annotations", key, problem))
-        total += len(key) + len(value)
+        total += len(key) + len(value.encode())
     if total > _ANNOTATIONS_LIMIT:
         words = f"Too long: may not be more than {_ANNOTATIONS_LIMIT} bytes"
         causes.append(FieldCause("metadata.annotations", "FieldValueTooLong", words))
@@ -249,13 +276,15 @@ def _owner_problems(metadata: Mapping[str, Any], *, embedded: bool) -> list[Fiel
         if not version:
             words = "Required value" if embedded else "Required value: must not be empty"
             causes.append(FieldCause(f"{path}.apiVersion", "FieldValueRequired", words))
-        elif version.count("/") > 1 and not embedded:
+        elif (version.count("/") > 1 or version.endswith("/")) and not embedded:
             words = "must be <group>/<version> or <version>"
             causes.append(invalid_value(f"{path}.apiVersion", version, words))
         for name in ("kind", "name", "uid"):
             if not owner.get(name):
                 words = "Required value: must not be empty"
                 causes.append(FieldCause(f"{path}.{name}", "FieldValueRequired", words))
+        if (version, owner.get("kind")) == ("v1", "Event"):
+            causes.append(invalid_value(path, owner, "/v1, Kind=Event is disallowed from being an owner"))
         if owner.get("controller") is True:
             name = f"{owner.get('kind', '')}/{owner.get('name', '')}"
             if controller:
@@ -269,13 +298,18 @@ def _owner_problems(metadata: Mapping[str, Any], *, embedded: bool) -> list[Fiel
     return causes
 
 
-def _finalizer_problems(metadata: Mapping[str, Any], *, core: bool) -> list[FieldCause]:
+def is_standard_finalizer(name: str) -> bool:
+    """Whether a finalizer has a prefix, or is one of Kubernetes."""
+    return "/" in name or name in _STANDARD_FINALIZERS
+
+
+def _finalizer_problems(metadata: Mapping[str, Any], *, standard: bool) -> list[FieldCause]:
     causes = []
     finalizers = metadata.get("finalizers", ())
     for number, finalizer in enumerate(finalizers):
         if problem := qualified_problem(finalizer):
             causes.append(invalid_value("metadata.finalizers", finalizer, problem))
-        elif core and "/" not in finalizer and finalizer not in _STANDARD_FINALIZERS:
+        if standard and not is_standard_finalizer(finalizer):
             words = "name is neither a standard finalizer name nor is it fully qualified"
             causes.append(invalid_value(f"metadata.finalizers[{number}]", finalizer, words))
     if "orphan" in finalizers and "foregroundDeletion" in finalizers:
@@ -288,7 +322,7 @@ def finalizer_warnings(new: Mapping[str, Any], old: Mapping[str, Any]) -> list[s
     """Warnings about added finalizers of custom resources without a domain."""
     found = []
     for name in sorted(set(new.get("finalizers", ())) - set(old.get("finalizers", ()))):
-        if "/" not in name and name not in _STANDARD_FINALIZERS:
+        if not is_standard_finalizer(name):
             path = " including a path (/)" if "." in name else ""
             found.append(
                 f"metadata.finalizers: {format_value(name)}: prefer a domain-qualified finalizer name{path} to avoid "

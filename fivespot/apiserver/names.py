@@ -13,6 +13,7 @@ __all__ = [
     "label1035_problem",
     "label_problem",
     "no_name",
+    "port_problem",
     "qualified_problem",
     "subdomain_problem",
     "value_problem",
@@ -103,6 +104,16 @@ def value_problem(text: str) -> str:
     if len(text) > 63:
         return "must be no more than 63 bytes"
     return "" if _VALUE.fullmatch(text) else _VALUE_WORDS
+
+
+def port_problem(port: int | str) -> str:
+    """Validate the number or the name of a port; "" when valid."""
+    if isinstance(port, int):
+        return "" if 1 <= port <= 65_535 else "must be between 1 and 65535, inclusive"
+    if len(port) > 15:
+        return "must be no more than 15 characters"
+    valid = re.fullmatch("(?=.*[a-z])[a-z0-9]+(?:-[a-z0-9]+)*", port)
+    return "" if valid else "must consist of lower case letters, digits and single hyphens, with at least one letter"
 
 
 def no_name(name: str) -> str:

@@ -61,6 +61,9 @@ class DeleteOptions:
     uid: str | None
     version: str | None
     propagation: str
+    """Empty when none is asked for."""
+    cascades: bool = False
+    """The deprecated ``orphanDependents`` is false, which asks for 202 while the object remains."""
 
 
 def boolean(text: str) -> bool:
@@ -173,7 +176,7 @@ def write_options(request: ApiRequest, kind: str, *, apply: bool = False) -> Wri
     :raises StatusError: 422.
     """
     causes = []
-    dry_runs = [value for name, value in request.query if name == "dryRun" and value]
+    dry_runs = [value for name, value in request.query if name == "dryRun"]
     causes += _dry_run_problem(dry_runs)
     manager = request.parameter("fieldManager")
     force = request.parameter("force")
@@ -239,14 +242,15 @@ def delete_options(request: ApiRequest, body: dict[str, Any]) -> DeleteOptions:
         version = body.get("apiVersion", "meta.k8s.io/v1")
         where = 'in scheme "pkg/runtime/scheme.go:111"'
         raise bad_request(f'no kind "{body["kind"]}" is registered for version "{version}" {where}')
-    if body:
+    if body or request.body:
         _check_option_types(body)
         conditions = body.get("preconditions") or {}
         dry_runs, policy = body.get("dryRun") or [], body.get("propagationPolicy")
         orphan = body.get("orphanDependents")
     else:
-        conditions = {}
-        dry_runs = [value for name, value in request.query if name == "dryRun" and value]
+        number(request.parameter("gracePeriodSeconds"))
+        conditions = {name: request.parameter(name) for name in ("uid", "resourceVersion") if _given(request, name)}
+        dry_runs = [value for name, value in request.query if name == "dryRun"]
         policy = request.parameter("propagationPolicy") or None
         orphan = boolean(request.parameter("orphanDependents")) if request.parameter("orphanDependents") else None
     causes = _dry_run_problem(dry_runs)
@@ -262,5 +266,5 @@ def delete_options(request: ApiRequest, body: dict[str, Any]) -> DeleteOptions:
     if orphan is not None:
         policy = "Orphan" if orphan else "Background"
     return DeleteOptions(
-        bool(dry_runs), conditions.get("uid"), conditions.get("resourceVersion"), policy or "Background"
+        bool(dry_runs), conditions.get("uid"), conditions.get("resourceVersion"), policy or "", orphan is False
     )

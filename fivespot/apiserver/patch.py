@@ -1,8 +1,7 @@
-"""JSON patches, merge patches, strategic merge patches without rarely used directives."""
+"""Patches by their media type, and merge patches."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import Any, Final
 
 from .body import Document, decode_patch, media_type
@@ -10,7 +9,8 @@ from .cluster import Object
 from .json_codec import OPERATION_FIELDS, encode_json, go_numbers, operation_complaints
 from .json_patch import JsonPatchError, apply_operations
 from .schema import Node
-from .status import FieldCause, StatusError, bad_request, invalid, not_implemented, unsupported_media
+from .status import FieldCause, StatusError, bad_request, invalid, unsupported_media
+from .strategic_merge import strategic
 
 __all__ = ["APPLY", "JSON_PATCH", "MERGE", "STRATEGIC", "apply_patch", "patch_kind"]
 
@@ -19,8 +19,6 @@ MERGE: Final = "application/merge-patch+json"
 STRATEGIC: Final = "application/strategic-merge-patch+json"
 APPLY: Final = "application/apply-patch+yaml"
 _OPERATIONS_LIMIT: Final = 10_000
-_Identity = tuple[str, ...]
-"""The key of a list item."""
 _GO_NAMES: Final = {list: "array", str: "string", int: "number", float: "number", bool: "bool", dict: "object"}
 
 
@@ -48,7 +46,7 @@ def apply_patch(current: Object, body: bytes, media: str, node: Node, *, find_du
 
     :param node: of whole objects, for strategic merge patches.
     :param find_duplicates: report duplicate fields, and unknown ones of the operations of a JSON patch.
-    :raises StatusError: 400, 413, 422, 501.
+    :raises StatusError: 400, 413, 422, 500.
     """
     try:
         document = decode_patch(body, media, find_duplicates=find_duplicates and media != JSON_PATCH)
@@ -149,86 +147,3 @@ def _drop_null_members(items: list[Any]) -> None:
             for name in [name for name, member in value.items() if member is None]:
                 del value[name]
             left += value.values()
-
-
-def strategic(current: Any, patch: Any, node: Node | None) -> Any:
-    """Apply a strategic merge patch.
-
-    :raises StatusError: 501 for a directive that is not implemented.
-    """
-    if not isinstance(patch, dict):
-        return patch
-    merged = dict(current) if isinstance(current, dict) else {}
-    if patch.get("$patch") == "replace":
-        return {name: value for name, value in patch.items() if name != "$patch"}
-    if patch.get("$patch") == "delete":
-        return {}
-    deletions, orders = _directed(patch, "$deleteFromPrimitiveList/"), _directed(patch, "$setElementOrder/")
-    for name, value in patch.items():
-        if name.startswith("$"):
-            if not name.startswith(("$setElementOrder/", "$deleteFromPrimitiveList/")) and name != "$retainKeys":
-                raise not_implemented(f"the strategic merge patch directive {name}")
-            continue
-        inner = node.child(name) if node is not None else None
-        if value is None:
-            merged.pop(name, None)
-        elif isinstance(value, list):
-            merged[name] = _strategic_list(merged.get(name), value, orders.get(name, value), inner)
-        else:
-            merged[name] = strategic(merged.get(name), value, inner)
-    for name, order in orders.items():
-        if name not in patch and isinstance(merged.get(name), list):
-            merged[name] = _strategic_list(merged[name], [], order, node.child(name) if node is not None else None)
-    for name, gone in deletions.items():
-        if isinstance(merged.get(name), list):
-            merged[name] = [item for item in merged[name] if item not in gone]
-    if isinstance(patch.get("$retainKeys"), list):
-        merged = {name: value for name, value in merged.items() if name in patch["$retainKeys"]}
-    return merged
-
-
-def _directed(patch: dict[str, Any], directive: str) -> dict[str, list[Any]]:
-    """The lists of a directive by the field that it applies to."""
-    found = {name.removeprefix(directive): value for name, value in patch.items() if name.startswith(directive)}
-    for name, value in found.items():
-        if not isinstance(value, list):
-            raise bad_request(f"error decoding patch: {directive}{name} is no list")
-    return found
-
-
-def _strategic_list(current: Any, patch: list[Any], order: list[Any], node: Node | None) -> list[Any]:
-    """Merge the items of a patch into a list.
-
-    :param order: order of the named items: ``$setElementOrder``, or the patch itself.
-    """
-    if node is None or not isinstance(current, list) or node.list_type not in {"map", "set"}:
-        return patch
-    keys = node.list_keys
-
-    def identity(item: Any) -> _Identity:
-        return tuple(str(item.get(key)) for key in keys) if keys and isinstance(item, dict) else (str(item),)
-
-    merged = {identity(item): item for item in current}
-    for item in patch:
-        key = identity(item)
-        if isinstance(item, dict) and item.get("$patch") == "delete":
-            merged.pop(key, None)
-        elif node.list_type == "set":
-            merged.setdefault(key, item)
-        else:
-            merged[key] = strategic(merged.get(key), item, node.items)
-    return [merged[key] for key in _in_order(list(merged), map(identity, order), list(map(identity, current)))]
-
-
-def _in_order(found: list[_Identity], wanted: Iterable[_Identity], before: list[_Identity]) -> list[_Identity]:
-    """The items in the order of the patch, with others before the next named item that followed them.
-
-    New items come before items that the patch does not name, as in kube-apiserver.
-    """
-    named = [key for key in dict.fromkeys(wanted) if key in found]
-    rest = [key for key in found if key not in named]
-    result: list[_Identity] = []
-    while named and rest:
-        earlier = named[0] in before and before.index(rest[0]) < before.index(named[0])
-        result.append(rest.pop(0) if earlier else named.pop(0))
-    return result + named + rest

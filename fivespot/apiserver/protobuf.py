@@ -15,6 +15,7 @@ from typing import Any, Final
 import msgspec
 
 from .clock import micro_time, timestamp
+from .go_types import ZERO, fields_of
 from .roles import RBAC_GROUP
 
 __all__ = ["MEDIA_TYPE", "ProtobufError", "decode_protobuf"]
@@ -112,6 +113,7 @@ def _choice(raw: Any) -> int | str:
 _READERS: Final[Mapping[str, Reader]] = {
     "text": _text,
     "int": _integer,
+    "long": _integer,
     "flag": _flag,
     "bytes": _bytes,
     "texts": _texts,
@@ -121,7 +123,6 @@ _READERS: Final[Mapping[str, Reader]] = {
     "choice": _choice,
     "quantity": lambda raw: _text(_numbers(raw).get(1, b"")),
 }
-_ZERO: Final[Mapping[str, Any]] = {"text": "", "int": 0, "flag": False}
 _KINDS: Final[Mapping[tuple[str, str], str]] = {
     ("events.k8s.io/v1", "Event"): "EventsEvent",
     **{("v1", kind): kind for kind in ("Namespace", "ConfigMap", "Secret", "ServiceAccount", "Node", "Pod", "Service")},
@@ -138,31 +139,17 @@ _KINDS: Final[Mapping[tuple[str, str], str]] = {
 
 
 @cache
-def _messages() -> dict[str, list[str]]:
-    """The words of each message, from the table that only bodies in protobuf need."""
-    from .protobuf_fields import MESSAGES  # noqa: PLC0415 - not needed by clients that write JSON
-
-    found: dict[str, list[str]] = {}
-    words: list[str] = []
-    for word in MESSAGES.split():
-        if ":" in word:
-            words.append(word)
-        else:
-            words = found[word] = []
-    return found
-
-
-@cache
 def _fields(name: str) -> Message:
     """The fields of a message by number."""
-    fields = {}
-    for word in _messages()[name]:
-        number, shown, type_ = word.split(":")
-        mark, type_ = (type_[0], type_[1:]) if type_[0] in "*!+%" else ("", type_)
-        fields[int(number)] = _Field(
-            shown, _READERS.get(type_) or _message(type_), mark, _ZERO.get(type_) if mark == "!" else None
+    return {
+        each.number: _Field(
+            each.name,
+            _READERS.get(each.type) or _message(each.type),
+            each.mark,
+            ZERO.get(each.type) if each.mark == "!" else None,
         )
-    return fields
+        for each in fields_of(name)
+    }
 
 
 def decode_protobuf(body: bytes) -> dict[str, Any]:

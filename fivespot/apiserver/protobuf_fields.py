@@ -1,4 +1,4 @@
-"""The messages of Kubernetes' protobuf encoding, for the kinds that are served.
+"""The Go types of the built-in kinds, which are also the messages of Kubernetes' protobuf encoding.
 
 One message a paragraph: its name, then ``NUMBER:NAME:TYPE`` for each field. NAME is the one in JSON, and empty for
 the members of a Go struct that is inlined there. Before the type, ``*`` marks a pointer (a zero value is kept), ``!`` a
@@ -40,8 +40,8 @@ ClientIPConfig 1:timeoutSeconds:*int
 ClusterRole 1:metadata:ObjectMeta 2:rules:+PolicyRule 3:aggregationRule:*AggregationRule
 ClusterRoleBinding 1:metadata:ObjectMeta 2:subjects:+Subject 3:roleRef:RoleRef
 ClusterTrustBundleProjection 1:name:*text 2:signerName:*text 3:labelSelector:*LabelSelector 5:optional:*flag
-  4:path:!text 6:user:*int
-Condition 1:type:!text 2:status:!text 3:observedGeneration:int 4:lastTransitionTime:time 5:reason:!text
+  4:path:!text 6:user:*long
+Condition 1:type:!text 2:status:!text 3:observedGeneration:long 4:lastTransitionTime:time 5:reason:!text
   6:message:!text
 ConfigMap 1:metadata:ObjectMeta 4:immutable:*flag 2:data:%text 3:binaryData:%bytes
 ConfigMapEnvSource 1::LocalObjectReference 2:optional:*flag
@@ -49,7 +49,7 @@ ConfigMapKeySelector 1::LocalObjectReference 2:key:!text 3:optional:*flag
 ConfigMapNodeConfigSource 1:namespace:!text 2:name:!text 3:uid:text 4:resourceVersion:text 5:kubeletConfigKey:!text
 ConfigMapProjection 1::LocalObjectReference 2:items:+KeyToPath 4:optional:*flag
 ConfigMapVolumeSource 1::LocalObjectReference 2:items:+KeyToPath 3:defaultMode:*int 4:optional:*flag
-  5:defaultUser:*int
+  5:defaultUser:*long
 Container 1:name:!text 2:image:text 3:command:+text 4:args:+text 5:workingDir:text 6:ports:+ContainerPort
   19:envFrom:+EnvFromSource 7:env:+EnvVar 8:resources:ResourceRequirements 23:resizePolicy:+ContainerResizePolicy
   24:restartPolicy:*text 25:restartPolicyRules:+ContainerRestartRule 9:volumeMounts:+VolumeMount
@@ -57,7 +57,7 @@ Container 1:name:!text 2:image:text 3:command:+text 4:args:+text 5:workingDir:te
   12:lifecycle:*Lifecycle 13:terminationMessagePath:text 20:terminationMessagePolicy:text 14:imagePullPolicy:text
   15:securityContext:*SecurityContext 16:stdin:flag 17:stdinOnce:flag 18:tty:flag
 ContainerExtendedResourceRequest 1:containerName:!text 2:resourceName:!text 3:requestName:!text
-ContainerImage 1:names:+text 2:sizeBytes:int
+ContainerImage 1:names:+text 2:sizeBytes:long
 ContainerPort 1:name:text 2:hostPort:int 3:containerPort:!int 4:protocol:text 5:hostIP:text
 ContainerResizePolicy 1:resourceName:!text 2:restartPolicy:!text
 ContainerRestartRule 1:action:text 2:exitCodes:*ContainerRestartRuleOnExitCodes
@@ -74,21 +74,21 @@ ContainerStatus 1:name:!text 2:state:ContainerState 3:lastState:ContainerState 4
   14:allocatedResourcesStatus:+ResourceStatus 15:stopSignal:*text
 ContainerUser 1:linux:*LinuxContainerUser
 DaemonEndpoint 1:Port:!int
-DeleteOptions 1:gracePeriodSeconds:*int 2:preconditions:*Preconditions 3:orphanDependents:*flag
+DeleteOptions 1:gracePeriodSeconds:*long 2:preconditions:*Preconditions 3:orphanDependents:*flag
   4:propagationPolicy:*text 5:dryRun:+text 6:ignoreStoreReadErrorWithClusterBreakingPotential:*flag
 Deployment 1:metadata:ObjectMeta 2:spec:DeploymentSpec 3:status:DeploymentStatus
 DeploymentCondition 1:type:!text 2:status:!text 6:lastUpdateTime:time 7:lastTransitionTime:time 4:reason:text
   5:message:text
 DeploymentSpec 1:replicas:*int 2:selector:*LabelSelector 3:template:PodTemplateSpec 4:strategy:DeploymentStrategy
   5:minReadySeconds:int 6:revisionHistoryLimit:*int 7:paused:flag 9:progressDeadlineSeconds:*int
-DeploymentStatus 1:observedGeneration:int 2:replicas:int 3:updatedReplicas:int 7:readyReplicas:int
+DeploymentStatus 1:observedGeneration:long 2:replicas:int 3:updatedReplicas:int 7:readyReplicas:int
   4:availableReplicas:int 5:unavailableReplicas:int 9:terminatingReplicas:*int 6:conditions:+DeploymentCondition
   8:collisionCount:*int
 DeploymentStrategy 1:type:text 2:rollingUpdate:*RollingUpdateDeployment
 DownwardAPIProjection 1:items:+DownwardAPIVolumeFile
 DownwardAPIVolumeFile 1:path:!text 2:fieldRef:*ObjectFieldSelector 3:resourceFieldRef:*ResourceFieldSelector
-  4:mode:*int 5:user:*int
-DownwardAPIVolumeSource 1:items:+DownwardAPIVolumeFile 2:defaultMode:*int 3:defaultUser:*int
+  4:mode:*int 5:user:*long
+DownwardAPIVolumeSource 1:items:+DownwardAPIVolumeFile 2:defaultMode:*int 3:defaultUser:*long
 EmptyDirVolumeSource 1:medium:text 2:sizeLimit:*quantity 3:mode:*int
 EnvFromSource 1:prefix:text 2:configMapRef:*ConfigMapEnvSource 3:secretRef:*SecretEnvSource
 EnvVar 1:name:!text 2:value:text 3:valueFrom:*EnvVarSource
@@ -133,7 +133,7 @@ ISCSIVolumeSource 1:targetPortal:!text 2:iqn:!text 3:lun:!int 4:iscsiInterface:t
   12:initiatorName:*text
 ImageVolumeSource 1:reference:text 2:pullPolicy:text
 ImageVolumeStatus 1:imageRef:text
-KeyToPath 1:key:!text 2:path:!text 3:mode:*int 4:user:*int
+KeyToPath 1:key:!text 2:path:!text 3:mode:*int 4:user:*long
 LabelSelector 1:matchLabels:%text 2:matchExpressions:+LabelSelectorRequirement
 LabelSelectorRequirement 1:key:!text 2:operator:!text 3:values:+text
 Lease 1:metadata:ObjectMeta 2:spec:LeaseSpec
@@ -141,7 +141,7 @@ LeaseSpec 1:holderIdentity:*text 2:leaseDurationSeconds:*int 3:acquireTime:*micr
   5:leaseTransitions:*int 6:strategy:*text 7:preferredHolder:*text
 Lifecycle 1:postStart:*LifecycleHandler 2:preStop:*LifecycleHandler 3:stopSignal:*text
 LifecycleHandler 1:exec:*ExecAction 2:httpGet:*HTTPGetAction 3:tcpSocket:*TCPSocketAction 4:sleep:*SleepAction
-LinuxContainerUser 1:uid:!int 2:gid:!int 3:supplementalGroups:+int
+LinuxContainerUser 1:uid:!long 2:gid:!long 3:supplementalGroups:+long
 LoadBalancerIngress 1:ip:text 2:hostname:text 3:ipMode:*text 4:ports:+PortStatus
 LoadBalancerStatus 1:ingress:+LoadBalancerIngress
 LocalObjectReference 1:name:text
@@ -179,13 +179,13 @@ NodeStatus 1:capacity:%quantity 2:allocatable:%quantity 3:phase:text 4:condition
   5:addresses:+NodeAddress 6:daemonEndpoints:NodeDaemonEndpoints 7:nodeInfo:NodeSystemInfo 8:images:+ContainerImage
   9:volumesInUse:+text 10:volumesAttached:+AttachedVolume 11:config:*NodeConfigStatus
   12:runtimeHandlers:+NodeRuntimeHandler 13:features:*NodeFeatures 14:declaredFeatures:+text
-NodeSwapStatus 1:capacity:*int
+NodeSwapStatus 1:capacity:*long
 NodeSystemInfo 1:machineID:!text 2:systemUUID:!text 3:bootID:!text 4:kernelVersion:!text 5:osImage:!text
   6:containerRuntimeVersion:!text 7:kubeletVersion:!text 8:kubeProxyVersion:!text 9:operatingSystem:!text
   10:architecture:!text 11:swap:*NodeSwapStatus 12:runningInUserNamespace:*flag
 ObjectFieldSelector 1:apiVersion:text 2:fieldPath:!text
 ObjectMeta 1:name:text 2:generateName:text 3:namespace:text 4:selfLink:text 5:uid:text 6:resourceVersion:text
-  7:generation:int 8:creationTimestamp:time 9:deletionTimestamp:*time 10:deletionGracePeriodSeconds:*int
+  7:generation:long 8:creationTimestamp:time 9:deletionTimestamp:*time 10:deletionGracePeriodSeconds:*long
   11:labels:%text 12:annotations:%text 13:ownerReferences:+OwnerReference 14:finalizers:+text
   17:managedFields:+ManagedFieldsEntry
 ObjectReference 1:kind:text 2:namespace:text 3:name:text 4:uid:text 5:apiVersion:text 6:resourceVersion:text
@@ -205,15 +205,15 @@ PodAffinityTerm 1:labelSelector:*LabelSelector 2:namespaces:+text 3:topologyKey:
 PodAntiAffinity 1:requiredDuringSchedulingIgnoredDuringExecution:+PodAffinityTerm
   2:preferredDuringSchedulingIgnoredDuringExecution:+WeightedPodAffinityTerm
 PodCertificateProjection 1:signerName:text 2:keyType:text 3:maxExpirationSeconds:*int 4:credentialBundlePath:text
-  5:keyPath:text 6:certificateChainPath:text 7:userAnnotations:%text 8:user:*int
-PodCondition 1:type:!text 7:observedGeneration:int 2:status:!text 3:lastProbeTime:time 4:lastTransitionTime:time
+  5:keyPath:text 6:certificateChainPath:text 7:userAnnotations:%text 8:user:*long
+PodCondition 1:type:!text 7:observedGeneration:long 2:status:!text 3:lastProbeTime:time 4:lastTransitionTime:time
   5:reason:text 6:message:text
 PodDNSConfig 1:nameservers:+text 2:searches:+text 3:options:+PodDNSConfigOption
 PodDNSConfigOption 1:name:text 2:value:*text
 PodDisruptionBudget 1:metadata:ObjectMeta 2:spec:PodDisruptionBudgetSpec 3:status:PodDisruptionBudgetStatus
 PodDisruptionBudgetSpec 1:minAvailable:*choice 2:selector:*LabelSelector 3:maxUnavailable:*choice
   4:unhealthyPodEvictionPolicy:*text
-PodDisruptionBudgetStatus 1:observedGeneration:int 2:disruptedPods:%time 3:disruptionsAllowed:!int
+PodDisruptionBudgetStatus 1:observedGeneration:long 2:disruptedPods:%time 3:disruptionsAllowed:!int
   4:currentHealthy:!int 5:desiredHealthy:!int 6:expectedPods:!int 7:conditions:+Condition
 PodExtendedResourceClaimStatus 1:requestMappings:+ContainerExtendedResourceRequest 2:resourceClaimName:!text
 PodIP 1:ip:!text
@@ -223,13 +223,13 @@ PodResourceClaim 1:name:!text 3:resourceClaimName:*text 4:resourceClaimTemplateN
 PodResourceClaimStatus 1:name:!text 2:resourceClaimName:*text
 PodSchedulingGate 1:name:!text
 PodSchedulingGroup 1:podGroupName:*text
-PodSecurityContext 1:seLinuxOptions:*SELinuxOptions 8:windowsOptions:*WindowsSecurityContextOptions 2:runAsUser:*int
-  6:runAsGroup:*int 3:runAsNonRoot:*flag 4:supplementalGroups:+int 12:supplementalGroupsPolicy:*text 5:fsGroup:*int
+PodSecurityContext 1:seLinuxOptions:*SELinuxOptions 8:windowsOptions:*WindowsSecurityContextOptions 2:runAsUser:*long
+  6:runAsGroup:*long 3:runAsNonRoot:*flag 4:supplementalGroups:+long 12:supplementalGroupsPolicy:*text 5:fsGroup:*long
   7:sysctls:+Sysctl 9:fsGroupChangePolicy:*text 10:seccompProfile:*SeccompProfile 11:appArmorProfile:*AppArmorProfile
   13:seLinuxChangePolicy:*text
 PodSpec 1:volumes:+Volume 20:initContainers:+Container 2:containers:+Container
-  34:ephemeralContainers:+EphemeralContainer 3:restartPolicy:text 4:terminationGracePeriodSeconds:*int
-  5:activeDeadlineSeconds:*int 6:dnsPolicy:text 7:nodeSelector:%text 8:serviceAccountName:text 9:serviceAccount:text
+  34:ephemeralContainers:+EphemeralContainer 3:restartPolicy:text 4:terminationGracePeriodSeconds:*long
+  5:activeDeadlineSeconds:*long 6:dnsPolicy:text 7:nodeSelector:%text 8:serviceAccountName:text 9:serviceAccount:text
   21:automountServiceAccountToken:*flag 10:nodeName:text 11:hostNetwork:flag 12:hostPID:flag 13:hostIPC:flag
   27:shareProcessNamespace:*flag 14:securityContext:*PodSecurityContext 15:imagePullSecrets:+LocalObjectReference
   16:hostname:text 17:subdomain:text 18:affinity:*Affinity 19:schedulerName:text 22:tolerations:+Toleration
@@ -239,7 +239,7 @@ PodSpec 1:volumes:+Volume 20:initContainers:+Container 2:containers:+Container
   37:hostUsers:*flag 38:schedulingGates:+PodSchedulingGate 39:resourceClaims:+PodResourceClaim
   40:resources:*ResourceRequirements 41:hostnameOverride:*text 43:schedulingGroup:*PodSchedulingGroup
   44:evictionResponders:+EvictionResponder
-PodStatus 17:observedGeneration:int 1:phase:text 2:conditions:+PodCondition 3:message:text 4:reason:text
+PodStatus 17:observedGeneration:long 1:phase:text 2:conditions:+PodCondition 3:message:text 4:reason:text
   11:nominatedNodeName:text 5:hostIP:text 16:hostIPs:+HostIP 6:podIP:text 12:podIPs:+PodIP 7:startTime:*time
   10:initContainerStatuses:+ContainerStatus 8:containerStatuses:+ContainerStatus 9:qosClass:text
   13:ephemeralContainerStatuses:+ContainerStatus 14:resize:text 15:resourceClaimStatuses:+PodResourceClaimStatus
@@ -254,9 +254,9 @@ PortworxVolumeSource 1:volumeID:!text 2:fsType:text 3:readOnly:flag
 Preconditions 1:uid:*text 2:resourceVersion:*text
 PreferredSchedulingTerm 1:weight:!int 2:preference:NodeSelectorTerm
 Probe 1::ProbeHandler 2:initialDelaySeconds:int 3:timeoutSeconds:int 4:periodSeconds:int 5:successThreshold:int
-  6:failureThreshold:int 7:terminationGracePeriodSeconds:*int
+  6:failureThreshold:int 7:terminationGracePeriodSeconds:*long
 ProbeHandler 1:exec:*ExecAction 2:httpGet:*HTTPGetAction 3:tcpSocket:*TCPSocketAction 4:grpc:*GRPCAction
-ProjectedVolumeSource 1:sources:+VolumeProjection 2:defaultMode:*int 3:defaultUser:*int
+ProjectedVolumeSource 1:sources:+VolumeProjection 2:defaultMode:*int 3:defaultUser:*long
 QuobyteVolumeSource 1:registry:!text 2:volume:!text 3:readOnly:flag 4:user:text 5:group:text 6:tenant:text
 RBDVolumeSource 1:monitors:+text 2:image:!text 3:fsType:text 4:pool:text 5:user:text 6:keyring:text
   7:secretRef:*LocalObjectReference 8:readOnly:flag
@@ -264,7 +264,7 @@ ReplicaSet 1:metadata:ObjectMeta 2:spec:ReplicaSetSpec 3:status:ReplicaSetStatus
 ReplicaSetCondition 1:type:!text 2:status:!text 3:lastTransitionTime:time 4:reason:text 5:message:text
 ReplicaSetSpec 1:replicas:*int 4:minReadySeconds:int 2:selector:*LabelSelector 3:template:PodTemplateSpec
 ReplicaSetStatus 1:replicas:!int 2:fullyLabeledReplicas:int 4:readyReplicas:int 5:availableReplicas:int
-  7:terminatingReplicas:*int 3:observedGeneration:int 6:conditions:+ReplicaSetCondition
+  7:terminatingReplicas:*int 3:observedGeneration:long 6:conditions:+ReplicaSetCondition
 ResourceClaim 1:name:!text 2:request:text
 ResourceFieldSelector 1:containerName:text 2:resource:!text 3:divisor:quantity
 ResourceHealth 1:resourceID:!text 2:health:text 6:message:*text
@@ -286,15 +286,15 @@ Secret 1:metadata:ObjectMeta 5:immutable:*flag 2:data:%bytes 4:stringData:%text 
 SecretEnvSource 1::LocalObjectReference 2:optional:*flag
 SecretKeySelector 1::LocalObjectReference 2:key:!text 3:optional:*flag
 SecretProjection 1::LocalObjectReference 2:items:+KeyToPath 4:optional:*flag
-SecretVolumeSource 1:secretName:text 2:items:+KeyToPath 3:defaultMode:*int 4:optional:*flag 5:defaultUser:*int
+SecretVolumeSource 1:secretName:text 2:items:+KeyToPath 3:defaultMode:*int 4:optional:*flag 5:defaultUser:*long
 SecurityContext 1:capabilities:*Capabilities 2:privileged:*flag 3:seLinuxOptions:*SELinuxOptions
-  10:windowsOptions:*WindowsSecurityContextOptions 4:runAsUser:*int 8:runAsGroup:*int 5:runAsNonRoot:*flag
+  10:windowsOptions:*WindowsSecurityContextOptions 4:runAsUser:*long 8:runAsGroup:*long 5:runAsNonRoot:*flag
   6:readOnlyRootFilesystem:*flag 7:allowPrivilegeEscalation:*flag 9:procMount:*text 11:seccompProfile:*SeccompProfile
   12:appArmorProfile:*AppArmorProfile
 Service 1:metadata:ObjectMeta 2:spec:ServiceSpec 3:status:ServiceStatus
 ServiceAccount 1:metadata:ObjectMeta 2:secrets:+ObjectReference 3:imagePullSecrets:+LocalObjectReference
   4:automountServiceAccountToken:*flag
-ServiceAccountTokenProjection 1:audience:text 2:expirationSeconds:*int 3:path:!text 4:user:*int
+ServiceAccountTokenProjection 1:audience:text 2:expirationSeconds:*long 3:path:!text 4:user:*long
 ServicePort 1:name:text 2:protocol:text 6:appProtocol:*text 3:port:!int 4:targetPort:choice 5:nodePort:int
 ServiceSpec 1:ports:+ServicePort 2:selector:%text 3:clusterIP:text 18:clusterIPs:+text 4:type:text 5:externalIPs:+text
   7:sessionAffinity:text 8:loadBalancerIP:text 9:loadBalancerSourceRanges:+text 10:externalName:text
@@ -304,7 +304,7 @@ ServiceSpec 1:ports:+ServicePort 2:selector:%text 3:clusterIP:text 18:clusterIPs
   23:trafficDistribution:*text
 ServiceStatus 1:loadBalancer:LoadBalancerStatus 2:conditions:+Condition
 SessionAffinityConfig 1:clientIP:*ClientIPConfig
-SleepAction 1:seconds:!int
+SleepAction 1:seconds:!long
 StatefulSet 1:metadata:ObjectMeta 2:spec:StatefulSetSpec 3:status:StatefulSetStatus
 StatefulSetCondition 1:type:!text 2:status:!text 3:lastTransitionTime:time 4:reason:text 5:message:text
 StatefulSetOrdinals 1:start:!int
@@ -314,7 +314,7 @@ StatefulSetSpec 1:replicas:*int 2:selector:*LabelSelector 3:template:PodTemplate
   7:updateStrategy:StatefulSetUpdateStrategy 8:revisionHistoryLimit:*int 9:minReadySeconds:int
   10:persistentVolumeClaimRetentionPolicy:*StatefulSetPersistentVolumeClaimRetentionPolicy
   11:ordinals:*StatefulSetOrdinals
-StatefulSetStatus 1:observedGeneration:int 2:replicas:!int 3:readyReplicas:int 4:currentReplicas:int
+StatefulSetStatus 1:observedGeneration:long 2:replicas:!int 3:readyReplicas:int 4:currentReplicas:int
   5:updatedReplicas:int 6:currentRevision:text 7:updateRevision:text 9:collisionCount:*int
   10:conditions:+StatefulSetCondition 11:availableReplicas:!int
 StatefulSetUpdateStrategy 1:type:text 2:rollingUpdate:*RollingUpdateStatefulSetStrategy
@@ -325,10 +325,10 @@ Sysctl 1:name:!text 2:value:!text
 TCPSocketAction 1:port:choice 2:host:text
 Taint 1:key:!text 2:value:text 3:effect:!text 4:timeAdded:*time
 TokenRequest 1:metadata:ObjectMeta 2:spec:TokenRequestSpec 3:status:TokenRequestStatus
-TokenRequestSpec 1:audiences:+text 4:expirationSeconds:*int 3:boundObjectRef:*BoundObjectReference
+TokenRequestSpec 1:audiences:+text 4:expirationSeconds:*long 3:boundObjectRef:*BoundObjectReference
   5:attestations:%texts
 TokenRequestStatus 1:token:!text 2:expirationTimestamp:time
-Toleration 1:key:text 2:operator:text 3:value:text 4:effect:text 5:tolerationSeconds:*int
+Toleration 1:key:text 2:operator:text 3:value:text 4:effect:text 5:tolerationSeconds:*long
 TopologySpreadConstraint 1:maxSkew:!int 2:topologyKey:!text 3:whenUnsatisfiable:!text 4:labelSelector:*LabelSelector
   5:minDomains:*int 6:nodeAffinityPolicy:*text 7:nodeTaintsPolicy:*text 8:matchLabelKeys:+text
 TypedLocalObjectReference 1:apiGroup:*text 2:kind:!text 3:name:!text

@@ -18,13 +18,13 @@ from .messages import ApiRequest, ApiResponse, json_response
 from .negotiation import Form, form_of
 from .options import ListOptions, parse_version
 from .selectors import ObjectSelector, parse_fields, parse_labels
-from .status import StatusError, bad_request, expired, version_too_large
+from .status import StatusError, bad_request, expired, internal, version_too_large
 from .store import Entry
 from .views import ObjectView
 
 T = TypeVar("T")
 
-__all__ = ["get_object", "list_objects", "selector_of", "view_of"]
+__all__ = ["get_object", "list_body", "list_objects", "list_page", "selector_of", "view_of"]
 
 _SLICE: Final = 500
 """Entries between two turns of the event loop when each is only copied."""
@@ -71,9 +71,13 @@ def get_object(
 ) -> ApiResponse:
     """The answer to a GET of one object.
 
-    :raises StatusError: 400, 404, 406, 504.
+    :raises StatusError: 400, 404, 406, 500, 504.
     """
-    asked = _version(request.parameter("resourceVersion"))
+    text = request.parameter("resourceVersion")
+    try:
+        asked = parse_version(text)
+    except ValueError as error:
+        raise internal(f'resourceVersion: Invalid value: "{text}": {error}') from None
     if asked > cluster.store.version:
         raise version_too_large(asked, cluster.store.version)
     entry = cluster.get(kind, namespace, name)
@@ -87,16 +91,15 @@ def _version(text: str) -> int:
         raise bad_request(f'invalid resource version: resourceVersion: Invalid value: "{text}": {error}') from None
 
 
-async def list_objects(
-    cluster: Cluster, request: ApiRequest, kind: ServedKind, served: Served, namespace: str, options: ListOptions
-) -> ApiResponse:
-    """The answer to a GET of a collection.
+async def list_page(
+    cluster: Cluster, kind: ServedKind, namespace: str, options: ListOptions
+) -> tuple[list[Entry], dict[str, Any]]:
+    """The selected entries of one page, and the metadata of its list.
 
-    :raises StatusError: 400, 406, 410, 422, 504.
+    :raises StatusError: 400, 410, 504.
     """
     selector = selector_of(kind, options)
     version, start, entries = _snapshot(cluster, kind, namespace, options)
-    view = view_of(cluster, request, kind, served, single=False)
     first = bisect_left(entries, start, key=lambda entry: entry.key) if start else 0
     # As from kube-apiserver's watch cache, which has no pages.
     limit = 0 if options.version == "0" and not options.token else options.limit
@@ -108,20 +111,33 @@ async def list_objects(
         metadata["continue"] = _token(version, entries[following - 1].key, namespace)
         if selector.empty:
             metadata["remainingItemCount"] = len(entries) - following
+    return picked, metadata
+
+
+async def list_objects(
+    cluster: Cluster, request: ApiRequest, kind: ServedKind, served: Served, namespace: str, options: ListOptions
+) -> ApiResponse:
+    """The answer to a GET of a collection.
+
+    :raises StatusError: 400, 406, 410, 422, 504.
+    """
+    picked, metadata = await list_page(cluster, kind, namespace, options)
+    view = view_of(cluster, request, kind, served, single=False)
     if view.form is Form.TABLE:
         table = view.table([], columns=True, metadata=metadata)
         del table["rows"]
         rows = await _sliced(picked, lambda entry: encode_json(view.row(entry)), _ROWS)
         head = encode_json(table)
         return json_response(200, b"".join((head[:-1], b',"rows":[', b",".join(rows), b"]}")))
-    if kind.custom and view.form is Form.WHOLE:
-        # Lists of custom resources always have the member.
-        metadata.setdefault("continue", "")
     items = await _sliced(picked, view.item)
-    return json_response(200, _list_body(kind, served, view.form, metadata, items))
+    return json_response(200, list_body(kind, served, view.form, metadata, items))
 
 
-def _list_body(kind: ServedKind, served: Served, form: Form, metadata: dict[str, Any], items: Sequence[bytes]) -> bytes:
+def list_body(kind: ServedKind, served: Served, form: Form, metadata: dict[str, Any], items: Sequence[bytes]) -> bytes:
+    """A list of encoded items."""
+    if kind.custom and form is Form.WHOLE:
+        # Lists of custom resources always have the member.
+        metadata = {"continue": "", **metadata}
     if form is Form.METADATA:
         type_ = {"kind": "PartialObjectMetadataList", "apiVersion": "meta.k8s.io/v1"}
         if not items:
@@ -151,7 +167,8 @@ def _snapshot(cluster: Cluster, kind: ServedKind, namespace: str, options: ListO
     asked = _version(options.version)
     if asked > current:
         raise version_too_large(asked, current)
-    if options.match == "Exact":
+    # A version with a limit and without a match means Exact.
+    if options.match == "Exact" or (asked and options.limit and not options.match):
         found = collection.snapshot_at(asked, namespace)
         if found is None:
             raise StatusError(410, "Expired", "The resourceVersion for the provided list is too old.")

@@ -18,9 +18,9 @@ from .managed_fields import Owner, ignored_parts, schemas_of, version_misfit, wi
 from .messages import ApiRequest, ApiResponse, json_response, text_response
 from .metadata import EMPTY
 from .negotiation import Form
-from .options import DeleteOptions, WriteOptions, delete_options, list_options, write_options
+from .options import WriteOptions, delete_options, list_options, write_options
 from .patch import APPLY, STRATEGIC, apply_patch, patch_kind
-from .read import get_object, list_objects, selector_of, view_of
+from .read import get_object, list_body, list_objects, list_page, view_of
 from .routes import RequestTarget, resource_target
 from .schema.validation import format_value
 from .status import (
@@ -36,6 +36,7 @@ from .status import (
 )
 from .subresources import Subresources
 from .typed import misfit
+from .views import ObjectView
 from .watch import watch_objects
 from .write import Writer
 
@@ -78,7 +79,7 @@ class Resources:
 
     def _built_in(self, target: RequestTarget) -> bool:
         kinds = self._cluster.registry.kinds(target.group)
-        return any(not kind.custom and target.version in kind.versions for kind in kinds)
+        return any(not kind.custom for kind in kinds)
 
     @staticmethod
     def _warned(served: Served, response: ApiResponse) -> ApiResponse:
@@ -101,7 +102,7 @@ class Resources:
         if request.method == "POST":
             return self._create(request, kind, served, target)
         if request.method == "DELETE" and kind.strategy.deletes_many:
-            return self._delete_collection(request, kind, served, target)
+            return await self._delete_collection(request, kind, served, target)
         raise method_not_allowed()
 
     def _object(self, request: ApiRequest, kind: ServedKind, served: Served, target: RequestTarget) -> ApiResponse:
@@ -121,7 +122,7 @@ class Resources:
         if name == "finalize" and kind.group == "" and kind.plural == "namespaces":
             if request.method != "PUT":
                 raise method_not_allowed()
-            return self._finalize(request, kind, served, target)
+            return self._replace(request, kind, served, target)
         if name == "scale" and served.scale:
             return self._subresources.scale(request, kind, served, target)
         if name in kind.strategy.actions:
@@ -168,19 +169,6 @@ class Resources:
             [*decoded.warnings, *options.warnings],
             dry_run=options.dry_run,
         )
-
-    def _finalize(self, request: ApiRequest, kind: ServedKind, served: Served, target: RequestTarget) -> ApiResponse:
-        """PUT the finalizers in a namespace's spec, for controllers that empty namespaces."""
-        options = write_options(request, "UpdateOptions")
-        decoded = read_object(request, kind, served, options.validation)
-        entry = self._cluster.get(kind, "", target.name)
-        body = self._cluster.decode(entry, kind, served)
-        body["spec"] = {"finalizers": list(decoded.body.get("spec", {}).get("finalizers") or [])}
-        if entry.deleting and not body["spec"]["finalizers"] and not body["metadata"].get("finalizers"):
-            self._cluster.remove(kind, entry.key)
-        elif not json_equal(body, self._cluster.decode(entry, kind, served)):
-            self._cluster.put(kind, served, body)
-        return self._written(200, request, kind, served, body, [])
 
     def _patch(self, request: ApiRequest, kind: ServedKind, served: Served, target: RequestTarget) -> ApiResponse:
         media = patch_kind(request.header("content-type"), custom=kind.custom)
@@ -242,8 +230,6 @@ class Resources:
         owner = Owner(options.manager, "Apply", kind.api_version(served.name), target.subresource)
         now = self._cluster.now()
         ignored = ignored_parts(kind, served, target.subresource)
-        if not kind.custom and served.status and target.subresource != "status":
-            config.pop("status", None)
 
         def change(old: Object) -> Object:
             if kind.custom and (problem := misfit(content_of(old), served.node)):
@@ -309,30 +295,24 @@ class Resources:
         options = delete_options(request, decode_options(request.body, request.header("content-type")))
         body, gone = self._deleter.delete(kind, served, target.namespace, target.name, options)
         if not gone or kind.strategy.returns_deleted:
-            return json_response(200, encode_json(body))
+            return json_response(202 if options.cascades and not gone else 200, encode_json(body))
         details: dict[str, Any] = {"name": target.name, "kind": kind.plural, "uid": body["metadata"]["uid"]}
         if kind.group:
             details["group"] = kind.group
         status = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "details": details}
         return json_response(200, encode_json(status))
 
-    def _delete_collection(
+    async def _delete_collection(
         self, request: ApiRequest, kind: ServedKind, served: Served, target: RequestTarget
     ) -> ApiResponse:
+        """Delete what a list with the same options has, and answer with that list."""
         options = delete_options(request, decode_options(request.body, request.header("content-type")))
-        selector = selector_of(kind, list_options(request))
-        items = []
-        for entry in self._cluster.collection(kind).snapshot(target.namespace):
-            if selector.matches(entry):
-                uid = entry.uid if options.uid is None else options.uid
-                each = DeleteOptions(options.dry_run, uid, options.version, options.propagation)
-                body, _ = self._deleter.delete(kind, served, entry.namespace, entry.name, each)
-                if not kind.custom:
-                    del body["apiVersion"], body["kind"]
-                items.append(body)
-        type_ = {"kind": kind.lists, "apiVersion": kind.api_version(served.name)}
-        metadata = {"resourceVersion": str(self._cluster.store.version), **({"continue": ""} if kind.custom else {})}
-        return json_response(200, encode_json({**type_, "metadata": metadata, "items": items}))
+        entries, metadata = await list_page(self._cluster, kind, target.namespace, list_options(request))
+        view = ObjectView(self._cluster, kind, served, Form.WHOLE)
+        for entry in entries:
+            if self._cluster.find(kind, entry.namespace, entry.name) is not None:
+                self._deleter.delete(kind, served, entry.namespace, entry.name, options)
+        return json_response(200, list_body(kind, served, Form.WHOLE, metadata, [view.item(each) for each in entries]))
 
 
 @contextmanager

@@ -16,6 +16,7 @@ __all__ = ["EVERYTHING", "ObjectSelector", "parse_fields", "parse_labels"]
 Labels = Mapping[str, str]
 Test = Callable[[Labels], bool]
 
+_INTEGER: Final = re.compile(r"[+-]?[0-9]+")
 _TOKEN: Final = re.compile(r"\s*(==|!=|[=!(),<>]|[^\s=!(),<>]+)")
 
 
@@ -75,6 +76,8 @@ def parse_fields(text: str, known: Sequence[str], *, custom: bool = False) -> tu
                 raise bad_request(f"field label not supported: {name}")
             listed = ", ".join(f'"{each}"' for each in ("metadata.name", "metadata.namespace", *known))
             raise bad_request(f'"{name}" is not a known field selector: only {listed}')
+        if not re.fullmatch(r"(?:[^\\=]|\\[\\,=])*", value):
+            raise bad_request(f"invalid field selector: unescaped character or invalid escape sequence in '{value}'")
         terms.append((name, operator != "!=", re.sub(r"\\([\\,=])", r"\1", value)))
     return tuple(terms)
 
@@ -164,17 +167,15 @@ class _LabelParser:
 
     def _compare(self, key: str, operator: str) -> Test:
         value = self._next()
-        try:
-            bound = int(value)
-        except ValueError:
+        if not _INTEGER.fullmatch(value):
             words = "for 'Gt', 'Lt' operators, the value must be an integer"
-            raise bad_request(f'unable to parse requirement: values[0]: Invalid value: "{value}": {words}') from None
+            raise bad_request(f'unable to parse requirement: values[0]: Invalid value: "{value}": {words}')
+        bound = int(self._checked(value, key))
 
         def test(labels: Labels) -> bool:
-            try:
-                held = int(labels[key])
-            except (KeyError, ValueError):
+            if not _INTEGER.fullmatch(labels.get(key, "")):
                 return False
+            held = int(labels[key])
             return held > bound if operator == ">" else held < bound
 
         return test
@@ -189,7 +190,7 @@ class _LabelParser:
             if word in {",", ")"}:
                 # An omitted value is the empty string.
                 if word == ")":
-                    return frozenset(values or [""])
+                    return frozenset([*values, ""])
                 values.append("")
                 continue
             if not word:

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import ipaddress
+from collections.abc import Iterator
 from typing import Any, Final
 
 from .builtin_strategies import StatusStrategy
-from .field_errors import invalid_value, required_value, unsupported_value
-from .names import label_problem, subdomain_problem
+from .field_errors import forbidden_field, invalid_value, required_value, unsupported_value
+from .metadata import label_problems
+from .names import label_problem, port_problem, subdomain_problem
+from .schema.formats import FORMATS
 from .schema.validation import format_value
 from .status import FieldCause
 
@@ -16,11 +19,13 @@ __all__ = ["ServiceStrategy"]
 Object = dict[str, Any]
 
 _TYPES: Final = ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")
+_WITH_NODE_PORTS: Final = ("LoadBalancer", "NodePort")
+_POLICIES: Final = ("Cluster", "Local")
 _PROTOCOLS: Final = ("SCTP", "TCP", "UDP")
 _FIRST_PORT: Final = 30_000
 _PORTS: Final = 2_768
 _NETWORK: Final = ipaddress.IPv4Network("10.0.0.0/16")
-_PORT_WORDS: Final = "must be between 1 and 65535, inclusive"
+_ADDRESS_WORDS: Final = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
 _ADDRESSED: Final = ("clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy", "internalTrafficPolicy")
 
 
@@ -46,10 +51,13 @@ class ServiceStrategy(StatusStrategy):
             port.setdefault("protocol", "TCP")
             if port.get("targetPort") in {None, 0, ""}:
                 port["targetPort"] = port.get("port", 0)
-        if spec["type"] in {"NodePort", "LoadBalancer"}:
+        if _is_external(spec):
             spec.setdefault("externalTrafficPolicy", "Cluster")
         if spec["type"] == "LoadBalancer":
             spec.setdefault("allocateLoadBalancerNodePorts", True)
+            for ingress in new["status"]["loadBalancer"].get("ingress", ()):
+                if "ip" in ingress:
+                    ingress.setdefault("ipMode", "VIP")
         if spec["type"] != "ExternalName":
             spec.setdefault("internalTrafficPolicy", "Cluster")
 
@@ -60,7 +68,10 @@ class ServiceStrategy(StatusStrategy):
     def prepare_update(self, new: Object, old: Object, subresource: str) -> None:
         super().prepare_update(new, old, subresource)
         spec, before = new.get("spec", {}), old.get("spec", {})
-        if subresource == "status" or spec["type"] == "ExternalName":
+        if subresource == "status":
+            return
+        _drop_fields_of_old_type(spec, before)
+        if spec["type"] == "ExternalName":
             return
         if before.get("type") != "ExternalName":
             for name in _ADDRESSED:
@@ -115,12 +126,63 @@ class ServiceStrategy(StatusStrategy):
                 causes.append(invalid_value("spec.externalName", name, problem))
         if spec["sessionAffinity"] not in {"None", "ClientIP"}:
             causes.append(unsupported_value("spec.sessionAffinity", spec["sessionAffinity"], ("ClientIP", "None")))
-        causes += _address_problems(spec, old)
-        return causes
+        causes += label_problems(spec.get("selector", {}), "spec.selector")
+        return [*causes, *_type_problems(spec), *_address_problems(spec, old)]
+
+    def update_problems(self, new: Object, old: Object, subresource: str) -> list[FieldCause]:
+        if subresource and new["status"]["loadBalancer"] and new["spec"]["type"] != "LoadBalancer":
+            words = "may only be used when `spec.type` is 'LoadBalancer'"
+            return [forbidden_field("status.loadBalancer.ingress", words)]
+        return []
 
     def fields(self, body: Object) -> dict[str, str]:
         spec = body.get("spec", {})
         return {"spec.clusterIP": spec.get("clusterIP", ""), "spec.type": spec.get("type", "")}
+
+
+def _is_address(text: str) -> bool:
+    return FORMATS["ipv4"](text) or FORMATS["ipv6"](text)
+
+
+def _is_external(spec: Object) -> bool:
+    return spec["type"] in _WITH_NODE_PORTS or (spec["type"] == "ClusterIP" and "externalIPs" in spec)
+
+
+def _drop_fields_of_old_type(spec: Object, before: Object) -> None:
+    """Remove what only the old type of a Service has, unless the update changes it."""
+    unused = [
+        *(_ADDRESSED if spec["type"] == "ExternalName" else ()),
+        *(() if _is_external(spec) else ("externalTrafficPolicy",)),
+        *(() if spec["type"] == "LoadBalancer" else ("allocateLoadBalancerNodePorts", "loadBalancerClass")),
+    ]
+    for name in unused:
+        if spec.get(name) == before.get(name):
+            spec.pop(name, None)
+    known = {port.get("nodePort") for port in before.get("ports", ())}
+    for port in () if spec["type"] in _WITH_NODE_PORTS else spec.get("ports", ()):
+        if port.get("nodePort") in known:
+            port.pop("nodePort", None)
+
+
+def _type_problems(spec: Object) -> Iterator[FieldCause]:
+    """Validate the fields that only some types of Service have."""
+    type_ = spec["type"]
+    if type_ == "ExternalName" and spec.keys() & {"clusterIP", "clusterIPs"}:
+        yield forbidden_field("spec.clusterIPs", "may not be set for ExternalName services")
+    if type_ in _WITH_NODE_PORTS and spec.get("clusterIP") == "None":
+        yield invalid_value("spec.clusterIPs[0]", "None", f"may not be set to 'None' for {type_} services")
+    for number, address in enumerate(spec.get("externalIPs", ())):
+        if not _is_address(address):
+            yield invalid_value(f"spec.externalIPs[{number}]", address, _ADDRESS_WORDS)
+    for number, port in enumerate(spec.get("ports", ())):
+        if type_ == "ClusterIP" and "nodePort" in port:
+            yield forbidden_field(f"spec.ports[{number}].nodePort", "may not be used when `type` is 'ClusterIP'")
+    if "externalTrafficPolicy" in spec and not _is_external(spec):
+        words = "may only be set for externally-accessible services"
+        yield invalid_value("spec.externalTrafficPolicy", spec["externalTrafficPolicy"], words)
+    for name in ("externalTrafficPolicy", "internalTrafficPolicy"):
+        if spec.get(name, "Cluster") not in _POLICIES:
+            yield unsupported_value(f"spec.{name}", spec[name], _POLICIES)
 
 
 def _port_problems(ports: list[Object]) -> list[FieldCause]:
@@ -137,12 +199,13 @@ def _port_problems(ports: list[Object]) -> list[FieldCause]:
             words = f"Duplicate value: {format_value(name)}"
             causes.append(FieldCause(f"{path}.name", "FieldValueDuplicate", words))
         names.add(name)
-        if not 1 <= value <= 65_535:
-            causes.append(invalid_value(f"{path}.port", value, _PORT_WORDS))
+        causes += [
+            invalid_value(f"{path}.{field}", port[field], problem)
+            for field in ("port", "targetPort")
+            if (problem := port_problem(port[field]))
+        ]
         if port["protocol"] not in _PROTOCOLS:
             causes.append(unsupported_value(f"{path}.protocol", port["protocol"], _PROTOCOLS))
-        if isinstance(port["targetPort"], int) and not 1 <= port["targetPort"] <= 65_535:
-            causes.append(invalid_value(f"{path}.targetPort", port["targetPort"], _PORT_WORDS))
         if (port["protocol"], value) in used:
             shown = {"protocol": port["protocol"], "port": value}
             words = f"Duplicate value: {format_value(shown)}"
@@ -153,12 +216,8 @@ def _port_problems(ports: list[Object]) -> list[FieldCause]:
 
 def _address_problems(spec: Object, old: Object | None) -> list[FieldCause]:
     address = spec.get("clusterIP", "")
-    if address and address != "None":
-        try:
-            ipaddress.ip_address(address)
-        except ValueError:
-            words = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
-            return [invalid_value("spec.clusterIPs[0]", address, words)]
+    if address not in {"", "None"} and not _is_address(address):
+        return [invalid_value("spec.clusterIPs[0]", address, _ADDRESS_WORDS)]
     before = old["spec"] if old is not None else {}
     kept = "ExternalName" not in {spec["type"], before.get("type", "ExternalName")}
     if kept and before.get("clusterIP") and before["clusterIP"] != address:

@@ -15,6 +15,7 @@ from .delete import Deleter
 from .json_codec import encode_json
 from .jsonpath import find, put
 from .kinds import Served, ServedKind
+from .label_selectors import selector_matches, selector_text
 from .managed_fields import Owner, schemas_of, with_metadata
 from .messages import ApiRequest, ApiResponse, json_response
 from .names import no_name
@@ -22,8 +23,7 @@ from .options import WriteOptions, delete_options, write_options
 from .patch import APPLY, apply_patch, patch_kind
 from .routes import RequestTarget
 from .status import FieldCause, StatusError, bad_request, conflict, invalid, method_not_allowed
-from .workloads import selector_matches, selector_text
-from .write import Writer
+from .write import Writer, check_uid
 
 __all__ = ["Subresources"]
 
@@ -67,7 +67,13 @@ class Subresources:
         assert scale is not None
         if request.method == "GET":
             entry = self._cluster.get(kind, target.namespace, target.name)
-            return _scale_answer(self._cluster.decode(entry, kind, served), scale)
+            body = self._cluster.decode(entry, kind, served)
+            if find(body, scale["specReplicasPath"]) is None:
+                why = f'the spec replicas field "{scale["specReplicasPath"]}" does not exist'
+                raise StatusError(
+                    500, "InternalError", f"Internal error occurred: {why}", {"causes": [{"message": why}]}
+                )
+            return _scale_answer(body, scale)
         if request.method not in {"PUT", "PATCH"}:
             raise method_not_allowed()
         patching = request.method == "PATCH"
@@ -86,8 +92,11 @@ class Subresources:
                 wanted = apply_patch(current, request.body, media, with_metadata(served.node)).value
             else:
                 wanted = decode_options(request.body, request.header("content-type"))
-                if not (wanted.get("metadata") or {}).get("name"):
+                given = wanted.get("metadata") or {}
+                if not given.get("name"):
                     raise bad_request(no_name(target.name))
+                check_uid(kind, target.namespace, target.name, given.get("uid"), old["metadata"]["uid"])
+                old["metadata"]["name"] = given["name"]  # for the writer, which compares it with the URL
             replicas = _replicas(wanted, target.name)
             version = wanted.get("metadata", {}).get("resourceVersion")
             put(old, scale["specReplicasPath"], replicas)
@@ -153,7 +162,7 @@ class Subresources:
             return old
 
         owner = Owner(options.manager, "Update", "v1", "binding")
-        self._writer.change(kind, served, target.namespace, target.name, change, options, owner)
+        self._writer.change(kind, served, target.namespace, target.name, change, options, owner, tracked=False)
         return json_response(201, encode_json(_DONE))
 
     def _evict(
@@ -272,7 +281,7 @@ def _scale_of(body: Object, scale: Mapping[str, str]) -> Object:
         "kind": "Scale",
         "apiVersion": "autoscaling/v1",
         "metadata": metadata,
-        "spec": {"replicas": find(body, scale["specReplicasPath"]) or 0},
+        "spec": {"replicas": replicas} if (replicas := find(body, scale["specReplicasPath"])) else {},
         "status": status,
     }
 
@@ -284,8 +293,8 @@ def _scale_answer(body: Object, scale: Mapping[str, str]) -> ApiResponse:
 def _replicas(wanted: Any, name: str) -> int:
     spec = wanted.get("spec") if isinstance(wanted, dict) else None
     replicas = spec.get("replicas", 0) if isinstance(spec, dict) else 0
-    if not isinstance(replicas, int) or isinstance(replicas, bool):
-        raise bad_request('Scale in version "v1" cannot be handled as a Scale: spec.replicas is not an integer')
+    if type(replicas) is not int or replicas >= 2**31:
+        raise bad_request('Scale in version "v1" cannot be handled as a Scale: spec.replicas is not an int32')
     if replicas < 0:
         words = f"Invalid value: {replicas}: must be greater than or equal to 0"
         raise invalid("autoscaling", "Scale", name, [FieldCause("spec.replicas", "FieldValueInvalid", words)])

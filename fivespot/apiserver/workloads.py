@@ -5,101 +5,37 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from .builtin_strategies import StatusStrategy, pod_defaults
-from .field_errors import invalid_value, required_value, unsupported_value
-from .names import label_problem, qualified_problem, value_problem
+from .builtin_strategies import StatusStrategy, amount_problem, restore
+from .field_errors import forbidden_field, invalid_value, required_value, unsupported_value
+from .label_selectors import selector_matches, selector_problems
+from .metadata import label_problems
+from .pods import pod_defaults, pod_spec_problems
 from .status import FieldCause
 
-__all__ = [
-    "DeploymentStrategy",
-    "ReplicaSetStrategy",
-    "StatefulSetStrategy",
-    "selector_matches",
-    "selector_problems",
-    "selector_text",
-]
+__all__ = ["DeploymentStrategy", "ReplicaSetStrategy", "StatefulSetStrategy"]
 
 Object = dict[str, Any]
 
 _NOT_NEGATIVE: Final = "must be greater than or equal to 0"
-_OPERATORS: Final = ("In", "NotIn", "Exists", "DoesNotExist")
+_PARTS_OF_REPLICAS: Final = (
+    "availableReplicas", "currentReplicas", "fullyLabeledReplicas", "readyReplicas", "updatedReplicas",
+)  # fmt: skip
 
 
-def selector_text(selector: Any) -> str:
-    """A LabelSelector as the text of a label selector, as the status of a Scale has it."""
-    if not isinstance(selector, dict):
-        return ""
-    parts = [(key, f"{key}={value}") for key, value in (selector.get("matchLabels") or {}).items()]
-    for each in selector.get("matchExpressions") or ():
-        key, operator, values = each.get("key", ""), each.get("operator", ""), sorted(each.get("values") or ())
-        listed = f"({','.join(values)})"
-        shown = {
-            "In": f"{key} in {listed}", "NotIn": f"{key} notin {listed}", "Exists": key, "DoesNotExist": f"!{key}",
-        }  # fmt: skip
-        parts.append((key, shown.get(operator, key)))
-    return ",".join(text for _, text in sorted(parts, key=lambda part: part[0]))
-
-
-def selector_matches(selector: Object, labels: Mapping[str, str]) -> bool:
-    """Whether a LabelSelector selects an object with these labels; an empty one selects all."""
-    if any(labels.get(key) != value for key, value in (selector.get("matchLabels") or {}).items()):
-        return False
-    for each in selector.get("matchExpressions") or ():
-        key, values = each.get("key"), each.get("values") or ()
-        holds = {
-            "In": key in labels and labels[key] in values,
-            "NotIn": key not in labels or labels[key] not in values,
-            "Exists": key in labels,
-            "DoesNotExist": key not in labels,
-        }
-        if not holds.get(each.get("operator"), False):
-            return False
-    return True
-
-
-def selector_problems(selector: Object, path: str) -> list[FieldCause]:
-    """Validate a LabelSelector."""
-    causes = []
-    for key, value in (selector.get("matchLabels") or {}).items():
-        if problem := qualified_problem(key):
-            causes.append(invalid_value(f"{path}.matchLabels", key, problem))
-        if problem := value_problem(value):
-            causes.append(invalid_value(f"{path}.matchLabels", value, problem))
-    for number, each in enumerate(selector.get("matchExpressions") or ()):
-        at, operator, values = f"{path}.matchExpressions[{number}]", each.get("operator", ""), each.get("values")
-        if operator in {"In", "NotIn"} and not values:
-            words = "must be specified when `operator` is 'In' or 'NotIn'"
-            causes.append(FieldCause(f"{at}.values", "FieldValueRequired", f"Required value: {words}"))
-        elif operator in {"Exists", "DoesNotExist"} and values:
-            words = "Forbidden: may not be specified when `operator` is 'Exists' or 'DoesNotExist'"
-            causes.append(FieldCause(f"{at}.values", "FieldValueForbidden", words))
-        elif operator not in _OPERATORS:
-            causes.append(invalid_value(f"{at}.operator", operator, "not a valid selector operator"))
-        if problem := qualified_problem(each.get("key", "")):
-            causes.append(invalid_value(f"{at}.key", each.get("key", ""), problem))
-    return causes
-
-
-def _template_problems(template: Object, selector: Any, path: str) -> list[FieldCause]:
+def _template_problems(owner: Object, path: str) -> list[FieldCause]:
+    template, selector = owner["template"], owner.get("selector")
+    claims = [claim["metadata"].get("name", "") for claim in owner.get("volumeClaimTemplates", ())]
     labels = (template.get("metadata") or {}).get("labels")
     causes = []
     # A missing selector matches nothing; an empty and an invalid one are errors of their own.
-    valid = bool(selector) and not selector_problems(selector, "")
+    valid = selector and not selector_problems(selector, "")
     if selector is None or (valid and not selector_matches(selector, labels or {})):
         words = "`selector` does not match template `labels`"
         causes.append(invalid_value(f"{path}.metadata.labels", labels or None, words))
-    spec = template.get("spec") or {}
-    if not spec.get("containers"):
-        causes.append(required_value(f"{path}.spec.containers"))
-    for number, container in enumerate(spec.get("containers") or ()):
-        at = f"{path}.spec.containers[{number}]"
-        name = container.get("name", "")
-        if not name:
-            causes.append(required_value(f"{at}.name"))
-        elif problem := label_problem(name):
-            causes.append(invalid_value(f"{at}.name", name, problem))
-        if not container.get("image"):
-            causes.append(required_value(f"{at}.image"))
+    spec = template["spec"]
+    causes += [*label_problems(labels or {}, f"{path}.labels"), *pod_spec_problems(spec, f"{path}.spec", claims)]
+    if "activeDeadlineSeconds" in spec:
+        causes.append(forbidden_field(f"{path}.spec.activeDeadlineSeconds", "activeDeadlineSeconds is not supported"))
     if spec.get("restartPolicy") != "Always":
         causes.append(unsupported_value(f"{path}.spec.restartPolicy", spec.get("restartPolicy"), ("Always",)))
     return causes
@@ -114,7 +50,7 @@ class ReplicaSetStrategy(StatusStrategy):
     def default(self, new: Object) -> None:
         spec = new.setdefault("spec", {})
         spec.setdefault("replicas", 1)
-        pod_defaults(spec.setdefault("template", {}))
+        pod_defaults(spec["template"]["spec"])
 
     def prepare_create(self, new: Object) -> None:
         new["status"] = {"replicas": 0}
@@ -133,11 +69,22 @@ class ReplicaSetStrategy(StatusStrategy):
             causes.append(invalid_value("spec.selector", selector, f"empty selector is invalid for {self.word}"))
         elif problems := selector_problems(selector, "spec.selector"):
             causes += [*problems, invalid_value("spec.selector", selector, "invalid label selector")]
-        causes += _template_problems(spec["template"], selector, "spec.template")
+        causes += _template_problems(spec, "spec.template")
         causes += self._more_problems(spec)
         if old is not None and old["spec"].get("selector") != selector:
             causes.append(invalid_value("spec.selector", selector, "field is immutable"))
         return causes
+
+    def update_problems(self, new: Object, old: Object, subresource: str) -> list[FieldCause]:
+        status = new["status"]
+        counts = {name: count for name, count in status.items() if isinstance(count, int)}
+        causes = [invalid_value(f"status.{name}", count, _NOT_NEGATIVE) for name, count in counts.items() if count < 0]
+        limits = [*((name, "replicas") for name in _PARTS_OF_REPLICAS), ("availableReplicas", "readyReplicas")]
+        return causes + [
+            invalid_value(f"status.{name}", counts[name], f"cannot be greater than status.{whole}")
+            for name, whole in limits
+            if name in counts and counts[name] > counts.get(whole, 0)
+        ]
 
     def _more_problems(self, spec: Object) -> list[FieldCause]:
         ready = spec.get("minReadySeconds", 0)
@@ -148,6 +95,7 @@ class DeploymentStrategy(ReplicaSetStrategy):
     """The strategy of Deployments."""
 
     word = "deployment"
+    versions_annotations = True
     selectable = ()
 
     def default(self, new: Object) -> None:
@@ -165,6 +113,11 @@ class DeploymentStrategy(ReplicaSetStrategy):
     def prepare_create(self, new: Object) -> None:
         new["status"] = {}
 
+    def prepare_update(self, new: Object, old: Object, subresource: str) -> None:
+        super().prepare_update(new, old, subresource)
+        if subresource == "status":
+            restore(new["metadata"], old["metadata"], "labels")
+
     def fields(self, body: Object) -> Mapping[str, str]:
         return {}
 
@@ -181,6 +134,9 @@ class DeploymentStrategy(ReplicaSetStrategy):
         elif rolling is not None and all(rolling.get(name) in {0, "0%"} for name in ("maxSurge", "maxUnavailable")):
             field = "spec.strategy.rollingUpdate.maxUnavailable"
             causes.append(invalid_value(field, rolling["maxUnavailable"], "may not be 0 when `maxSurge` is 0"))
+        for name, amount in (rolling or {}).items():
+            if problem := amount_problem(amount, bounded=name == "maxUnavailable"):
+                causes.append(invalid_value(f"spec.strategy.rollingUpdate.{name}", amount, problem))
         causes += super()._more_problems(spec)
         limit, deadline = spec["revisionHistoryLimit"], spec["progressDeadlineSeconds"]
         if limit < 0:
@@ -213,6 +169,9 @@ class StatefulSetStrategy(ReplicaSetStrategy):
             strategy.setdefault("rollingUpdate", {})
         if "rollingUpdate" in strategy:
             strategy["rollingUpdate"] = {"partition": 0, "maxUnavailable": 1, **strategy["rollingUpdate"]}
+        for claim in spec.get("volumeClaimTemplates", ()):
+            claim |= {"apiVersion": "v1", "kind": "PersistentVolumeClaim"}
+            claim["status"] = claim.get("status") or {"phase": "Pending"}
         for event in ("whenDeleted", "whenScaled"):
             spec.setdefault("persistentVolumeClaimRetentionPolicy", {}).setdefault(event, "Retain")
 

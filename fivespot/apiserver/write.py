@@ -7,6 +7,8 @@ from typing import Final
 
 from .cluster import Cluster, Object
 from .custom_validation import custom_problems
+from .delete import is_held
+from .go_types import normalize
 from .json_codec import json_equal
 from .kinds import Served, ServedKind, content_of
 from .managed_fields import Owner, ignored_parts, renew, schemas_of, track_update, version_misfit
@@ -14,6 +16,7 @@ from .metadata import (
     CHECKED,
     EMPTY,
     custom_name_problem,
+    deduplicate_owners,
     keep_system_fields,
     metadata_problems,
     set_creation_fields,
@@ -23,7 +26,6 @@ from .names import no_name
 from .options import WriteOptions, parse_version
 from .status import (
     FieldCause,
-    StatusError,
     already_exists,
     bad_request,
     conflict,
@@ -36,7 +38,7 @@ from .status import (
 from .store import Emptied, Entry
 from .typed import misfit
 
-__all__ = ["MODIFIED", "Change", "Writer"]
+__all__ = ["MODIFIED", "Change", "Writer", "check_uid"]
 
 Change = Callable[[Object], Object]
 """A function from a copy of the current object to the new one."""
@@ -60,17 +62,18 @@ class Writer:
         """Create an object; returns it as stored.
 
         :param owner: owner of its fields; None when managedFields is set already (server-side apply).
-        :raises StatusError: 400, 403, 404, 405, 409, 422, 500.
+        :raises StatusError: 400, 403, 404, 409, 422, 500.
         """
         metadata = body["metadata"]
         emptied = _take_emptied(kind, served, metadata, "")
-        if kind.terminating:
-            words = "create not allowed while custom resource definition is terminating"
-            raise StatusError(405, "MethodNotAllowed", words, {"group": kind.group, "kind": kind.plural})
         self._place(kind, namespace, metadata)
         if not metadata.get("name") and metadata.get("generateName"):
             metadata["name"] = metadata["generateName"][:_NAME_LIMIT] + self._cluster.ids.suffix()
+        if kind.terminating:
+            why = "create not allowed while custom resource definition is terminating"
+            raise forbidden(kind.group, kind.plural, metadata.get("name", ""), why)
         self._check_namespace(kind, namespace, metadata.get("name", ""))
+        options.warnings.extend(deduplicate_owners(metadata))
         if _is_version(metadata.pop("resourceVersion", "")) and not options.dry_run:
             raise internal("resourceVersion should not be set on objects to be created")
         set_creation_fields(metadata, self._cluster.ids.uid(), self._cluster.now())
@@ -79,7 +82,8 @@ class Writer:
             body.pop("status", None)
         kind.strategy.default(body)
         if owner is not None and tracked:
-            track_update(_zero(kind, served), body, schemas_of(kind), owner, self._cluster.now())
+            ignored = ignored_parts(kind, served, "")
+            track_update(_zero(kind, served), body, schemas_of(kind), owner, self._cluster.now(), ignored)
         # Fields that the server sets have no owner.
         kind.strategy.prepare_create(body)
         if kind.generated:
@@ -134,14 +138,12 @@ class Writer:
         metadata = body["metadata"]
         self._check_address(kind, namespace, name, metadata)
         entry = self._cluster.find(kind, namespace, name)
-        if entry is None:
-            if kind.strategy.create_on_update and not owner.subresource:
-                metadata.pop("resourceVersion", None)
-                return self.create(kind, served, namespace, body, options, owner), True
+        if entry is None and (owner.subresource or not kind.strategy.create_on_update):
             raise not_found(kind.group, kind.plural, name)
-        given = metadata.get("uid")
-        if given and given != entry.uid:
-            raise conflict(kind.group, kind.plural, name, _other_uid(kind, namespace, name, given, entry.uid))
+        check_uid(kind, namespace, name, metadata.get("uid"), "" if entry is None else entry.uid)
+        if entry is None:
+            metadata.pop("resourceVersion", None)
+            return self.create(kind, served, namespace, body, options, owner), True
         return self._update(kind, served, entry, lambda _: body, options, owner), False
 
     def change(
@@ -185,6 +187,8 @@ class Writer:
                 words = "the namespace of the provided object does not match the namespace sent on the request"
                 raise bad_request(words)
             metadata["namespace"] = namespace
+        else:
+            metadata.pop("namespace", None)
 
     def _update(
         self,
@@ -204,6 +208,7 @@ class Writer:
         emptied = _take_emptied(kind, served, metadata, owner.subresource)
         self._check_version(kind, entry, metadata.get("resourceVersion") or "")
         metadata["resourceVersion"] = str(entry.version)
+        options.warnings.extend(deduplicate_owners(metadata))
         if tracked and metadata.get("managedFields") is None and "managedFields" in old["metadata"]:
             metadata["managedFields"] = old["metadata"]["managedFields"]
         ignored = ignored_parts(kind, served, owner.subresource)
@@ -227,7 +232,7 @@ class Writer:
             return self._cluster.as_stored(kind, served, new)
         # A subresource may have put back the metadata of the old object.
         metadata = new["metadata"]
-        if "deletionTimestamp" in metadata and not metadata.get("finalizers") and not self.held(kind, new):
+        if "deletionTimestamp" in metadata and not is_held(kind, new):
             # The response is the requested object at the previous version; it is never stored.
             self._cluster.remove(kind, entry.key)
             return new
@@ -248,11 +253,6 @@ class Writer:
             raise conflict(kind.group, kind.plural, entry.name, MODIFIED)
 
     @staticmethod
-    def held(kind: ServedKind, body: Object) -> bool:
-        """Whether something beside metadata.finalizers holds a deleting object: the spec.finalizers of a namespace."""
-        return kind.group == "" and kind.plural == _NAMESPACE and bool(body.get("spec", {}).get("finalizers"))
-
-    @staticmethod
     def _prepare_update(kind: ServedKind, served: Served, new: Object, old: Object, subresource: str) -> None:
         keep_system_fields(new["metadata"], old["metadata"])
         if kind.custom:
@@ -260,7 +260,11 @@ class Writer:
         else:
             kind.strategy.default(new)
             kind.strategy.prepare_update(new, old, subresource)
-        if kind.generated and subresource != "status" and _differ(_spec(new, served), _spec(old, served)):
+        if (
+            kind.generated
+            and subresource not in {"status", "binding"}
+            and _differ(_spec(new, kind, served), _spec(old, kind, served))
+        ):
             new["metadata"]["generation"] = old["metadata"].get("generation", 0) + 1
 
     # -- validation ----------------------------------------------------------------------------------------------
@@ -273,9 +277,9 @@ class Writer:
         if old is None or any(metadata.get(name) != old["metadata"].get(name) for name in CHECKED):
             causes += _metadata_causes(kind, metadata)
         if old is not None:
-            causes += update_problems(metadata, old["metadata"])
+            causes += update_problems(metadata, old["metadata"]) + kind.strategy.update_problems(new, old, subresource)
         if kind.custom:
-            causes += custom_problems(new, old, served.node, subresource)
+            causes += custom_problems(new, old, served, subresource)
         causes += kind.strategy.validate(new, old)
         if causes:
             # Events of both groups are validated in the core group's form.
@@ -310,7 +314,7 @@ def _metadata_causes(kind: ServedKind, metadata: Object) -> list[FieldCause]:
         namespaced=kind.namespaced,
         label_names=kind.strategy.label_names,
         path_names=kind.strategy.path_names,
-        core=kind.group == "",
+        standard_finalizers=kind.strategy.standard_finalizers,
     )
     if kind.custom and metadata.get("name") and (problem := custom_name_problem(metadata["name"])):
         causes = [cause for cause in causes if cause.field != "metadata.name"]
@@ -324,15 +328,16 @@ def _zero(kind: ServedKind, served: Served) -> Object:
     """The state that a new object is compared with: structs inside Go types exist before they are set."""
     if kind.custom:
         return {}
-    properties = served.node.properties.items()
-    parts: Object = {name: {} for name, node in properties if node.type == "object" and node.properties}
-    return {"metadata": {}, **parts}
+    if served.struct:
+        return normalize({}, served.struct, defaults=False)
+    return {"metadata": {}, "spec": {"names": {}}, "status": {}}
 
 
-def _spec(body: Object, served: Served) -> Object:
+def _spec(body: Object, kind: ServedKind, served: Served) -> Object:
     """The part of an object whose changes increase the generation."""
     hidden = {"metadata", "status"} if served.status else {"metadata"}
-    return {name: value for name, value in body.items() if name not in hidden}
+    spec = {name: value for name, value in body.items() if name not in hidden}
+    return {**spec, "metadata": body["metadata"].get("annotations")} if kind.strategy.versions_annotations else spec
 
 
 def _differ(one: Object, other: Object) -> bool:
@@ -363,9 +368,15 @@ def _custom_update(served: Served, new: Object, old: Object, subresource: str) -
     new["metadata"] = metadata
 
 
-def _other_uid(kind: ServedKind, namespace: str, name: str, given: str, actual: str) -> str:
-    key = "/".join(part for part in ("/registry", kind.plural, namespace if kind.namespaced else "", name) if part)
-    return (
-        f"StorageError: invalid object, Code: 4, Key: {key}, ResourceVersion: 0, AdditionalErrorMsg: Precondition "
-        f"failed: UID in precondition: {given}, UID in object meta: {actual}"
-    )
+def check_uid(kind: ServedKind, namespace: str, name: str, given: str | None, actual: str) -> None:
+    """Check the uid in the body of a PUT, which is a precondition.
+
+    :raises StatusError: 409.
+    """
+    if given and given != actual:
+        key = "/".join(part for part in ("/registry", kind.plural, namespace if kind.namespaced else "", name) if part)
+        why = (
+            f"StorageError: invalid object, Code: 4, Key: {key}, ResourceVersion: 0, AdditionalErrorMsg: Precondition "
+            f"failed: UID in precondition: {given}, UID in object meta: {actual}"
+        )
+        raise conflict(kind.group, kind.plural, name, why)

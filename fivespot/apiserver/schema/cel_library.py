@@ -5,18 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from decimal import Decimal, InvalidOperation
 from typing import Any, Final
 
-__all__ = ["FUNCTIONS", "Function", "parse_quantity"]
-
-_FACTORS: Final = {
-    "n": Decimal("1e-9"), "u": Decimal("1e-6"), "m": Decimal("1e-3"), "": Decimal(1),
-    "k": Decimal("1e3"), "M": Decimal("1e6"), "G": Decimal("1e9"), "T": Decimal("1e12"), "P": Decimal("1e15"),
-    "E": Decimal("1e18"), "Ki": Decimal(2) ** 10, "Mi": Decimal(2) ** 20, "Gi": Decimal(2) ** 30,
-    "Ti": Decimal(2) ** 40, "Pi": Decimal(2) ** 50, "Ei": Decimal(2) ** 60,
-}  # fmt: skip
-_QUANTITY: Final = re.compile(r"([+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)([numkMGTPE]|[KMGTPE]i)?")
+__all__ = ["FUNCTIONS", "Function"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,20 +19,6 @@ class Function:
     returns: str
     call: Callable[..., Any]
     member: bool = True
-
-
-def parse_quantity(text: str) -> Decimal:
-    """Parse a quantity such as ``500Mi``.
-
-    :raises ValueError: it is not a quantity.
-    """
-    found = _QUANTITY.fullmatch(text)
-    if not found:
-        raise ValueError(f"quantities must match the regular expression of a quantity: {text!r}")
-    try:
-        return Decimal(found.group(1)) * _FACTORS[found.group(2) or ""]
-    except InvalidOperation as error:
-        raise ValueError(str(error)) from None
 
 
 def _is_sorted(values: Sequence[Any]) -> bool:

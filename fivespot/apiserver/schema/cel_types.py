@@ -12,7 +12,9 @@ from decimal import Decimal
 from typing import Any, Final
 from urllib.parse import SplitResult, parse_qs, quote, urlsplit
 
-from .cel_library import Function, parse_quantity
+from fivespot.apiserver.quantity import parse_quantity
+
+from .cel_library import Function
 
 __all__ = ["TYPE_FUNCTIONS"]
 
