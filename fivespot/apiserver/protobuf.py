@@ -6,7 +6,7 @@ There is no encoder: clients that send protobuf accept JSON. :mod:`fivespot.apis
 from __future__ import annotations
 
 import base64
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import cache
@@ -17,6 +17,7 @@ import msgspec
 from .clock import micro_time, timestamp
 from .go_types import ZERO, fields_of
 from .roles import RBAC_GROUP
+from .wire import ProtobufError, wire_fields
 
 __all__ = ["MEDIA_TYPE", "ProtobufError", "decode_protobuf"]
 
@@ -25,10 +26,6 @@ _MAGIC: Final = b"k8s\x00"
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 Reader = Callable[[Any], Any]
-
-
-class ProtobufError(ValueError):
-    """The bytes are not the protobuf encoding of a supported kind."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,12 +93,12 @@ def _message(name: str) -> Reader:
 
 def _numbers(raw: Any) -> dict[int, Any]:
     """The last value of each field."""
-    return dict(_wire(raw))
+    return dict(wire_fields(raw))
 
 
 def _texts(raw: Any) -> list[str]:
     """A message with a list of texts, which is a list in JSON."""
-    return [_text(value) for number, value in _wire(raw) if number == 1]
+    return [_text(value) for number, value in wire_fields(raw) if number == 1]
 
 
 def _choice(raw: Any) -> int | str:
@@ -170,7 +167,7 @@ def decode_protobuf(body: bytes) -> dict[str, Any]:
 
 def _read(raw: Any, fields: Message) -> dict[str, Any]:
     found: dict[str, Any] = {field.name: field.zero for field in fields.values() if field.zero is not None}
-    for number, value in _wire(raw):
+    for number, value in wire_fields(raw):
         field = fields.get(number)
         if field is None:
             continue
@@ -186,40 +183,3 @@ def _read(raw: Any, fields: Message) -> dict[str, Any]:
             if field.mark or read:
                 found[field.name] = read
     return found
-
-
-def _wire(raw: Any) -> Iterator[tuple[int, Any]]:
-    """Numbers and raw values of a message: an int, or the bytes."""
-    if not isinstance(raw, bytes):
-        raise ProtobufError("a message is not of bytes")
-    position = 0
-    while position < len(raw):
-        tag, position = _varint(raw, position)
-        number, wire = tag >> 3, tag & 7
-        if wire == 0:
-            value, position = _varint(raw, position)
-            yield number, value
-            continue
-        if wire == 2:
-            size, position = _varint(raw, position)
-        elif wire in {1, 5}:
-            size = 8 if wire == 1 else 4
-        else:
-            raise ProtobufError(f"illegal wireType {wire}")
-        if position + size > len(raw):
-            raise ProtobufError("unexpected EOF")
-        yield number, raw[position : position + size]
-        position += size
-
-
-def _varint(raw: bytes, position: int) -> tuple[int, int]:
-    value = shift = 0
-    while True:
-        if position >= len(raw) or shift > 63:
-            raise ProtobufError("unexpected EOF")
-        byte = raw[position]
-        position += 1
-        value |= (byte & 0x7F) << shift
-        if byte < 0x80:
-            return value, position
-        shift += 7

@@ -84,3 +84,26 @@ def test_old_times_are_times_too(target: Target, widgets: Defined, ns: str) -> N
 )
 def test_schemas_that_are_refused(target: Target, schema: Json) -> None:
     assert target.create(DEFINITIONS, definition("types.example.com", schema), dryRun="All").status == 422
+
+
+@pytest.mark.parametrize(
+    "rule",
+    [
+        "self.all(a, self.exists_one(b, a == b))",
+        "self.all(a, a.matches('^[a-z]+$'))",
+        "sets.contains(self, oldSelf)",
+    ],
+)
+def test_a_rule_over_a_list_needs_limits(target: Target, rule: str) -> None:
+    unbounded: Json = {"type": "array", "items": {"type": "string"}}
+    refused = target.create(DEFINITIONS, definition("costs.example.com", ruled(rule, unbounded)), dryRun="All")
+    assert "estimated rule cost exceeds budget by factor of more than 100x" in refused.message
+    bounded = {"type": "array", "maxItems": 100, "items": {"type": "string", "maxLength": 63}}
+    target.create(DEFINITIONS, definition("costs.example.com", ruled(rule, bounded)), dryRun="All").ok()
+
+
+@pytest.mark.parametrize(("most", "status"), [(3_000_000, 201), (4_000_000, 422)])
+def test_a_rule_costs_once_for_each_item(target: Target, most: int, status: int) -> None:
+    items = ruled("self.a > 0", struct(a={"type": "integer"}))
+    body = definition("costs.example.com", {"type": "array", "maxItems": most, "items": items})
+    assert target.create(DEFINITIONS, body, dryRun="All").status == status

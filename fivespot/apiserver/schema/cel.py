@@ -11,7 +11,7 @@ from .cel_formats import FORMAT_FUNCTIONS, with_optionals
 from .cel_library import FUNCTIONS
 from .cel_types import TYPE_FUNCTIONS
 
-__all__ = ["CelError", "Program", "compile_expression"]
+__all__ = ["CelError", "Program", "compile_expression", "serialized"]
 
 _TYPES: Final = {"string": "STRING", "integer": "INT", "boolean": "BOOL"}
 """Numbers are dynamic, because kube-apiserver compares doubles with integers, and the library only at run time."""
@@ -97,6 +97,11 @@ def compile_expression(
         return Program(_environment(own, variables).compile(with_optionals(text)))
     except (RuntimeError, ValueError, TypeError) as error:
         raise CelError(_words(error)) from None
+
+
+def serialized(expression: str) -> bytes:
+    """The syntax tree of a valid expression, as protobuf."""
+    return bytes(_environment("").compile(expression, disable_check=True).serialize())
 
 
 @lru_cache(maxsize=32)

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from typing import Any, Final
 
+from fivespot.apiserver.json_codec import decode_json, encode_json
 from fivespot.apiserver.status import FieldCause
 
 from .cel_check import rule_problems
+from .cel_cost import cost_problems
 from .formats import is_format
 from .node import Node, compile_schema
 from .patterns import go_pattern
@@ -31,6 +34,13 @@ _INT_OR_STRING: Final = [{"type": "integer"}, {"type": "string"}]
 
 def schema_problems(raw: Raw, path: str = ROOT) -> list[FieldCause]:
     """Validate a schema as kube-apiserver does, except for the values of its defaults."""
+    return list(_problems(encode_json(raw), path))
+
+
+@lru_cache(maxsize=64)
+def _problems(encoded: bytes, path: str) -> Sequence[FieldCause]:
+    # Cached because a test suite installs the same CRDs in every server that it starts.
+    raw = decode_json(encoded)
     found: list[FieldCause] = []
     if _has_schema_member(raw):
         return [_cause(path, "FieldValueInvalid", "$schema is not supported")]
@@ -309,6 +319,8 @@ def _compiled(raw: Raw, path: str, found: list[FieldCause]) -> None:
     if raw.get("default") is not None:
         found += [_cause(f"{path}.default.{name}", "FieldValueRequired", "") for name in ("apiVersion", "kind")]
     _rules(node, path, found)
+    if not found:
+        found += cost_problems(node, path)
 
 
 def _rules(node: Node, path: str, found: list[FieldCause], keyless: str = "") -> None:
