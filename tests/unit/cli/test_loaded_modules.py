@@ -149,7 +149,7 @@ async def eventually(server: ApiServer, path: str, holds: Callable[[dict[str, An
 
 
 def established(definition: dict[str, Any]) -> bool:
-    conditions = definition.get("status", {}).get("conditions", ())
+    conditions = definition.get("status", {}).get("conditions") or ()
     return any(each["type"] == "Established" and each["status"] == "True" for each in conditions)
 
 
