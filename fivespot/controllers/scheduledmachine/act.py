@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Coroutine, Iterable, Mapping
-from typing import Any
+from typing import Any, Final
 
 import msgspec
 
@@ -26,7 +26,7 @@ from fivespot.runtime import (
     remove_finalizer,
 )
 from fivespot.runtime.client import Propagation
-from fivespot.runtime.errors import BadRequestError, NotServedError, StaleReadError
+from fivespot.runtime.errors import BadRequestError, DeadlineError, NotServedError, StaleReadError
 
 from .children import build_embedded, build_machine, drain_settings, readable, source_of
 from .cluster_api import MachineView, read_machine
@@ -38,6 +38,10 @@ from .status import RefusedStep
 
 __all__ = ["StepResults", "StepRunner", "changed_world"]
 
+_OPTIONAL_SECONDS: Final = 10.0
+"""The longest time for which an optional step holds back the steps after it."""
+_DELETION_SECONDS: Final = 65.0
+"""The limit on a deletion with its retries: longer than the API server's own, and short enough for the run to go on."""
 _FIELDS = {Slot.BOOTSTRAP: "bootstrapSpec", Slot.INFRASTRUCTURE: "infrastructureSpec"}
 _TAINTS_REMEDY = (
     "Cluster API did not accept the Machine's taints: enable its feature gate MachineTaintPropagation (v1.12 or newer, "
@@ -95,7 +99,12 @@ class StepRunner:
             if blocked and not (isinstance(step, DropFinalizer) and step.forced):
                 continue
             try:
-                await self._step(s, obj, step, machines, templates, results)
+                work = self._step(s, obj, step, machines, templates, results)
+                if isinstance(step, PatchMachine) and step.optional and step is not plan.steps[-1]:
+                    work = _within(_OPTIONAL_SECONDS, "the patch of the Machine", work)
+                elif isinstance(step, DeleteMachine | DeleteChildren):
+                    work = _within(_DELETION_SECONDS, "the deletion", work)
+                await work
             except FivespotError as error:
                 # No step depends on the last one, so a conflict is not a failed preparation: the next run rereads the
                 # Machine and patches it.
@@ -275,6 +284,14 @@ class StepRunner:
         if left is not None:
             results.vanished = False
         return None
+
+
+async def _within(seconds: float, what: str, request: Coroutine[Any, Any, None]) -> None:
+    try:
+        async with asyncio.timeout(seconds):
+            await request
+    except TimeoutError:
+        raise DeadlineError(f"{what} was not answered within {seconds:g} s") from None
 
 
 async def _together(requests: Iterable[Coroutine[Any, Any, RefusedStep | None]]) -> RefusedStep | None:

@@ -13,6 +13,7 @@ from fivespot.runtime import (
     DONE,
     ApiError,
     ConflictError,
+    FivespotError,
     ForbiddenError,
     InvalidError,
     Key,
@@ -40,7 +41,7 @@ from .instants import read_instant, whole_second
 from .live_lookup import LiveLookup
 from .metrics import MachineMetrics
 from .observe import machine_resource, template_resources
-from .plan import CreateChildren, DeleteMachine, Plan, Want
+from .plan import CreateChildren, DeleteMachine, DropFinalizer, Plan, Want
 from .refusals import Refusals, fingerprint
 from .run_end import Ending, RunEnd, plan_to_report
 from .settings import MachineSettings
@@ -174,7 +175,12 @@ class MachineReconciler:
                 snapshot = self._snapshots.take(key, obj, stored_status_of(obj))
                 if not snapshot.paused:
                     end = replace(end, snapshot=snapshot, plan=decide(snapshot))
-                    obj = await ensure_finalizer(self._client, SCHEDULED_MACHINES, obj, names.FINALIZER)
+                    try:
+                        obj = await ensure_finalizer(self._client, SCHEDULED_MACHINES, obj, names.FINALIZER)
+                    except FivespotError as error:
+                        if isinstance(error, NotFoundError) or snapshot.machine is None:
+                            raise
+                        return await self._without_finalizer(key, end, error)
                     end = replace(end, obj=obj)
                     fresh = not snapshot.stored.phase
             if fresh:
@@ -185,6 +191,18 @@ class MachineReconciler:
         except Exception as error:
             # Every error has to be reported, and the key retried.
             return replace(end, error=error)
+
+    async def _without_finalizer(self, key: Key, end: RunEnd, error: Exception) -> RunEnd:
+        """Take a Machine back although the finalizer cannot be added: only creations need it (B3.1)."""
+        assert end.snapshot is not None
+        assert end.plan is not None
+        if end.plan.want.down and end.plan.steps:
+            end = await self._act(key, replace(end, plan=self._judge(key, end.snapshot)))
+            assert end.plan is not None
+            if end.error is not None or end.results.refused is not None:
+                return end
+            end = replace(end, plan=replace(end.plan, steps=()))
+        return replace(end, error=error)
 
     async def _rounds(self, key: Key, end: RunEnd, *, fresh: bool) -> RunEnd:
         answers = Answers(searched=self._lookup.nothing_left(key, end.obj.head.uid))
@@ -297,11 +315,16 @@ class MachineReconciler:
                 # Counted at once: the report of this failure may take as long to fail.
                 self._metrics.status_failed()
             return replace(end, error=error)
+        if written is end.obj:
+            return end
         after = replace(end.snapshot, head=written.head, stored=stored_status_of(written))
         return replace(end, obj=written, snapshot=after, announced=end.plan)
 
     async def _report_slow(self, key: Key, end: RunEnd) -> RunEnd:
         assert end.plan is not None
+        if DropFinalizer(forced=True) in end.plan.steps:
+            # A status write would make the removal of the finalizer conflict, at every try.
+            return end
         error = StaleReadError(f"a request has not been answered for {_SLOW:g} s")
         slow = plan_to_report(replace(end, error=error), self._timings.conflict_limit, self._timings)
         assert slow is not None
@@ -320,7 +343,8 @@ class MachineReconciler:
 
     def _conclude(self, key: Key, s: Snapshot, plan: Plan, results: StepResults) -> Plan:
         """Return the plan with the results of its steps."""
-        if results.unprepared is not None:
+        # One refusal is remembered: noting two causes in turn would restart the back-off each time.
+        if results.unprepared is not None and results.refused is None:
             after = self._snapshots.refreshed(s)
             refusal = self._refusals.note(
                 key, results.unprepared, plan.want, fingerprint(after), self._clock.monotonic(), optional=True

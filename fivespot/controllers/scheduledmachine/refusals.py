@@ -7,6 +7,7 @@ import re
 from fivespot.runtime import Key, Random
 from fivespot.runtime.objects import replace
 
+from .decide import wanted
 from .plan import Want
 from .snapshot import Refusal, Snapshot
 from .status import RefusedStep
@@ -56,7 +57,7 @@ class Refusals:
         """
         before = self._found.get(key)
         attempt, message = 1, refused.message
-        if before is not None and before[1] is want and before[0].cause == (refused.cause or refused.message):
+        if before is not None and before[0].cause == (refused.cause or refused.message):
             attempt = before[0].attempt + 1
             if _VARYING.sub("#", before[0].message) == _VARYING.sub("#", message):
                 message = before[0].message
@@ -97,6 +98,8 @@ def fingerprint(s: Snapshot) -> str:
     world = s.world
     children = sorted((str(c.group_kind), c.head.uid, c.deleting, c.ours) for c in world.children)
     machine = (world.machine.head.uid, world.machine.deleting) if world.machine else None
+    # The schedule matters only where it decides, so that it cannot end a back-off by flapping.
+    _, want = wanted(s)
     parts = (
         s.head.uid,
         s.head.generation,
@@ -106,7 +109,6 @@ def fingerprint(s: Snapshot) -> str:
         world.templates,
         machine,
         children,
-        type(world.resolution).__name__,
-        getattr(world.resolution, "active", None),
+        None if s.head.deleting else want,
     )
     return repr(parts)

@@ -31,6 +31,8 @@ __all__ = ["MachineStatusWriter"]
 
 
 _EVENT_LIMIT = 1024
+_RECORDED: Final = ("machineRef", "shutdownRequestedTime", "replacements")
+"""The fields by which a later run recognises a deletion as this controller's own."""
 _SWITCHES: Final = ((Want.KILLED, "killSwitch", "on", "off"), (Want.DISABLED, "enabled", "false", "true"))
 
 _log = structlog.get_logger("fivespot.scheduledmachine")
@@ -99,7 +101,7 @@ class MachineStatusWriter:
     async def announce(self, obj: Object, s: Snapshot, plan: Plan) -> Object:
         """Write the status of a plan before its steps are carried out; return the object after the write.
 
-        Where nothing changes it is a dry run, which also fails if the object is not as it was read.
+        Where status has nothing new to say it is a dry run, which also fails if the object is not as it was read.
 
         :raises NotFoundError: the object is gone.
         :raises ConflictError: the object has changed.
@@ -107,8 +109,8 @@ class MachineStatusWriter:
         new = build_status(s, plan)
         change = merge_diff(s.stored.raw, new)
         self._record(s, [event for event in plan.events if event.once])
-        if not change:
-            await self._send(obj.key, obj, change, dry_run=True)
+        if not change or _is_retry(s, plan, new):
+            await self._send(obj.key, obj, {}, dry_run=True)
             return obj
         written = await self._send(obj.key, obj, change)
         self._after_write(obj.key, s, plan, written)
@@ -200,6 +202,15 @@ class MachineStatusWriter:
         self._plans.note(CONTROLLER, key, shown | {"message": plan.message or plan.why_waiting})
         if steps and self._settings.dry_run:
             _log.info("would act", steps=steps, phase=plan.phase.value, reason=plan.reason, why=plan.message)
+
+
+def _is_retry(s: Snapshot, plan: Plan, new: dict[str, Any]) -> bool:
+    """Whether status reports an earlier failure of the same steps, which stays true until they succeed."""
+    old = s.stored.raw
+    if plan.repeated:
+        return text_only(old, new)
+    recorded = all(old.get(name) == new.get(name) for name in _RECORDED)
+    return recorded and s.stored.problem_reason == Reason.MACHINE_DELETION_FAILED
 
 
 def _switches(s: Snapshot, plan: Plan, written: Object) -> Iterator[EventNote]:

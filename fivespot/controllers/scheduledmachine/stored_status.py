@@ -46,8 +46,16 @@ class StoredStatus(msgspec.Struct, frozen=True):
     @property
     def scheduled_reason(self) -> str:
         """The reason of condition Scheduled as last written."""
+        return self._reason("Scheduled")
+
+    @property
+    def problem_reason(self) -> str:
+        """The reason for which the machine is not as wanted, as last written."""
+        return self._reason("Stalled") or self._reason("Reconciling")
+
+    def _reason(self, type_: str) -> str:
         for condition in _list(self.raw.get("conditions")):
-            if _mapping(condition).get("type") == "Scheduled":
+            if _mapping(condition).get("type") == type_:
                 return _text(_mapping(condition).get("reason"))
         return ""
 

@@ -93,6 +93,11 @@ class One:
     async def machine(self) -> Object | None:
         return await self.find(MACHINES)
 
+    async def is_up(self) -> bool:
+        """Whether there is a Machine that is not being deleted."""
+        machine = await self.machine()
+        return machine is not None and not machine.head.deleting
+
     async def find(self, resource: Resource, key: Key = KEY) -> Object | None:
         try:
             return await self.cluster.client.get(resource, key)

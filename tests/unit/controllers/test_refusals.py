@@ -128,7 +128,6 @@ RELEVANT: dict[str, Callable[[Snapshot], Snapshot]] = {
     "spec": lambda s: replace(s, head=msgspec.structs.replace(s.head, generation=4)),
     "deletion": lambda s: replace(s, head=head(deleted=at())),
     "verdict": lambda s: replace(s, world=replace(s.world, resolution=DOWN)),
-    "resolution": lambda s: replace(s, world=replace(s.world, resolution=LOST)),
     "capi": lambda s: replace(s, world=replace(s.world, capi=ClusterApi(Known.YES, "v1beta1"))),
     "cluster": lambda s: replace(s, world=replace(s.world, cluster=ClusterView(Known.NO))),
     "kinds": lambda s: replace(s, world=replace(s.world, templates=TemplateState(Known.NO, "x"))),
@@ -153,6 +152,12 @@ def test_time_and_our_own_reports_are_no_relevant_change() -> None:
     assert fingerprint(replace(s, world=world(UP, children=back))) == fingerprint(
         replace(s, world=world(UP, children=back[::-1]))
     )
+
+
+@pytest.mark.contract("B1.7")
+def test_a_schedule_that_loses_its_verdict_is_no_relevant_change() -> None:
+    held = stored_status()
+    assert fingerprint(snapshot(LOST, stored=held)) == fingerprint(snapshot(UP, stored=held))
 
 
 def test_a_long_message_without_a_number_is_compared_in_linear_time(refusals: Refusals) -> None:

@@ -1,0 +1,137 @@
+"""A step that hangs, is refused or fails holds back no other step, and is retried without a status write each time."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from fivespot.apiserver import ApiRequest, ApiResponse, Handler
+from fivespot.runtime import merge_patch
+from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.faults import Fail
+from simulation.fleet import SCHEDULED_MACHINES
+from unit.controllers.one_machine import KEY, One, one_machine
+
+OVERDUE_AFTER = 600 + 2 * 300
+
+
+class Hang:
+    """A request that is never answered."""
+
+    async def apply(self, request: ApiRequest, handler: Handler) -> ApiResponse:
+        await asyncio.sleep(36_000)
+        return await handler(request)
+
+
+async def end(one: One, cause: str) -> None:
+    if cause == "schedule":
+        await one.turn(on=False)
+    elif cause == "disabled":
+        await one.edit(enabled=False)
+    elif cause == "killed":
+        await one.edit(killSwitch=True)
+    else:
+        await one.delete()
+
+
+@pytest.mark.contract("B3.3")
+@pytest.mark.parametrize("verbs", [("delete",), ("patch", "delete")], ids="+".join)
+async def test_requests_that_hang_do_not_hold_back_a_forced_finalizer(
+    fivespot_cluster: EmbeddedCluster, verbs: tuple[str, ...]
+) -> None:
+    async with one_machine(fivespot_cluster, settings={"force_finalizer_on_timeout": True}) as (one, _):
+        for verb in verbs:
+            one.fail(Hang(), verb, "machines")
+        await one.edit(killSwitch="patch" in verbs)
+        await one.delete()
+        await asyncio.sleep(OVERDUE_AFTER + 200)
+        assert await one.find(SCHEDULED_MACHINES) is None
+
+
+@pytest.mark.contract("B3.3")
+@pytest.mark.parametrize("fault", [Fail(403), Fail(500), Hang()], ids=["403", "500", "hang"])
+async def test_leftovers_that_cannot_be_deleted_do_not_hold_back_a_forced_finalizer(
+    fivespot_cluster: EmbeddedCluster, fault: Fail | Hang
+) -> None:
+    async with one_machine(fivespot_cluster, on=False, settings={"force_finalizer_on_timeout": True}) as (one, _):
+        one.fail(Fail(403), "create", "machines")
+        one.fail(fault, "delete", one.system.family.bootstrap.plural)
+        await one.turn(on=True)
+        await asyncio.sleep(5)
+        await one.delete()
+        await asyncio.sleep(OVERDUE_AFTER - 30)
+        assert await one.find(SCHEDULED_MACHINES) is not None
+        await asyncio.sleep(230)
+        assert await one.find(SCHEDULED_MACHINES) is None
+
+
+@pytest.mark.contract("B1.14")
+async def test_a_preparation_that_hangs_delays_the_kill_switch_by_seconds(fivespot_cluster: EmbeddedCluster) -> None:
+    async with one_machine(fivespot_cluster) as (one, _):
+        one.fail(Hang(), "patch", "machines")
+        await one.edit(killSwitch=True)
+        await asyncio.sleep(11)
+        assert not await one.is_up()
+
+
+@pytest.mark.contract("B1.14", "B3.1")
+@pytest.mark.parametrize(("cause", "code"), [("killed", 403), ("schedule", 500), ("disabled", 422)])
+async def test_a_finalizer_that_cannot_be_added_holds_back_creations_only(
+    fivespot_cluster: EmbeddedCluster, cause: str, code: int
+) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="1m") as (one, _):
+        one.fail(Fail(code), "patch", "scheduledmachines")
+        await one.cluster.client.patch(SCHEDULED_MACHINES, KEY, merge_patch({"metadata": {"finalizers": None}}))
+        await end(one, cause)
+        await asyncio.sleep(180)
+        assert await one.machine() is None
+        assert "patch scheduledmachines" in (await one.status())["message"]
+        await one.turn(on=True)
+        await one.edit(killSwitch=False, enabled=True)
+        await asyncio.sleep(60)
+        assert await one.find(one.system.family.bootstrap) is None
+
+
+@pytest.mark.contract("B1.16", "B4.6")
+@pytest.mark.parametrize("fault", [Fail(403), Fail(409), Fail(500), Hang()], ids=["403", "409", "500", "hang"])
+async def test_retries_of_a_deletion_by_schedule_write_no_status(
+    fivespot_cluster: EmbeddedCluster, fault: Fail | Hang
+) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
+        tries = one.fail(fault, "delete", "machines")
+        await one.turn(on=False)
+        await asyncio.sleep(70)
+        before, version = tries.count, (await one.body())["metadata"]["resourceVersion"]
+        await asyncio.sleep(220)
+        assert tries.count > before
+        assert (await one.body())["metadata"]["resourceVersion"] == version
+        fivespot_cluster.faults.clear()
+        await asyncio.sleep(400)
+        assert (await one.status())["phase"] == "Inactive"
+
+
+@pytest.mark.contract("B1.16")
+async def test_a_refused_preparation_does_not_reset_the_back_off_of_a_refused_deletion(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    async with one_machine(fivespot_cluster) as (one, _):
+        one.fail(Fail(403), "patch", "machines")
+        tries = one.fail(Fail(403), "delete", "machines")
+        await one.edit(killSwitch=True)
+        await asyncio.sleep(600)
+        assert tries.count <= 6
+
+
+@pytest.mark.contract("B1.16")
+@pytest.mark.parametrize("cause", ["killed", "disabled", "deleted"])
+async def test_a_schedule_that_does_not_decide_causes_no_tries_by_flapping(
+    fivespot_cluster: EmbeddedCluster, cause: str
+) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
+        tries = one.fail(Fail(403), "delete", "machines")
+        await end(one, cause)
+        for flip in range(14):
+            await one.turn(on=bool(flip % 2))
+            await asyncio.sleep(11)
+        assert tries.count <= 3
