@@ -310,6 +310,23 @@ async def test_a_changed_reference_that_never_resolved_has_five_minutes_from_the
 
 
 @pytest.mark.contract("B1.22")
+@pytest.mark.parametrize(
+    "earlier", [{"enabled": False}, {"name": "missing"}, {"kind": "Missing"}], ids=["off", "name", "kind"]
+)
+async def test_an_earlier_cause_does_not_shorten_the_five_minutes_of_a_changed_reference(
+    fivespot_cluster: EmbeddedCluster, earlier: dict[str, Any]
+) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="5m") as (one, _):
+        await (one.turn(on=False) if "enabled" in earlier else one.edit(schedule=earlier))
+        await asyncio.sleep(290)
+        await one.edit(schedule={"name": "never"})
+        await asyncio.sleep(295)
+        assert await one.is_up()
+        await asyncio.sleep(10)
+        assert not await one.is_up()
+
+
+@pytest.mark.contract("B1.22")
 async def test_a_reference_that_is_missing_from_the_start_says_so(fivespot_cluster: EmbeddedCluster) -> None:
     async with one_machine(fivespot_cluster) as (one, _):
         await add_machine(one.system, "lost", "nowhere", kind="ManualSchedule")
