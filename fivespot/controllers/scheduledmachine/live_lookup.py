@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
+from typing import Final
+
 import msgspec
 
 from fivespot.api import names
-from fivespot.runtime import ApiError, Client, Key, KindUnknown, NotFoundError, Resource, Selector, TransportError
-from fivespot.runtime.errors import ProtocolError
+from fivespot.runtime import ApiError, Client, Head, Key, KindUnknown, NotFoundError, Resource, Selector, TransportError
+from fivespot.runtime.errors import DeadlineError, ProtocolError
 from fivespot.runtime.objects import replace
 
 from .observe import named_kinds, template_resources
@@ -16,6 +19,9 @@ from .protocols import Inputs
 from .snapshot import Answers, Child, Slot, Snapshot
 
 __all__ = ["LiveLookup", "Unanswered"]
+
+_BRIEF: Final = 10.0
+"""Seconds that a read may take in a run which has lost time to a failure already."""
 
 
 class Unanswered(msgspec.Struct, frozen=True):
@@ -65,6 +71,16 @@ class LiveLookup:
             return await self._leftovers(s)
         except (ApiError, TransportError, ProtocolError) as error:
             return Unanswered(str(error), error)
+
+    async def head(self, resource: Resource, key: Key) -> Head | None:
+        """Read the metadata of an object, within a few seconds; None if it does not exist."""
+        try:
+            async with asyncio.timeout(_BRIEF):
+                return (await self._client.get(resource, key, metadata_only=True)).head
+        except NotFoundError:
+            return None
+        except TimeoutError:
+            raise DeadlineError(f"get {resource.qualified} {key}: no answer within {_BRIEF:g} s") from None
 
     async def _machine_gone(self, s: Snapshot, machines: Resource | None) -> Answers | Unanswered:
         key = Key(s.head.namespace, s.head.name)

@@ -96,11 +96,15 @@ class MachineMetrics:
 
     def status_written(self, s: Snapshot, plan: Plan) -> None:
         """Count the changes of a status that was written."""
+        self.status_remembered(s, plan)
+        if plan.want is Want.KILLED and s.stored.scheduled_reason != plan.want:
+            self._kills.inc()
+
+    def status_remembered(self, s: Snapshot, plan: Plan) -> None:
+        """Count the changes that later runs know of even if the status could not be written."""
         before = s.stored.schedule.active if s.stored.schedule is not None else None
         if isinstance(s.world.resolution, Resolved) and before is (not s.world.resolution.active):
             self._transitions.child(s.head.namespace, s.spec.schedule.kind).inc()
-        if plan.want is Want.KILLED and s.stored.scheduled_reason != plan.want:
-            self._kills.inc()
         if plan.replacement:
             self._replacements.child(s.head.namespace, plan.replacement).inc()
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 from typing import Any, Final
@@ -112,6 +113,7 @@ class MachineReconciler:
             self._limiter.begin_term(self._begun_lately(now))
         self._activations.begin_term()
         self._snapshots.begin_term()
+        self._writer.begin_term()
         self._housekeeper.begin_term()
         self._unfinished.clear()
         self._enqueue(HOUSEKEEPING, 0.0)
@@ -172,7 +174,7 @@ class MachineReconciler:
         try:
             fresh = False
             if names.FINALIZER not in obj.head.finalizers and not self._dry_run:
-                snapshot = self._snapshots.take(key, obj, stored_status_of(obj))
+                snapshot = self._snapshots.take(key, obj, self._writer.stored(key, obj))
                 if not snapshot.paused:
                     end = replace(end, snapshot=snapshot, plan=decide(snapshot))
                     try:
@@ -210,7 +212,7 @@ class MachineReconciler:
         for _ in range(_ROUNDS):
             obj = end.obj
             known = end.snapshot
-            stored = known.stored if known is not None and known.head is obj.head else stored_status_of(obj)
+            stored = known.stored if known is not None and known.head is obj.head else self._writer.stored(key, obj)
             observed = partial(self._observe, key, obj, stored, fresh=fresh)
             found = await evaluate(
                 self._informers, self._lookup, observed, answers=answers, judge=partial(self._judge, key)
@@ -314,11 +316,21 @@ class MachineReconciler:
             if not isinstance(error, ConflictError):
                 # Counted at once: the report of this failure may take as long to fail.
                 self._metrics.status_failed()
-            return replace(end, error=error)
+            return end if await self._unchanged_though_failing(key, end.obj) else replace(end, error=error)
         if written is end.obj:
             return end
         after = replace(end.snapshot, head=written.head, stored=stored_status_of(written))
         return replace(end, obj=written, snapshot=after, announced=end.plan)
+
+    async def _unchanged_though_failing(self, key: Key, obj: Object) -> bool:
+        """Whether runs have failed for some time, and a read shows what the status write was to confirm."""
+        now = self._clock.monotonic()
+        if now - self._unfinished.get(key, now) < self._timings.conflict_limit:
+            return False
+        with suppress(FivespotError):
+            found = await self._lookup.head(SCHEDULED_MACHINES, key)
+            return found is not None and (found.uid, found.version) == (obj.head.uid, obj.head.version)
+        return False
 
     async def _report_slow(self, key: Key, end: RunEnd) -> RunEnd:
         assert end.plan is not None
@@ -406,6 +418,7 @@ class MachineReconciler:
         try:
             if report is not None:
                 assert end.snapshot is not None
+                self._note_cancellation(key, end.snapshot, report)
                 result = await self._writer.write(
                     end.obj, end.snapshot, report, let_go=end.results.let_go, announced=report is end.announced
                 )
@@ -441,14 +454,17 @@ class MachineReconciler:
             name = type(error).__name__.removesuffix("Error")
             self._metrics.finished(phase, seconds, failed=True, error=name)
 
-    def _written(self, key: Key, s: Snapshot, plan: Plan) -> None:
-        """Note what a status that was written implies."""
-        wrote = not plan.quiet and not self._dry_run
+    def _note_cancellation(self, key: Key, s: Snapshot, plan: Plan) -> None:
+        """Note a shutdown that the plan cancels, whether or not its status can be written."""
         uid = s.stored.machine_uid
         stays = plan.machine is not None and plan.machine.head.uid == uid and not plan.machine.deleting
         cancelled = s.stored.shutdown_requested is not None and plan.shutdown_requested is None and not plan.want.down
-        if wrote and stays and cancelled:
+        if stays and cancelled and not plan.quiet and not self._dry_run:
             self._snapshots.shutdown_cancelled(key, uid)
+
+    def _written(self, key: Key, s: Snapshot, plan: Plan) -> None:
+        """Note what a status that was written implies."""
+        wrote = not plan.quiet and not self._dry_run
         # Children that a status of ours does not name do not exist; if the status is lost, a search is needed.
         # The written status counts, not the current one: it may have been lost before its answer came.
         if self._lookup.nothing_left(key, s.head.uid):

@@ -10,7 +10,7 @@ import structlog
 
 from fivespot.api import Reason
 from fivespot.runtime import Key, ManagerContext, NotFoundError, Object, ObjectRef, Result, merge_diff
-from fivespot.runtime.objects import field_writer
+from fivespot.runtime.objects import field_writer, replace
 from fivespot.runtime.telemetry import EventNote
 
 from .metrics import MachineMetrics
@@ -25,6 +25,7 @@ from .status import (
     status_events,
     text_only,
 )
+from .stored_status import StoredStatus, read_stored_status, stored_status_of
 from .timings import Timings
 
 __all__ = ["MachineStatusWriter"]
@@ -53,10 +54,29 @@ class MachineStatusWriter:
         # State of this process; each entry is removed with its object.
         self._written: dict[Key, float] = {}
         self._overdue: dict[Key, str] = {}
+        self._unwritten: dict[Key, tuple[str, dict[str, Any]]] = {}
+
+    def begin_term(self) -> None:
+        """Forget the statuses that could not be written: another leader may have decided since."""
+        self._unwritten.clear()
+
+    def stored(self, key: Key, obj: Object) -> StoredStatus:
+        """Return the status to decide by: the object's, with the memory of a later one that could not be written.
+
+        Otherwise each run would start the grace period and the replacement delay again, and hold an outdated verdict.
+        """
+        stored, unwritten = stored_status_of(obj), self._unwritten.get(key)
+        if unwritten is None or unwritten[0] != obj.head.uid:
+            return stored
+        later = read_stored_status({"status": unwritten[1]})
+        return replace(
+            later, raw=stored.raw, phase=stored.phase, bootstrap=stored.bootstrap, infrastructure=stored.infrastructure
+        )
 
     def forget(self, key: Key) -> None:
         self._written.pop(key, None)
         self._overdue.pop(key, None)
+        self._unwritten.pop(key, None)
         self._metrics.forget(key)
         self._plans.forget(CONTROLLER, key)
 
@@ -87,12 +107,13 @@ class MachineStatusWriter:
             return Result(requeue_after=wake, phase=plan.phase.value)
         new = build_status(s, plan)
         change = merge_diff(s.stored.raw, new)
+        self._unwritten.pop(key, None)
         if change and not self._settings.dry_run:
             held = self._wait_to_write(key, s, plan, new)
             if held > 0:
                 wake = held if wake is None else min(wake, held)
             else:
-                if not await self._patch(key, obj, s, plan, change):
+                if not await self._patch(key, obj, s, plan, new, change):
                     # The cache will show that it is gone; in case it does not, the key is requeued.
                     wake = self._timings.next_look if wake is None else min(wake, self._timings.next_look)
                 self._record(s, [event for event in status_events(s, plan, new) if not event.once])
@@ -112,8 +133,7 @@ class MachineStatusWriter:
         if not change or _is_retry(s, plan, new):
             await self._send(obj.key, obj, {}, dry_run=True)
             return obj
-        written = await self._send(obj.key, obj, change)
-        self._after_write(obj.key, s, plan, written)
+        written = await self._store(obj.key, obj, s, plan, new, change)
         self._record(s, [event for event in status_events(s, plan, new) if not event.once])
         return written
 
@@ -129,14 +149,30 @@ class MachineStatusWriter:
             self._overdue[key] = s.head.uid
             self._metrics.overdue()
 
-    async def _patch(self, key: Key, obj: Object, s: Snapshot, plan: Plan, change: dict[str, Any]) -> bool:
+    async def _patch(
+        self, key: Key, obj: Object, s: Snapshot, plan: Plan, new: dict[str, Any], change: dict[str, Any]
+    ) -> bool:
         """Write the status; False if the object is gone."""
         try:
-            written = await self._send(key, obj, change)
+            await self._store(key, obj, s, plan, new, change)
         except NotFoundError:
             return False
-        self._after_write(key, s, plan, written)
         return True
+
+    async def _store(
+        self, key: Key, obj: Object, s: Snapshot, plan: Plan, new: dict[str, Any], change: dict[str, Any]
+    ) -> Object:
+        """Write the status, or remember it and raise."""
+        try:
+            written = await self._send(key, obj, change)
+        except BaseException:
+            # Also when the run is cancelled for taking too long.
+            self._unwritten[key] = (obj.head.uid, new)
+            self._metrics.status_remembered(s, plan)
+            raise
+        self._unwritten.pop(key, None)
+        self._after_write(key, s, plan, written)
+        return written
 
     async def _send(self, key: Key, obj: Object, change: dict[str, Any], *, dry_run: bool = False) -> Object:
         return await self._client.patch_status(SCHEDULED_MACHINES, obj.head, change, dry_run=dry_run)

@@ -1,0 +1,91 @@
+"""While status cannot be written, machines still follow their schedules, grace periods and replacement delays."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.clusterapi.core import MACHINES
+from fivespot.testing.faults import Fail
+from simulation.fleet import SWITCHES
+from unit.controllers.one_machine import KEY, one_machine
+
+STATUS = "scheduledmachines/status"
+
+
+@pytest.mark.contract("B1.21")
+@pytest.mark.parametrize("code", [403, 413, 500])
+async def test_grace_ends_though_its_start_cannot_be_written(fivespot_cluster: EmbeddedCluster, code: int) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="2m") as (one, _):
+        one.fail(Fail(code), "patch", STATUS)
+        await one.turn(on=False)
+        await asyncio.sleep(115)
+        assert await one.is_up()
+        await asyncio.sleep(45)
+        assert not await one.is_up()
+
+
+@pytest.mark.contract("B5.5")
+async def test_an_edit_at_the_last_moment_stops_a_deletion_that_cannot_be_announced(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="2m") as (one, _):
+        one.fail(Fail(500), "patch", STATUS)
+        edit = one.before("get", "scheduledmachines", lambda: one.edit(enabled=True))
+        deletions = one.watch("delete", "machines")
+        await one.edit(enabled=False)
+        await asyncio.sleep(200)
+        assert edit.done
+        assert not deletions.sent
+
+
+@pytest.mark.contract("B1.21")
+async def test_a_cancelled_shutdown_that_status_still_shows_does_not_shorten_the_next_grace(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="2m") as (one, _):
+        await one.edit(enabled=False)
+        await asyncio.sleep(10)
+        one.fail(Fail(403), "patch", STATUS)
+        await one.edit(enabled=True)
+        await asyncio.sleep(150)
+        await one.edit(enabled=False)
+        await asyncio.sleep(115)
+        assert await one.is_up()
+
+
+@pytest.mark.contract("A8")
+@pytest.mark.parametrize("code", [409, 500])
+async def test_the_last_verdict_is_held_though_status_shows_the_one_before(
+    fivespot_cluster: EmbeddedCluster, code: int
+) -> None:
+    async with one_machine(fivespot_cluster, on=False, gracefulShutdownTimeout="0s") as (one, _):
+        one.fail(Fail(code), "patch", STATUS)
+        await one.turn(on=True)
+        await asyncio.sleep(20)
+        switch = await one.cluster.client.get(SWITCHES, KEY)
+        await one.cluster.client.delete(SWITCHES, KEY, uid=switch.head.uid)
+        await asyncio.sleep(5)
+        fivespot_cluster.faults.clear()
+        await asyncio.sleep(60)
+        assert await one.is_up()
+        assert (await one.status())["inSchedule"]
+
+
+@pytest.mark.contract("B7.1")
+async def test_a_lost_machine_is_replaced_and_counted_once_though_the_loss_cannot_be_written(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    async with one_machine(fivespot_cluster) as (one, running):
+        one.fail(Fail(500), "patch", STATUS)
+        lost = await one.cluster.client.get(MACHINES, KEY)
+        await one.cluster.client.delete(MACHINES, KEY, uid=lost.head.uid)
+        await asyncio.sleep(120)
+        assert await one.is_up()
+        fivespot_cluster.faults.clear()
+        await asyncio.sleep(40)
+        assert (await one.status())["replacements"]["count"] == 1
+        text = running.manager.context.metrics.render().decode()
+        assert [line[-3:] for line in text.splitlines() if line.startswith("fivespot_machine_replacements")] == ["1.0"]
