@@ -90,6 +90,9 @@ class ActivationLimiter:
             times = self._lately(owner, now)
             excess = len(times) + under_way - allowed if allowed is not None else -1
             if allowed is not None and excess >= 0:
+                if under_way:
+                    # One of them may fail and give its slot back.
+                    self._waiting[key.namespace][key] = None
                 # Creations in progress count as starting now.
                 begun = times[excess] if excess < len(times) else now
                 return Exceeded(limit, allowed, begun + _HOUR - now)
@@ -102,7 +105,7 @@ class ActivationLimiter:
         return None
 
     def used(self, key: Key, now: float) -> None:
-        """Note that the machine was created, or may have been."""
+        """Note that the machine was created."""
         if key in self._granted:
             self._granted.discard(key)
             self._count(key, now)
@@ -116,7 +119,7 @@ class ActivationLimiter:
         """Wake a waiting machine in the same namespace, if there is room for it."""
         waiting = self._waiting.get(key.namespace)
         most = self._limits.machines
-        if not waiting or most is None or machines() + self._under_way(key.namespace) >= most:
+        if not waiting or (most is not None and machines() + self._under_way(key.namespace) >= most):
             return
         first = next((other for other in waiting if other != key), None)
         if first is not None:

@@ -55,7 +55,7 @@ class CreationGate:
         return None if exceeded is None else _hold(key, exceeded, now)
 
     def used(self, key: Key) -> None:
-        """Note that the machine was created, or may have been."""
+        """Note that the machine was created."""
         self._limiter.used(key, self._clock.monotonic())
 
     def release(self, key: Key) -> None:

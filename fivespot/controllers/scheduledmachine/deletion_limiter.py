@@ -92,6 +92,10 @@ class DeletionLimiter:
         self._announced[key] = turn
         return turn - now
 
+    def has_turn(self, key: Key) -> bool:
+        """Whether the machine has taken a turn that is neither used nor given back."""
+        return key in self._granted
+
     def used(self, key: Key, now: float) -> None:
         """Note that the deletion has begun, or may have."""
         if key in self._granted:

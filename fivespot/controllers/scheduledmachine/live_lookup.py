@@ -82,6 +82,16 @@ class LiveLookup:
         except TimeoutError:
             raise DeadlineError(f"get {resource.qualified} {key}: no answer within {_BRIEF:g} s") from None
 
+    async def took_effect(self, s: Snapshot, machines: Resource) -> bool | None:
+        """Whether the Machine was created, or deleted, since the snapshot; None if that cannot be read."""
+        try:
+            found = await self.head(machines, Key(s.head.namespace, s.head.name))
+        except (ApiError, TransportError, ProtocolError):
+            return None
+        if s.machine is None:
+            return found is not None and machine_is_ours(found, s.head.uid)
+        return found is None or found.deleting or found.uid != s.machine.head.uid
+
     async def _machine_gone(self, s: Snapshot, machines: Resource | None) -> Answers | Unanswered:
         key = Key(s.head.namespace, s.head.name)
         uids = s.unseen_machines([s.stored.machine_uid, *(child.machine_uid for child in s.ours)])

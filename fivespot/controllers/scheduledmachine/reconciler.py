@@ -21,11 +21,12 @@ from fivespot.runtime import (
     ManagerContext,
     NotFoundError,
     Object,
+    Resource,
     Result,
     TransportError,
     ensure_finalizer,
 )
-from fivespot.runtime.errors import ServerTimeoutError, StaleReadError
+from fivespot.runtime.errors import ServerError, ServerTimeoutError, StaleReadError
 from fivespot.runtime.objects import replace
 
 from .act import StepResults, StepRunner, changed_world
@@ -288,7 +289,7 @@ class MachineReconciler:
                 slow.cancel()
         if reports:
             end = reports[0].result()
-        self._settle_turn(key, results)
+        await self._settle_turn(key, s, results, machines)
         if results.machine is not None:
             self._creations.confirm(key, results.machine.head.uid)
         s = end.snapshot or s
@@ -343,14 +344,21 @@ class MachineReconciler:
         reported = await self._announce(key, replace(end, plan=slow))
         return replace(reported, plan=end.plan, error=None)
 
-    def _settle_turn(self, key: Key, results: StepResults) -> None:
+    async def _settle_turn(self, key: Key, s: Snapshot, results: StepResults, machines: Resource | None) -> None:
+        """Count the turn that the steps used, or give it back; after an error that leaves it open, a read decides."""
+        done: bool | None = results.failure is None and results.refused is None
+        limited = self._limiter.has_turn(key) or self._settings.activations.any
+        if limited and machines is not None and isinstance(results.failure, TransportError | ServerError):
+            done = await self._lookup.took_effect(s, machines)
         now = self._clock.monotonic()
-        unknown = isinstance(results.failure, TransportError | ServerTimeoutError)
-        if unknown or (results.failure is None and results.refused is None):
+        # A deletion in doubt counts, which costs a minute; a creation does not, which would cost an hour.
+        if done is not False or isinstance(results.failure, TransportError | ServerTimeoutError):
             self._limiter.used(key, now)
-            self._activations.used(key)
         else:
             self._limiter.release(key, now)
+        if done:
+            self._activations.used(key)
+        else:
             self._activations.release(key)
 
     def _conclude(self, key: Key, s: Snapshot, plan: Plan, results: StepResults) -> Plan:

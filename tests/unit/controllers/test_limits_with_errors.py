@@ -1,0 +1,86 @@
+"""The administrator's limits count what happened, whatever the API server answered."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+
+import pytest
+
+from fivespot.apiserver import ApiRequest, ApiResponse, Handler
+from fivespot.controllers.scheduledmachine.activation_limiter import ActivationLimits
+from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.faults import Fail, Fault, Refuse, Reset, Rule
+from simulation.fleet import add_machine, counts
+from unit.controllers.one_machine import One, one_machine
+
+
+@dataclass
+class Afterwards:
+    """A request that takes effect and is answered with an error."""
+
+    code: int
+
+    async def apply(self, request: ApiRequest, handler: Handler) -> ApiResponse:
+        await handler(request)
+        return await Fail(self.code).apply(request, handler)
+
+
+async def add_two(one: One) -> None:
+    for name in ("second", "third"):
+        await add_machine(one.system, name, "web", kind="ManualSchedule", gracefulShutdownTimeout="0s")
+    await asyncio.sleep(5)
+
+
+@pytest.mark.contract("B8.3")
+@pytest.mark.parametrize("code", [500, 502, 503])
+async def test_a_deletion_that_took_effect_despite_an_error_uses_its_turn(
+    fivespot_cluster: EmbeddedCluster, code: int
+) -> None:
+    settings = {"max_deletions_per_minute": 1}
+    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as (one, _):
+        await add_two(one)
+        one.fail(Afterwards(code), "delete", "machines")
+        await one.turn(on=False)
+        await asyncio.sleep(50)
+        assert await counts(one.system) == 2
+
+
+@pytest.mark.contract("B8.4")
+async def test_a_creation_that_took_effect_despite_an_error_is_an_activation(fivespot_cluster: EmbeddedCluster) -> None:
+    settings = {"activations": ActivationLimits(per_namespace=1)}
+    async with one_machine(fivespot_cluster, on=False, settings=settings) as (one, _):
+        one.fail(Afterwards(502), "create", "machines")
+        await one.turn(on=True)
+        await asyncio.sleep(5)
+        await add_two(one)
+        assert await counts(one.system) == 1
+
+
+@pytest.mark.contract("B8.4")
+@pytest.mark.parametrize("fault", [Refuse(), Reset(), Fail(504)], ids=["refused", "reset", "504"])
+async def test_creations_without_effect_use_no_activation(fivespot_cluster: EmbeddedCluster, fault: Fault) -> None:
+    settings = {"activations": ActivationLimits(per_machine=2)}
+    async with one_machine(fivespot_cluster, on=False, settings=settings) as (one, _):
+        one.fail(fault, "create", "machines")
+        await one.turn(on=True)
+        await asyncio.sleep(20)
+        fivespot_cluster.faults.clear()
+        await asyncio.sleep(40)
+        assert await one.is_up()
+
+
+@pytest.mark.contract("B8.4")
+async def test_the_activation_of_a_refused_machine_goes_to_one_that_waits(fivespot_cluster: EmbeddedCluster) -> None:
+    class SlowRefusal:
+        async def apply(self, request: ApiRequest, handler: Handler) -> ApiResponse:
+            await asyncio.sleep(1)
+            return await Fail(403).apply(request, handler)
+
+    settings = {"activations": ActivationLimits(per_namespace=1)}
+    async with one_machine(fivespot_cluster, on=False, settings=settings) as (one, _):
+        await add_two(one)
+        fivespot_cluster.faults.add(Rule(SlowRefusal(), verb="create", resource="machines", times=2))
+        await one.turn(on=True)
+        await asyncio.sleep(10)
+        assert await counts(one.system) == 1
