@@ -137,6 +137,7 @@ class Reason(StrEnum):
     # Ours.
     MACHINE_DELETING = "MachineDeleting"
     MACHINE_LOST = "MachineLost"
+    MACHINE_UNREADABLE = "MachineUnreadable"
     WAITING_FOR_DELETION = "WaitingForDeletion"
     REMEDIATING = "Remediating"
     DELETING_LEFTOVERS = "DeletingLeftovers"

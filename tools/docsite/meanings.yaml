@@ -33,6 +33,7 @@ reasons:
   MachineDeletionFailed: An object could not be deleted. The deletion will be retried.
   MachineLost: The Machine disappeared, and will be replaced.
   MachineNotReady: The Machine is not ready, and Cluster API gives no reason.
+  MachineUnreadable: The manager cannot read Machines, so it does not know whether the machine is ready.
   NamespaceLimitReached: The namespace has as many machines as an administrator allows.
   NoMachine: There is no Machine.
   NoTemplateHash: The Machine was created by 5-Spot, so its template is unknown.

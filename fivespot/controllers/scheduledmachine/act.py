@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Coroutine, Iterable, Mapping
+from contextlib import suppress
 from typing import Any, Final
 
 import msgspec
@@ -31,7 +32,7 @@ from fivespot.runtime.errors import BadRequestError, DeadlineError, NotServedErr
 from .children import build_embedded, build_machine, drain_settings, readable, source_of
 from .cluster_api import MachineView, read_machine
 from .ownership import child_is_ours, machine_is_ours
-from .plan import CreateChildren, DeleteChildren, DeleteMachine, DropFinalizer, PatchMachine, Plan, Step
+from .plan import CreateChildren, DeleteChildren, DeleteMachine, DropFinalizer, PatchMachine, Plan, Step, Want
 from .redact import conceal
 from .snapshot import Child, Slot, Snapshot
 from .status import RefusedStep
@@ -59,7 +60,7 @@ class StepResults(msgspec.Struct):
     :param vanished: deletions that were answered as already complete.
     :param let_go: the finalizer was removed, so there may be no object left to write a status to.
     :param taints_lost: the uid of a Machine that was made without its taints and therefore deleted.
-    :param patched: our Machine as the answer to a patch shows it.
+    :param patched: our Machine as the answer to a patch, or a read, shows it.
     """
 
     machine: MachineView | None = None
@@ -94,6 +95,9 @@ class StepRunner:
     ) -> StepResults:
         """Carry out the steps in order, up to the first that is refused or fails; neither is raised."""
         results = StepResults()
+        if s.machines_outage and machines is not None and (plan.want.down or s.head.deleting):
+            with suppress(FivespotError):
+                await _within(_OPTIONAL_SECONDS, "the read", self._reread(s, plan, machines, results))
         for step in plan.steps:
             blocked = results.refused is not None or results.failure is not None
             if blocked and not (isinstance(step, DropFinalizer) and step.forced):
@@ -119,6 +123,15 @@ class StepRunner:
                 else:
                     results.failure = results.failure or error
         return results
+
+    async def _reread(self, s: Snapshot, plan: Plan, machines: Resource, results: StepResults) -> None:
+        """Read the Machine's version, because the one that a broken watch last showed may conflict for ever."""
+        if s.machine is None:
+            return
+        found = (await self._client.get(machines, Key(s.head.namespace, s.head.name), metadata_only=True)).head
+        paused = names.ANNOTATION_PAUSED in found.annotations and plan.want is not Want.KILLED
+        if found.uid == s.machine.head.uid and machine_is_ours(found, s.head.uid) and not paused:
+            results.patched = found
 
     async def _step(
         self,

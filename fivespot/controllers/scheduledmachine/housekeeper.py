@@ -1,4 +1,4 @@
-"""Periodic work that concerns no single machine: noticing a wall clock that was set, and the search for orphans."""
+"""Periodic work that concerns no single machine: noticing a clock that was set or a broken watch, and orphans."""
 
 from __future__ import annotations
 
@@ -47,6 +47,7 @@ class Housekeeper:
     def begin_term(self) -> None:
         """Start over at the beginning of a term of leadership."""
         self._clock_offset = None
+        self._informers.note_outages(self._clock.monotonic() - self._timings.outage_limit)
         self._next_search = self._clock.monotonic() + self._timings.orphan_age
 
     async def run(self) -> Result:
@@ -58,6 +59,7 @@ class Housekeeper:
             _log.warning("the wall clock was set", by=round(offset - self._clock_offset, 3))
             self._informers.enqueue_all()
         self._clock_offset = offset
+        self._informers.note_outages(now - self._timings.outage_limit)
         self._informers.close_unnamed()
         if now >= self._next_search and not self._holds.stopped:
             self._next_search = now + self._timings.orphan_search

@@ -55,6 +55,8 @@ class MachineInformers:
     :param capi_version: the Machine version that the administrator asked for, if any.
     :param enqueue: enqueues a ScheduledMachine.
     :ivar unseen: holds back the changes of machines that are being reconciled.
+    :ivar machines_outage: why the cache of Machines is outdated, once that has lasted; "" otherwise.
+    :ivar clusters_outage: the same for Clusters.
     """
 
     def __init__(self, cache: Cache, capi_version: str | None, enqueue: Callable[[Key], None]) -> None:
@@ -69,6 +71,7 @@ class MachineInformers:
         add_indexes(self.scheduled_machines)
         self._machines: Informer | None = None
         self._clusters: Informer | None = None
+        self.machines_outage = self.clusters_outage = ""
         self._schedules = DynamicInformers(cache, SCHEDULE_PROJECTION, self._schedule_changed, self._kind_changed)
         self._children = DynamicInformers(cache, CHILDREN, self._child_changed, self._kind_changed)
         # The facts of the kinds that decisions rest on; each entry is removed with the last machine that names the
@@ -149,6 +152,16 @@ class MachineInformers:
         for obj in self.scheduled_machines.list():
             self._enqueue(obj.key)
 
+    def note_outages(self, before: float) -> None:
+        """Note the watches that have been broken since before an instant, and enqueue every machine on a change."""
+        machines = _outage(self._machines, "Machines", before)
+        clusters = _outage(self._clusters, "Clusters", before)
+        # The first error of an outage stays, so that varying messages cause no status writes.
+        outages = (machines and (self.machines_outage or machines), clusters and (self.clusters_outage or clusters))
+        if outages != (self.machines_outage, self.clusters_outage):
+            self.machines_outage, self.clusters_outage = outages
+            self.enqueue_all()
+
     def _open_machines(self, resource: Resource) -> Informer:
         self._machines = self._cache.informer(resource, projection=MACHINE)
         return self._machines
@@ -220,3 +233,11 @@ class MachineInformers:
                 self._schedules.close(group_kind)
                 self._children.close(group_kind)
                 self._required.pop(group_kind, None)
+
+
+def _outage(informer: Informer | None, what: str, before: float) -> str:
+    if informer is None or informer.released:
+        return ""
+    status = informer.status
+    lasting = status.synced and status.error_since is not None and status.error_since <= before
+    return f"{what} cannot be read: {status.last_error}" if lasting else ""

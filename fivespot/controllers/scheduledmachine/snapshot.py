@@ -159,6 +159,7 @@ class Snapshot(msgspec.Struct, frozen=True):
         process had sent before may still arrive.
     :param creation_in_doubt: the last creation of children failed, perhaps after it took effect, so that objects may
         exist which neither status nor the caches show.
+    :param machines_outage: why the Machine is only known as it was last seen; "" while the watch works.
     """
 
     now: datetime
@@ -180,6 +181,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     creation_hold: CreationHold | None = None
     cancelled_uid: str = ""
     creation_in_doubt: bool = False
+    machines_outage: str = ""
 
     @property
     def machine(self) -> MachineView | None:

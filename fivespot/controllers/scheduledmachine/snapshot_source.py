@@ -9,19 +9,21 @@ from typing import Final
 from fivespot.contract import Unreadable, Unresolved
 from fivespot.runtime import (
     Clock,
+    Head,
     Key,
     Object,
 )
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import replace
 
+from .cluster_api import Known
 from .creations import Creations
 from .evaluate import observe_machine
 from .holds import Holds
 from .informers import MachineInformers
 from .refusals import Refusals, fingerprint
 from .settings import MachineSettings
-from .snapshot import Snapshot
+from .snapshot import Snapshot, World
 from .spec import SpecView, read_spec, spec_checksum
 from .stored_status import StoredStatus
 from .timings import Timings
@@ -82,7 +84,7 @@ class SnapshotSource:
 
     def refreshed(self, s: Snapshot) -> Snapshot:
         """Return a snapshot with the world as the caches show it now."""
-        return replace(s, world=observe_machine(self._informers, s.head, s.spec, s.stored, self._settings.capi_version))
+        return replace(s, world=self._world(s.head, s.spec, s.stored))
 
     async def parse_large(self, key: Key, obj: Object) -> None:
         """Parse the spec ahead of :meth:`take`, one object at a time, so that workers do not add up their stalls."""
@@ -97,7 +99,7 @@ class SnapshotSource:
     def take(self, key: Key, obj: Object, stored: StoredStatus, *, fresh: bool = False) -> Snapshot:
         """Return the snapshot of a ScheduledMachine whose status is ``stored``."""
         spec = self._spec(key, obj)
-        world = observe_machine(self._informers, obj.head, spec, stored, self._settings.capi_version)
+        world = self._world(obj.head, spec, stored)
         now, monotonic = self._clock.now(), self._clock.monotonic()
         unreadable_for = 0.0
         if isinstance(world.resolution, Unreadable):
@@ -125,10 +127,18 @@ class SnapshotSource:
             stopped=self._holds.stopped,
             cancelled_uid=self._cancelled_uid(key, monotonic),
             creation_in_doubt=self._creations.in_doubt(key),
+            machines_outage=self._informers.machines_outage,
         )
         if key not in self._refusals:
             return snapshot
         return replace(snapshot, refusal=self._refusals.current(key, fingerprint(snapshot)))
+
+    def _world(self, head: Head, spec: SpecView, stored: StoredStatus) -> World:
+        world = observe_machine(self._informers, head, spec, stored, self._settings.capi_version)
+        if why := self._informers.clusters_outage:
+            # B6.2: the Cluster may have been paused since it was last seen, and no precondition would reveal that.
+            return replace(world, cluster=replace(world.cluster, exists=Known.UNKNOWN, why=why))
+        return world
 
     def _cancelled_uid(self, key: Key, monotonic: float) -> str:
         uid, at = self._cancelled.get(key, ("", 0.0))

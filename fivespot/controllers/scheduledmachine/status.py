@@ -120,13 +120,13 @@ def after_failure(s: Snapshot, plan: Plan, error: Exception) -> Plan:
 
 def build_status(s: Snapshot, plan: Plan) -> dict[str, Any]:
     """Return the whole ``status`` that is true once the plan is carried out."""
-    machine = plan.machine
+    machine, unreadable = plan.machine, _machine_unreadable(s, plan)
     status: dict[str, Any] = {
         "phase": plan.phase.value,
-        "message": _message(plan),
+        "message": _message(plan, unreadable),
         "observedGeneration": s.head.generation,
         "inSchedule": plan.verdict.active,
-        "ready": machine is not None and machine.ready,
+        "ready": None if unreadable else machine is not None and machine.ready,
         "lastScheduledTime": s.stored.raw.get("lastScheduledTime"),
         "spotSchedule": _spot_schedule(s, plan),
     }
@@ -146,6 +146,8 @@ def build_status(s: Snapshot, plan: Plan) -> dict[str, Any]:
                 status["nodeRef"]["uid"] = machine.node_uid
     elif plan.undecided or (s.world.machine_known is Known.UNKNOWN and not plan.nothing_left):
         status["machineRef"] = s.stored.raw.get("machineRef")
+        if unreadable:
+            status |= {field: s.stored.raw.get(field) for field in ("providerID", "nodeRef")}
     # B5.2: Cluster API deletes the other two while the Machine goes; reporting each would cost two more writes.
     going = machine is not None and machine.deleting
     for field, child in (("bootstrapRef", plan.bootstrap), ("infrastructureRef", plan.infrastructure)):
@@ -163,13 +165,22 @@ def build_status(s: Snapshot, plan: Plan) -> dict[str, Any]:
             "lastTime": rfc3339(plan.replaced.last),
             "uid": plan.replaced.uid,
         }
-    status["conditions"] = _conditions(s, plan)
+    status["conditions"] = _conditions(s, plan, unreadable)
     return {name: value for name, value in status.items() if value is not None}
 
 
-def _message(plan: Plan) -> str:
+def _machine_unreadable(s: Snapshot, plan: Plan) -> str:
+    """B8.5: return why the state of the Machine that status names is not known; "" if it is, or if there is none."""
+    if plan.machine is not None:
+        return s.machines_outage
+    unknown = s.world.machine_known is Known.UNKNOWN and not plan.nothing_left
+    return s.world.machine_why if unknown and s.stored.machine_uid else ""
+
+
+def _message(plan: Plan, unreadable: str) -> str:
+    message = f"{unreadable}; as last seen: {plan.message}" if unreadable and plan.machine else plan.message
     # The suffix changes the status, so that the event of an overdue deletion is sent with it.
-    return plan.message[:_MESSAGE_LIMIT] + ("; the deletion takes longer than it should" if plan.overdue else "")
+    return message[:_MESSAGE_LIMIT] + ("; the deletion takes longer than it should" if plan.overdue else "")
 
 
 def provider_text_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
@@ -281,9 +292,12 @@ def _resolution_reason(s: Snapshot) -> str:
     return resolution.reason if isinstance(resolution, Unresolved) else PROVIDER_UNREADABLE
 
 
-def _conditions(s: Snapshot, plan: Plan) -> list[dict[str, Any]]:
+def _conditions(s: Snapshot, plan: Plan, unreadable: str) -> list[dict[str, Any]]:
     existing = s.stored.raw.get("conditions")
     wanted = [_ready(s, plan), _machine_ready(plan)]
+    if unreadable:
+        unknown = Condition(ConditionType.MACHINE_READY, "Unknown", Reason.MACHINE_UNREADABLE, unreadable)
+        wanted = [replace(unknown, type=ConditionType.READY) if wanted[0].status == "True" else wanted[0], unknown]
     absent: list[str] = []
     wanted += _schedule_conditions(s, plan)
     moving = not plan.settled and not plan.stalled
