@@ -13,6 +13,7 @@ from fivespot.controllers.scheduledmachine.decide import decide
 from fivespot.controllers.scheduledmachine.evaluate import MachineEvaluation, evaluate, observe_machine
 from fivespot.controllers.scheduledmachine.holds import CreationHold
 from fivespot.controllers.scheduledmachine.instants import read_instant
+from fivespot.controllers.scheduledmachine.large_objects import abridged
 from fivespot.controllers.scheduledmachine.live_lookup import LiveLookup
 from fivespot.controllers.scheduledmachine.plan import CreateChildren, DeleteMachine, Plan, Question, Want
 from fivespot.controllers.scheduledmachine.protocols import Inputs
@@ -137,7 +138,7 @@ class _Judge:
         self._client = client
         self._clock = clock
         self._obj = obj
-        self._body = obj.decode(truncate=True)
+        self._body = abridged(obj).decode(truncate=True)
         self._capi_version = capi_version
         self._inputs = inputs
 

@@ -29,7 +29,7 @@ from fivespot.runtime import (
 from fivespot.runtime.client import Propagation
 from fivespot.runtime.errors import BadRequestError, DeadlineError, NotServedError, StaleReadError
 
-from .children import build_embedded, build_machine, drain_settings, readable, source_of
+from .children import build_embedded, build_machine, drain_settings, source_of
 from .cluster_api import MachineView, read_machine
 from .ownership import child_is_ours, machine_is_ours
 from .plan import CreateChildren, DeleteChildren, DeleteMachine, DropFinalizer, PatchMachine, Plan, Step, Want
@@ -220,10 +220,10 @@ class StepRunner:
         except AlreadyExistsError as error:
             return await self._taken(s, resource, error)
         except (ForbiddenError, InvalidError, BadRequestError, NotFoundError, NotServedError) as error:
-            return _refusal(error, Reason.MACHINE_CREATION_FAILED, conceal(error, readable(embedded)).message)
+            return _refusal(error, Reason.MACHINE_CREATION_FAILED, conceal(error, embedded).message)
         except ApiError as error:
             # Not chained to the first error, which would be logged with it.
-            raise conceal(error, readable(embedded)) from None
+            raise conceal(error, embedded) from None
         results.children[slot] = Child(slot, resource, created.head, ours=True)
         return None
 

@@ -82,7 +82,7 @@ def source_of(obj: Object) -> Mapping[str, Any]:
 
 def readable(embedded: Mapping[str, Any]) -> dict[str, Any]:
     """Return the object that :func:`build_embedded` made with its ``spec`` decoded."""
-    spec = embedded["spec"]
+    spec = embedded.get("spec")
     return {**embedded, "spec": msgspec.json.decode(spec) if isinstance(spec, msgspec.Raw) else spec}
 
 

@@ -6,6 +6,7 @@ The API server quotes the values that it rejects, and admission webhooks may quo
 from __future__ import annotations
 
 import re
+from bisect import bisect_left
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
@@ -16,9 +17,13 @@ from fivespot.runtime.client.responses import one_line
 from fivespot.runtime.errors import StatusCause, api_error
 from fivespot.runtime.objects import replace
 
+from .children import readable
+from .large_objects import has_many_values
+
 __all__ = ["conceal"]
 
 _HIDDEN: Final = "(hidden)"
+_ALL_HIDDEN: Final = "(hidden: the spec has too many values to find them in the server's message)"
 _SHORTEST: Final = 4
 """The shortest value, in characters, that is searched for in free text; shorter ones occur in ordinary words."""
 
@@ -34,9 +39,13 @@ _QUOTED_VALUE = re.compile(
 
 def conceal(error: ApiError, embedded: Mapping[str, Any]) -> ApiError:
     """Return the error without the values of the embedded object that it is about."""
-    forms = _forms(embedded)
-    causes = tuple(replace(cause, message=_hide(_without_value(cause), forms)) for cause in error.causes)
-    message = _hide(error.message, forms)
+    spec = embedded.get("spec")
+    if isinstance(spec, msgspec.Raw) and has_many_values(bytes(spec)):
+        causes, message = tuple(replace(cause, message=_HIDDEN) for cause in error.causes), _ALL_HIDDEN
+    else:
+        forms = _forms(readable(embedded))
+        causes = tuple(replace(cause, message=_hide(_without_value(cause), forms)) for cause in error.causes)
+        message = _hide(error.message, forms)
     if isinstance(error, InvalidError) and causes and all(cause.field for cause in causes):
         # Rebuilt from its parts, in which the position of each value is known.
         message = one_line("; ".join(f"{cause.field}: {cause.message}" for cause in causes))
@@ -59,10 +68,11 @@ def _hide(text: str, forms: list[str]) -> str:
 
 def _hide_cut(text: str, forms: list[str]) -> str:
     """Hide a value at the end that may have been truncated."""
-    for form in forms:
-        for length in range(min(len(form), len(text)), _SHORTEST - 1, -1):
-            if text.endswith(form[:length]):
-                return text[:-length] + _HIDDEN
+    ordered = sorted(forms)
+    for start in range(len(text) - _SHORTEST + 1):
+        at = bisect_left(ordered, text[start:])
+        if at < len(ordered) and ordered[at].startswith(text[start:]):
+            return text[:start] + _HIDDEN
     return text
 
 

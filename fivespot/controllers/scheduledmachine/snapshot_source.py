@@ -21,6 +21,7 @@ from .creations import Creations
 from .evaluate import observe_machine
 from .holds import Holds
 from .informers import MachineInformers
+from .large_objects import abridged
 from .refusals import Refusals, fingerprint
 from .settings import MachineSettings
 from .snapshot import Snapshot, World
@@ -151,6 +152,6 @@ class SnapshotSource:
         found, checksum = self._specs.get(key), spec_checksum(obj)
         if found is not None and found[:2] == (obj.head.uid, checksum):
             return found[2]
-        spec = read_spec(obj.decode(truncate=True))
+        spec = read_spec(abridged(obj).decode(truncate=True))
         self._specs[key] = (obj.head.uid, checksum, spec)
         return spec

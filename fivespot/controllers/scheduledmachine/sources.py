@@ -14,6 +14,7 @@ from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import group_of, share
 
 from .children import SCHEDULED_MACHINES
+from .large_objects import with_status_only
 from .observe import named_kinds
 from .spec import outline, read_references
 from .stored_status import read_stored_children
@@ -209,14 +210,14 @@ _phase_decoder = msgspec.json.Decoder(_Phase)
 
 def phase_of(obj: Object) -> str:
     """Return the phase that a ScheduledMachine reports, Pending before its first report."""
-    status = obj.decode_as(_phase_decoder).status
+    status = with_status_only(obj).decode_as(_phase_decoder).status
     return (status.phase if status is not None else "") or "Pending"
 
 
 def settled_since(obj: Object) -> str | None:
     """Return the time from which a ScheduledMachine has been down on purpose, by its status; None where it is not."""
     try:
-        status = obj.decode_as(_settled_decoder).status
+        status = with_status_only(obj).decode_as(_settled_decoder).status
     except ProtocolError:
         return None
     if status is None or status.phase not in (Phase.INACTIVE, Phase.DISABLED):

@@ -22,6 +22,7 @@ from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import group_of, replace, share, version_of
 
 from .children import template_hash
+from .large_objects import DEEPEST, around_spec
 
 __all__ = ["SpecView", "TemplateKind", "outline", "read_duration", "read_references", "read_spec", "spec_checksum"]
 
@@ -29,8 +30,6 @@ _DURATION = re.compile(r"0*([1-9][0-9]*+|0)([smh])", re.ASCII)
 _UNITS = {"s": 1, "m": 60, "h": 3600}
 _DEFAULT_TIMEOUT = timedelta(minutes=5)
 _LONGEST = timedelta(hours=24)
-_DEEPEST = 100
-"""The levels of nesting that a field may have: fewer than truncation leaves, so that a truncated spec is invalid."""
 _NOT_ACTED_ON = ("killIfCommands", "kubeconfigSecretRef", "kata")
 
 
@@ -99,6 +98,8 @@ _raw_spec_decoder = msgspec.json.Decoder(_RawSpec)
 
 def spec_checksum(obj: Object) -> int:
     """Return a number that changes with the spec. The generation alone can repeat after etcd is restored."""
+    if (part := around_spec(obj.raw)) is not None:
+        return zlib.crc32(part, obj.head.generation)
     return zlib.crc32(obj.decode_as(_raw_spec_decoder, truncate=True).spec, obj.head.generation)
 
 
@@ -127,7 +128,7 @@ def read_spec(body: Mapping[str, Any]) -> SpecView:
     """Read a stored ScheduledMachine. Never raises for what the object holds."""
     spec = _mapping(body.get("spec"))
     too_deep = [field for field, value in spec.items() if _is_too_deep(value)]
-    problems = tuple(f"spec.{field}: must not be nested more than {_DEEPEST} levels deep" for field in too_deep)
+    problems = tuple(f"spec.{field}: must not be nested more than {DEEPEST} levels deep" for field in too_deep)
     try:
         if not too_deep:
             validate_machine(body)
@@ -156,7 +157,7 @@ def read_spec(body: Mapping[str, Any]) -> SpecView:
 
 def _is_too_deep(value: object) -> bool:
     level: list[Any] = [value] if isinstance(value, dict | list) else []
-    for _ in range(_DEEPEST):
+    for _ in range(DEEPEST):
         if not level:
             break
         level = [

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import timedelta
-from typing import Any, Final
+from typing import Any, Final, TypedDict
 
+import msgspec
 import structlog
 
 from fivespot.api import Reason
@@ -37,6 +38,13 @@ _RECORDED: Final = ("machineRef", "shutdownRequestedTime", "replacements")
 _SWITCHES: Final = ((Want.KILLED, "killSwitch", "on", "off"), (Want.DISABLED, "enabled", "false", "true"))
 
 _log = structlog.get_logger("fivespot.scheduledmachine")
+
+
+class _Metadata(TypedDict, total=False):
+    metadata: Any
+
+
+_metadata_decoder = msgspec.json.Decoder(_Metadata)
 
 
 class MachineStatusWriter:
@@ -259,7 +267,7 @@ def _switches(s: Snapshot, plan: Plan, written: Object) -> Iterator[EventNote]:
         return
     for want, field, on, off in _SWITCHES:
         if want is plan.want or want == before:
-            writer = field_writer(written.decode(truncate=True), "spec", field)
+            writer = field_writer(written.decode_as(_metadata_decoder, truncate=True), "spec", field)
             if writer is not None:
                 message = f"spec.{field} is {on if want is plan.want else off}, {writer}"
                 yield EventNote(reason=Reason.SWITCHED, message=message, warning=False)

@@ -18,6 +18,7 @@ from fivespot.runtime.objects import group_of
 
 from .cluster_api import ChildRef
 from .instants import read_instant
+from .large_objects import with_status_only
 
 __all__ = ["ReplacementCount", "StoredStatus", "read_stored_children", "read_stored_status", "stored_status_of"]
 
@@ -69,7 +70,7 @@ _reported_decoder: msgspec.json.Decoder[Mapping[str, Any]] = msgspec.json.Decode
 
 def stored_status_of(obj: Object) -> StoredStatus:
     """Read ``status`` of a ScheduledMachine, and decode nothing else of it."""
-    return read_stored_status(obj.decode_as(_reported_decoder, truncate=True))
+    return read_stored_status(with_status_only(obj).decode_as(_reported_decoder, truncate=True))
 
 
 def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:

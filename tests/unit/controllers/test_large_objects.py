@@ -19,10 +19,13 @@ from fivespot.controllers.scheduledmachine.children import (
     source_of,
     template_hash,
 )
-from fivespot.controllers.scheduledmachine.spec import SpecView, outline, read_references, read_spec
+from fivespot.controllers.scheduledmachine.large_objects import abridged
+from fivespot.controllers.scheduledmachine.redact import conceal
+from fivespot.controllers.scheduledmachine.spec import SpecView, outline, read_references, read_spec, spec_checksum
 from fivespot.controllers.scheduledmachine.stored_status import read_stored_status, stored_status_of
 from fivespot.runtime import Object
 from fivespot.runtime.cache.store import Store
+from fivespot.runtime.errors import StatusCause, api_error
 from fivespot.runtime.objects import FULL, Key, decode_head
 from fivespot.testing.cluster import EmbeddedCluster
 from simulation.fleet import add_machine
@@ -157,3 +160,77 @@ async def test_a_new_leader_parses_one_large_spec_per_turn_of_the_loop(
         async with one.manager():
             await asyncio.sleep(30)
     assert order == ["parse", "turn"] * 4
+
+
+def spec_of(embedded: Any, **changes: Any) -> SpecView:
+    return read_spec(abridged(Object.parse(stored(spec=embedded, **changes))).decode(truncate=True))
+
+
+def nested(levels: int) -> msgspec.Raw:
+    return msgspec.Raw(b"[" * levels + b"]" * levels)
+
+
+async def test_a_spec_of_many_tiny_values_gets_its_machine_without_being_decoded(
+    fivespot_cluster: EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    sizes: list[int] = []
+
+    def recorded(body: Any) -> SpecView:
+        sizes.append(len(msgspec.json.encode(body)))
+        return read_spec(body)
+
+    monkeypatch.setattr("fivespot.controllers.scheduledmachine.snapshot_source.read_spec", recorded)
+    async with one_machine(fivespot_cluster, on=False) as (one, _):
+        await one.edit(bootstrapSpec={"spec": {"x": [0] * 6000}})
+        await one.turn(on=True)
+        await asyncio.sleep(5)
+        assert (await one.condition("UpToDate"))["status"] == "True"
+        await one.edit(bootstrapSpec={"spec": {"x": [0] * 5999 + [1]}})
+        await asyncio.sleep(5)
+        assert (await one.condition("UpToDate"))["status"] == "False"
+    assert max(sizes) < 5000
+
+
+@pytest.mark.parametrize("offset", range(8))
+@pytest.mark.parametrize("levels", [97, 98, 1600])
+def test_the_limit_on_nesting_is_the_same_for_many_values(levels: int, offset: int) -> None:
+    """Field, spec and list are three more levels; brackets in strings are none."""
+    noise = ["[[", '\\"[', "\\", {"{": '"'}, *[[]] * offset]
+    few, many = (spec_of({"x": [*noise, *[0] * count, nested(levels), "]"]}) for count in (1, 6000))
+    assert many.problems == few.problems
+    assert any("nested" in problem for problem in many.problems) is (levels > 97)
+
+
+def test_a_large_text_keeps_its_template_hash() -> None:
+    embedded = {"file": '{"a":[1,2]},' * 10_000}
+    assert spec_of(embedded).template_hash == template_hash(msgspec.json.decode(stored(spec=embedded))["spec"])
+
+
+def test_one_embedded_spec_inside_the_other_hides_no_edit() -> None:
+    inner = {"x": [0] * 6000}
+    other = {"apiVersion": "i.io/v1", "kind": "Host", "spec": inner}
+    assert len({spec_of({"copy": inner, "n": n}, infrastructureSpec=other).template_hash for n in (1, 2)}) == 2
+
+
+def test_status_and_checksum_of_a_large_object_are_read_without_its_spec() -> None:
+    """A spec that is no JSON shows that a scrape, which reads every phase, does not look at it."""
+    first, second = (
+        Object(stored(spec=msgspec.Raw(broken * 6000)), decode_head(stored(spec={}))) for broken in (b"?", b"!")
+    )
+    assert sources.phase_of(first) == stored_status_of(first).phase == "Active"
+    assert spec_checksum(first) != spec_checksum(second)
+
+
+def test_a_status_inside_an_embedded_spec_is_not_the_objects() -> None:
+    body = msgspec.json.decode(stored(spec={}))
+    del body["status"]
+    body["spec"]["infrastructureSpec"]["spec"] = {"x": "x" * 6000, "status": {"phase": "Forged"}}
+    assert sources.phase_of(Object.parse(msgspec.json.encode(body))) == "Pending"
+
+
+def test_a_refusal_of_many_values_names_the_field_and_shows_none_of_them() -> None:
+    embedded = {"spec": msgspec.Raw(msgspec.json.encode({"x": [f"secret-{n}" for n in range(6000)]}))}
+    cause = StatusCause("FieldValueInvalid", "secret-7 is wrong", "spec.x[7]")
+    invalid = api_error(422, "Invalid", "secret-7 is wrong", request="create", causes=(cause,))
+    assert conceal(invalid, embedded).message == "spec.x[7]: (hidden)"
+    assert "secret" not in conceal(api_error(403, "Forbidden", "no secret-7", request="create"), embedded).message
