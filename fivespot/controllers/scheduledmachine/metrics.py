@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from fivespot.contract import Resolved, Unreadable
+from fivespot.contract import PROVIDER_CRD_NOT_INSTALLED, Resolved, Unreadable
 from fivespot.runtime import Key, Metrics
 
 from .plan import Plan, Want
@@ -76,7 +76,9 @@ class MachineMetrics:
         """Count one evaluation of the schedule (A8, A15), and time the machine's transition."""
         key, kind = Key(s.head.namespace, s.head.name), s.spec.schedule.kind
         self._times.observe(key, s)
-        resolution = s.world.resolution
+        resolution, before = s.world.resolution, self._unresolved.get(key)
+        if before is not None and before[1] != kind:
+            self._forget_unresolved(key)
         if isinstance(resolution, Unreadable):
             # As in status, a restart or a short outage is not an error.
             if s.unreadable_for >= s.timings.unreadable_limit:
@@ -128,7 +130,14 @@ class MachineMetrics:
 
     def forget(self, key: Key) -> None:
         self._times.forget(key)
-        self._unresolved.pop(key, None)
+        self._forget_unresolved(key)
+
+    def _forget_unresolved(self, key: Key) -> None:
+        """Remove the series of a kind that is not installed with its last user: tenants choose such names freely."""
+        found = self._unresolved.pop(key, None)
+        if found is not None and found[2] == PROVIDER_CRD_NOT_INSTALLED and found not in self._unresolved.values():
+            for family in (self._resolutions, self._resolution_errors):
+                family.remove_matching(*found[:2])
 
     def forget_namespace(self, namespace: str) -> None:
         """Remove the series of a namespace whose last ScheduledMachine is gone."""

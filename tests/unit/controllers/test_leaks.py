@@ -88,6 +88,27 @@ async def test_a_kind_that_a_late_run_asks_for_is_forgotten_too(
         assert len(informers) == 0
 
 
+@pytest.mark.parametrize("how", ["edited", "deleted"])
+async def test_kinds_that_never_existed_leave_no_metric_in_a_namespace_that_stays(
+    fivespot_cluster: EmbeddedCluster, how: str
+) -> None:
+    async with EmbeddedSystem(fivespot_cluster) as system, system.manager() as running:
+        client, key = system.cluster.client, Key("default", "typo")
+        await add_machine(system, "stays", "web", kind="Shared")
+        for name in ("Typo", "Shared"):
+            await add_machine(system, "typo", "web", kind=name)
+            await asyncio.sleep(5)
+            assert f'kind="{name}"' in metrics_of(running)
+            if how == "edited":
+                edit = merge_patch({"spec": {"schedule": {"kind": "ManualSchedule"}}})
+                await client.patch(SCHEDULED_MACHINES, key, edit)
+                await asyncio.sleep(5)
+            await client.delete(SCHEDULED_MACHINES, key, uid=(await client.get(SCHEDULED_MACHINES, key)).head.uid)
+            await asyncio.sleep(5)
+        assert 'kind="Typo"' not in metrics_of(running)
+        assert 'resolution_errors_total{kind="Shared"' in metrics_of(running)
+
+
 @asynccontextmanager
 async def deposed(running: RunningManager, system: EmbeddedSystem) -> AsyncIterator[None]:
     """Somebody else takes the Lease, and leaves it again."""
