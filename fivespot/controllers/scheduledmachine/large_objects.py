@@ -83,7 +83,7 @@ def has_many_values(text: bytes) -> bool:
 
 
 def with_status_only(obj: Object) -> Object:
-    """Return an object with the same ``status``, and without the rest if that is large."""
+    """Return an object with the same ``status``, and without the members before it if they are large."""
     comma = _before_status(obj.raw)
     return obj if comma is None else Object(b"{" + obj.raw[comma + 1 :], obj.head)
 
@@ -95,11 +95,13 @@ def around_spec(raw: bytes) -> memoryview | None:
     """
     if len(raw) <= _MANY:
         return None
-    return memoryview(raw)[max(raw.find(b'"spec"'), 0) : _before_status(raw) or raw.rfind(b"}")]
+    start, comma = max(raw.find(b'"spec"'), 0), _before_status(raw)
+    spec_first = comma is not None and start < comma and raw.find(b'"spec"', comma) < 0
+    return memoryview(raw)[start : comma if spec_first else raw.rfind(b"}")]
 
 
 def _before_status(raw: bytes) -> int | None:
-    """Return the offset of the comma before ``status`` in a large object, if that is its last member."""
+    """Return the offset of the comma before ``status`` in a large object; kube-apiserver writes that member last."""
     start = raw.rfind(_STATUS) if len(raw) > _MANY else -1
     if start < 0:
         return None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from datetime import timedelta
 from typing import Any, Final, TypedDict
 
@@ -44,7 +44,7 @@ class _Metadata(TypedDict, total=False):
     metadata: Any
 
 
-_metadata_decoder = msgspec.json.Decoder(_Metadata)
+_metadata_decoder: msgspec.json.Decoder[Mapping[str, Any]] = msgspec.json.Decoder(_Metadata)
 
 
 class MachineStatusWriter:

@@ -6,6 +6,7 @@ import asyncio
 import gc
 import tracemalloc
 from collections.abc import Callable
+from itertools import permutations
 from typing import Any
 
 import msgspec
@@ -234,3 +235,11 @@ def test_a_refusal_of_many_values_names_the_field_and_shows_none_of_them() -> No
     invalid = api_error(422, "Invalid", "secret-7 is wrong", request="create", causes=(cause,))
     assert conceal(invalid, embedded).message == "spec.x[7]: (hidden)"
     assert "secret" not in conceal(api_error(403, "Forbidden", "no secret-7", request="create"), embedded).message
+
+
+@pytest.mark.parametrize("order", list(permutations(["metadata", "spec", "status"])), ids=" ".join)
+def test_the_order_of_members_hides_no_status_and_no_edit(order: tuple[str, ...]) -> None:
+    bodies = [msgspec.json.decode(stored(spec={"x": "x" * 6000}, killSwitch=on)) for on in (False, True)]
+    before, after = (Object.parse(msgspec.json.encode({name: body[name] for name in order})) for body in bodies)
+    assert sources.phase_of(before) == "Active"
+    assert spec_checksum(before) != spec_checksum(after)
