@@ -35,7 +35,7 @@ _WHILE_RECREATED = (PROVIDER_NOT_FOUND, STATUS_ACTIVE_MISSING)
 
 def decide(s: Snapshot) -> Plan:
     """Return the plan for one ScheduledMachine at the instant of its snapshot."""
-    s = _with_brake_in_reach(s)
+    s = _without_earlier_shutdown(_with_brake_in_reach(s))
     verdict, want = wanted(s)
     plan = (decide_down if want.down or s.head.deleting else decide_up)(s, verdict, want)
     plan = _hold_when_unreadable(s, plan)
@@ -60,6 +60,16 @@ def _with_brake_in_reach(s: Snapshot) -> Snapshot:
     if replaced.last is None or replaced.last <= s.now + timedelta(seconds=1):
         return s
     return replace(s, stored=replace(s.stored, replaced=replace(replaced, last=whole_second(s.now))))
+
+
+def _without_earlier_shutdown(s: Snapshot) -> Snapshot:
+    """B1.21: ignore the shutdown of an earlier Machine, which status shows if no write followed the next creation."""
+    stored = s.stored
+    if stored.shutdown_requested is None or (machine := s.machine) is None or machine.deleting:
+        return s
+    if stored.machine_uid == machine.head.uid or not (stored.machine_uid or stored.bootstrap or stored.infrastructure):
+        return s
+    return replace(s, stored=replace(stored, shutdown_requested=None))
 
 
 def _effective(s: Snapshot) -> EffectiveVerdict:

@@ -47,6 +47,9 @@ def decide_up(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
                 "a MachineHealthCheck found the machine unhealthy; it is deleted and replaced",
                 "Remediated",
             )
+        if _lost_taints(s, machine):
+            message = "the Machine was created without its taints; it is deleted and replaced"
+            return _replace(s, verdict, machine, Reason.NODE_TAINTS_UNSUPPORTED, message, "TaintsLost")
         missing = _missing(s, machine)
         if missing and verdict.may_begin:
             # Caches lag independently: the Machine may have been provisioned long before the object was deleted. The
@@ -84,6 +87,17 @@ def _deleting(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: Machi
         replaced=replaced,
         replacement="Deleted" if counted else "",
     )
+
+
+def _lost_taints(s: Snapshot, machine: MachineView) -> bool:
+    """B2.7: whether the run that created the Machine should have deleted it, and did not get that far.
+
+    Once there is a Node, somebody may have removed the taints on purpose. A Machine without ``apiVersion`` could not be
+    decoded.
+    """
+    if not s.spec.tainted or machine.taints or machine.node or not machine.api_version:
+        return False
+    return machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) == s.spec.template_hash
 
 
 def _missing(s: Snapshot, machine: MachineView) -> str:

@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import asyncio
+import json
+from dataclasses import replace
+from typing import Any
 
 import pytest
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.runtime import merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
-from fivespot.testing.faults import Fail
+from fivespot.testing.faults import Fail, Reset, Rule
 from simulation.fleet import SCHEDULED_MACHINES
 from unit.controllers.one_machine import KEY, One, one_machine
 
-OVERDUE_AFTER = 600 + 2 * 300
+FORCED: Any = {"settings": {"force_finalizer_on_timeout": True}, "nodeDrainTimeout": "1s"}
+OVERDUE_AFTER = 600 + 2 * 1
 
 
 class Hang:
@@ -40,7 +44,7 @@ async def end(one: One, cause: str) -> None:
 async def test_requests_that_hang_do_not_hold_back_a_forced_finalizer(
     fivespot_cluster: EmbeddedCluster, verbs: tuple[str, ...]
 ) -> None:
-    async with one_machine(fivespot_cluster, settings={"force_finalizer_on_timeout": True}) as (one, _):
+    async with one_machine(fivespot_cluster, **FORCED) as (one, _):
         for verb in verbs:
             one.fail(Hang(), verb, "machines")
         await one.edit(killSwitch="patch" in verbs)
@@ -54,7 +58,7 @@ async def test_requests_that_hang_do_not_hold_back_a_forced_finalizer(
 async def test_leftovers_that_cannot_be_deleted_do_not_hold_back_a_forced_finalizer(
     fivespot_cluster: EmbeddedCluster, fault: Fail | Hang
 ) -> None:
-    async with one_machine(fivespot_cluster, on=False, settings={"force_finalizer_on_timeout": True}) as (one, _):
+    async with one_machine(fivespot_cluster, on=False, **FORCED) as (one, _):
         one.fail(Fail(403), "create", "machines")
         one.fail(fault, "delete", one.system.family.bootstrap.plural)
         await one.turn(on=True)
@@ -135,3 +139,34 @@ async def test_a_schedule_that_does_not_decide_causes_no_tries_by_flapping(
             await one.turn(on=bool(flip % 2))
             await asyncio.sleep(11)
         assert tries.count <= 3
+
+
+@pytest.mark.contract("B2.7")
+@pytest.mark.parametrize("step", ["create", "delete"])
+async def test_a_machine_that_lost_its_taints_is_deleted_though_the_first_try_fails(
+    fivespot_cluster: EmbeddedCluster, step: str
+) -> None:
+    class DropTaints:
+        """Passes the dry run, and drops the taints of the first Machine."""
+
+        done = False
+
+        async def apply(self, request: ApiRequest, handler: Handler) -> ApiResponse:
+            if self.done or request.parameter("dryRun"):
+                return await handler(request)
+            self.done, body = True, json.loads(request.body)
+            del body["spec"]["taints"]
+            request = replace(request, body=json.dumps(body).encode())
+            return await (Reset(after=True).apply(request, handler) if step == "create" else handler(request))
+
+    taints = [{"key": "example.com/spot", "effect": "NoSchedule"}]
+    async with one_machine(fivespot_cluster, on=False, nodeTaints=taints) as (one, _):
+        one.fail(DropTaints(), "create", "machines")
+        if step == "delete":
+            fivespot_cluster.faults.add(Rule(Fail(500), verb="delete", resource="machines", times=1))
+        await one.turn(on=True)
+        await asyncio.sleep(120)
+        machine = await one.machine()
+        assert machine is not None
+        assert machine.decode()["spec"].get("taints")
+        assert (await one.status())["replacements"]["count"] == 1

@@ -89,3 +89,23 @@ async def test_a_lost_machine_is_replaced_and_counted_once_though_the_loss_canno
         assert (await one.status())["replacements"]["count"] == 1
         text = running.manager.context.metrics.render().decode()
         assert [line[-3:] for line in text.splitlines() if line.startswith("fivespot_machine_replacements")] == ["1.0"]
+
+
+@pytest.mark.contract("B1.21")
+async def test_a_new_leader_does_not_count_grace_from_the_shutdown_of_an_earlier_machine(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="1m") as (one, running):
+        await one.edit(enabled=False)
+        await asyncio.sleep(10)
+        one.fail(Fail(403), "patch", STATUS)
+        await asyncio.sleep(120)
+        assert await one.machine() is None
+        await one.edit(enabled=True)
+        await asyncio.sleep(20)
+        await running.kill()
+        fivespot_cluster.faults.clear()
+        await one.edit(enabled=False)
+        async with one.manager():
+            await asyncio.sleep(50)
+            assert await one.is_up()
