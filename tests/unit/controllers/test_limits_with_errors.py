@@ -10,9 +10,9 @@ import pytest
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.controllers.scheduledmachine.activation_limiter import ActivationLimits
 from fivespot.testing.cluster import EmbeddedCluster
-from fivespot.testing.faults import Fail, Fault, Refuse, Reset, Rule
+from fivespot.testing.faults import Fail, Fault, Latency, Refuse, Reset, Rule
 from simulation.fleet import add_machine, counts
-from unit.controllers.one_machine import One, one_machine
+from unit.controllers.one_machine import OfManager, One, one_machine
 
 
 @dataclass
@@ -84,3 +84,19 @@ async def test_the_activation_of_a_refused_machine_goes_to_one_that_waits(fivesp
         await one.turn(on=True)
         await asyncio.sleep(10)
         assert await counts(one.system) == 1
+
+
+@pytest.mark.contract("B8.3")
+@pytest.mark.parametrize(("verb", "resource"), [("delete", "machines"), ("patch", "scheduledmachines/status")])
+async def test_a_machine_whose_requests_hang_does_not_keep_the_only_turn(
+    fivespot_cluster: EmbeddedCluster, verb: str, resource: str
+) -> None:
+    settings = {"max_deletions_per_minute": 1}
+    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as (one, _):
+        await add_two(one)
+        fivespot_cluster.faults.add(Rule(OfManager(Latency(36_000)), verb=verb, resource=resource, name="web"))
+        await one.edit(enabled=False)
+        await asyncio.sleep(5)
+        await one.turn(on=False)
+        await asyncio.sleep(400)
+        assert await counts(one.system) <= 1

@@ -15,6 +15,7 @@ from structlog.testing import capture_logs
 from fivespot.api import names
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler, StatusError
 from fivespot.controllers.scheduledmachine import MachineSettings
+from fivespot.controllers.scheduledmachine.pause import Pause
 from fivespot.controllers.scheduledmachine.reconciler import MachineReconciler
 from fivespot.controllers.scheduledmachine.spec import read_spec
 from fivespot.runtime import Key, Result, merge_patch
@@ -285,6 +286,32 @@ async def test_grace_ends_when_the_wall_clock_says_so_though_it_was_set_forward(
         await asyncio.sleep(120)
         machine = await one.machine()
         assert machine is None or machine.head.deleting
+
+
+@pytest.mark.contract("B3.3")
+@pytest.mark.usefixtures("fivespot_cluster")
+async def test_a_deletion_is_overdue_when_the_wall_clock_says_so_though_it_was_set_forward(clock: SetClock) -> None:
+    async with with_clock(clock, settings={"force_finalizer_on_timeout": True}) as one:
+        await one.cluster.client.patch(MACHINES, KEY, merge_patch({"metadata": {"finalizers": ["example.com/held"]}}))
+        await one.delete()
+        await asyncio.sleep(30)
+        clock.by = timedelta(hours=1)
+        await asyncio.sleep(15)
+        assert await one.find(_scheduled_machines()) is None
+
+
+@pytest.mark.contract("B6.2")
+@pytest.mark.usefixtures("fivespot_cluster")
+async def test_a_hold_ends_when_the_wall_clock_says_so_though_it_was_set_forward(clock: SetClock) -> None:
+    async with with_clock(clock, on=False) as one:
+        hold = {names.ANNOTATION_PAUSED: Pause(until=clock.now() + timedelta(hours=1)).encode()}
+        await one.cluster.client.patch(_scheduled_machines(), KEY, merge_patch({"metadata": {"annotations": hold}}))
+        await one.turn(on=True)
+        await asyncio.sleep(5)
+        assert not await one.is_up()
+        clock.by = timedelta(hours=1)
+        await asyncio.sleep(15)
+        assert await one.is_up()
 
 
 @pytest.mark.contract("B1.22")
