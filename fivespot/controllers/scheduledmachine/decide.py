@@ -67,7 +67,7 @@ def _without_earlier_shutdown(s: Snapshot) -> Snapshot:
     stored = s.stored
     if stored.shutdown_requested is None or (machine := s.machine) is None or machine.deleting:
         return s
-    if stored.machine_uid == machine.head.uid or not (stored.machine_uid or stored.bootstrap or stored.infrastructure):
+    if stored.machine_uid == machine.head.uid or not (stored.machine_uid or stored.infrastructure):
         return s
     return replace(s, stored=replace(stored, shutdown_requested=None))
 
