@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.runtime import merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Latency
@@ -72,3 +73,26 @@ async def test_a_response_from_before_the_restore_does_not_replace_what_was_list
 @pytest.mark.parametrize("seed", [2, 9])
 def test_a_day_with_restores_and_clock_steps_settles(seed: int) -> None:
     DisasterDay(seed).play()
+
+
+class SlowList:
+    """A streaming list that takes three seconds."""
+
+    async def apply(self, request: ApiRequest, handler: Handler) -> ApiResponse:
+        await asyncio.sleep(3 if request.parameter("sendInitialEvents") else 0)
+        return await handler(request)
+
+
+@pytest.mark.contract("A15")
+async def test_no_restored_machine_is_deleted_while_its_schedule_is_still_being_listed(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
+        backup = Backup(fivespot_cluster.server.cluster.store)
+        await one.turn(on=False)
+        await asyncio.sleep(60)
+        one.fail(SlowList(), "watch", SWITCHES.plural)
+        deletions = one.watch("delete", "machines")
+        backup.restore()
+        await asyncio.sleep(30)
+        assert not deletions.sent

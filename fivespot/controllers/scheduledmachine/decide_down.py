@@ -108,6 +108,10 @@ def _grace(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineV
     if due <= begun or due <= s.now:
         if _not_read_yet(s, want):
             return replace(unreadable(s, _base(s, verdict, want, machine)), shutdown_requested=begun)
+        if want is Want.INACTIVE and s.schedule_relisting:
+            # After a restore of etcd the caches list again one by one, and this verdict may be from the lost history.
+            plan = waiting(s, verdict, want, "the schedules are being listed again")
+            return replace(plan, wake=s.now + timedelta(seconds=1))
         return (_rate_limited if s.deletion_wait > 0 else _delete)(s, verdict, want, machine, begun)
     if never_resolved:
         events = (_unresolved_event(s, machine, due),)

@@ -53,13 +53,13 @@ class MachineInformers:
     first ScheduledMachine that names it until the last one that does is gone.
 
     :param capi_version: the Machine version that the administrator asked for, if any.
-    :param enqueue: enqueues a ScheduledMachine.
+    :param enqueue: enqueues a ScheduledMachine, after some seconds.
     :ivar unseen: holds back the changes of machines that are being reconciled.
     :ivar machines_outage: why the cache of Machines is outdated, once that has lasted; "" otherwise.
     :ivar clusters_outage: the same for Clusters.
     """
 
-    def __init__(self, cache: Cache, capi_version: str | None, enqueue: Callable[[Key], None]) -> None:
+    def __init__(self, cache: Cache, capi_version: str | None, enqueue: Callable[[Key, float], None]) -> None:
         self._cache = cache
         self._kinds = cache.kinds
         self._capi_version = capi_version
@@ -100,6 +100,11 @@ class MachineInformers:
 
     def children(self, gk: GroupKind) -> Opened | None:
         return self._children.get(gk)
+
+    def relisting(self, kind: str) -> bool:
+        """Whether the schedules of a kind are between two watches, and may have changed unseen."""
+        opened = self._schedules.get(GroupKind(names.PROVIDER_GROUP, kind))
+        return opened is not None and opened.informer.status.state != "watching"
 
     def require(self, schedule: GroupKind, children: Iterable[NamedKind]) -> None:
         state = self._required[schedule] = self._kinds.lookup(schedule)
@@ -150,7 +155,7 @@ class MachineInformers:
     def enqueue_all(self) -> None:
         """Enqueue every machine: Cluster API was installed, removed or listed, or the wall clock was set."""
         for obj in self.scheduled_machines.list():
-            self._enqueue(obj.key)
+            self._enqueue(obj.key, 0.0)
 
     def note_outages(self, before: float) -> None:
         """Note the watches that have been broken since before an instant, and enqueue every machine on a change."""
@@ -189,18 +194,18 @@ class MachineInformers:
         if schedule_changed(change):
             value = schedule_value(change.key.namespace, group_kind.kind, change.key.name)
             for key in self.scheduled_machines.keys_by_index(INDEX_SCHEDULE, value):
-                self._enqueue(key)
+                self._enqueue(key, 0.0)
 
     def _child_changed(self, _: GroupKind, change: Change) -> None:
         if child_changed(change):
             for key in self._by_name(change):
-                self._enqueue(key)
+                self._enqueue(key, 0.0)
 
     # Kinds that come and go --------------------------------------------------------------------------------------
 
     def _kind_changed(self, group_kind: GroupKind) -> None:
         for key in self.scheduled_machines.keys_by_index(INDEX_KIND, str(group_kind)):
-            self._enqueue(key)
+            self._enqueue(key, 0.0)
 
     def _group_changed(self, group: str) -> None:
         self._schedules.refresh(group)

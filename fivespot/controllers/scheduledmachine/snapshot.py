@@ -160,6 +160,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     :param creation_in_doubt: the last creation of children failed, perhaps after it took effect, so that objects may
         exist which neither status nor the caches show.
     :param machines_outage: why the Machine is only known as it was last seen; "" while the watch works.
+    :param schedule_relisting: the Machine is not wanted by a cache of schedules that is not watching right now.
     """
 
     now: datetime
@@ -182,6 +183,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     cancelled_uid: str = ""
     creation_in_doubt: bool = False
     machines_outage: str = ""
+    schedule_relisting: bool = False
 
     @property
     def machine(self) -> MachineView | None:

@@ -6,7 +6,7 @@ import asyncio
 from contextlib import suppress
 from typing import Final
 
-from fivespot.contract import Unreadable, Unresolved
+from fivespot.contract import Resolved, Unreadable, Unresolved
 from fivespot.runtime import (
     Clock,
     Head,
@@ -112,6 +112,7 @@ class SnapshotSource:
             unresolved_for = monotonic - self._unresolved.setdefault(key, monotonic)
         else:
             self._unresolved.pop(key, None)
+        ending = world.machine is not None and isinstance(world.resolution, Resolved) and not world.resolution.active
         snapshot = Snapshot(
             now=now,
             monotonic=monotonic,
@@ -129,6 +130,7 @@ class SnapshotSource:
             cancelled_uid=self._cancelled_uid(key, monotonic),
             creation_in_doubt=self._creations.in_doubt(key),
             machines_outage=self._informers.machines_outage,
+            schedule_relisting=ending and self._informers.relisting(spec.schedule.kind),
         )
         if key not in self._refusals:
             return snapshot

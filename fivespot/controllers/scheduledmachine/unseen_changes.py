@@ -4,7 +4,8 @@ Most of them are the run's own doing: the watch often reports a write before its
 deleted leftovers takes another snapshot anyway. Enqueueing the key for each would add a run that finds nothing to do.
 
 A status write whose response was lost comes back on the watch like another writer's. If that ended the back-off, a
-run that fails would trigger the next one at once, for ever.
+run that fails would trigger the next one at once, for ever. Another writer's status is corrected after a second: two
+managers that see different worlds would otherwise overwrite each other as fast as they can.
 """
 
 from __future__ import annotations
@@ -21,6 +22,8 @@ __all__ = ["UnseenChanges"]
 
 _MOST = 16
 """Changes held for one run. With more than that, some are certainly another writer's."""
+_CORRECTION = 1.0
+"""Seconds after which a run follows a change of status alone."""
 
 
 class _Held(NamedTuple):
@@ -36,7 +39,7 @@ class UnseenChanges:
     It observes the client's writes (:class:`~fivespot.runtime.client.WriteObserver`).
     """
 
-    def __init__(self, enqueue: Callable[[Key], None]) -> None:
+    def __init__(self, enqueue: Callable[[Key, float], None]) -> None:
         self._enqueue = enqueue
         self._running: dict[Key, list[_Held]] = {}
         self._backing_off: set[Key] = set()
@@ -52,8 +55,8 @@ class UnseenChanges:
 
     def end_run(self, key: Key) -> None:
         """Enqueue the key if a change is left; to be called however the run ends."""
-        if self._running.pop(key):
-            self._enqueue(key)
+        if held := self._running.pop(key):
+            self._enqueue(key, _CORRECTION if all(change.status_only for change in held) else 0.0)
 
     def forget(self, key: Key) -> None:
         self._backing_off.discard(key)
@@ -62,7 +65,9 @@ class UnseenChanges:
         """Hold back a change of a ScheduledMachine or of a child; False if the caller has to enqueue the key."""
         held, status_only = self._running.get(key), not of_child and only_status_changed(change)
         if held is None or len(held) >= _MOST:
-            return status_only and key in self._backing_off
+            if status_only and key not in self._backing_off:
+                self._enqueue(key, _CORRECTION)
+            return status_only
         echo = not change.own and change.type is not ChangeType.DELETED
         held.append(_Held((change.head.uid, change.head.version) if echo else None, of_child, status_only))
         return True

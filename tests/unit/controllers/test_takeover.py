@@ -1,4 +1,4 @@
-"""B5.6: a new leader does not act on verdicts that its own providers are about to replace."""
+"""Changes of leader: verdicts that the own providers are about to replace, and a second writer of status."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ import pytest
 
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Latency
-from unit.controllers.one_machine import one_machine
+from simulation.fleet import SCHEDULED_MACHINES
+from unit.controllers.one_machine import KEY, one_machine
 
-pytestmark = pytest.mark.contract("B5.6")
 
-
+@pytest.mark.contract("B5.6")
 async def test_a_machine_whose_schedule_reopened_while_nobody_led_is_kept(fivespot_cluster: EmbeddedCluster) -> None:
     async with one_machine(fivespot_cluster, gracefulShutdownTimeout="20s") as (one, running):
         await one.turn(on=False)
@@ -28,6 +28,7 @@ async def test_a_machine_whose_schedule_reopened_while_nobody_led_is_kept(fivesp
         assert not deletions.sent
 
 
+@pytest.mark.contract("B5.6")
 async def test_no_machine_is_created_for_a_schedule_that_closed_while_nobody_led(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
@@ -39,3 +40,19 @@ async def test_no_machine_is_created_for_a_schedule_that_closed_while_nobody_led
         async with one.manager():
             await asyncio.sleep(30)
             assert (await one.status())["phase"] == "Inactive"
+
+
+@pytest.mark.contract("B4.6")
+async def test_another_writer_that_undoes_the_status_gets_one_answer_a_second(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    """Such as a second manager with an outdated cache, after the Lease was restored or deleted."""
+    async with one_machine(fivespot_cluster) as (one, _):
+        writes = one.watch("patch", "scheduledmachines/status")
+        for _try in range(50):
+            found = await one.cluster.client.get(SCHEDULED_MACHINES, KEY)
+            await one.cluster.client.patch_status(SCHEDULED_MACHINES, found.head, {"phase": "Inactive"})
+            await asyncio.sleep(0.07)
+        await asyncio.sleep(2)
+        assert len(writes.sent) <= 5
+        assert (await one.status())["phase"] == "Active"

@@ -22,7 +22,7 @@ class Run:
 
     def __init__(self) -> None:
         self._enqueued: list[Key] = []
-        self.unseen = UnseenChanges(self._enqueued.append)
+        self.unseen = UnseenChanges(lambda key, _: self._enqueued.append(key))
         self.unseen.begin_run(KEY)
 
     def change(self, obj: Object, type_: ChangeType = ChangeType.MODIFIED, *, of_child: bool = True) -> bool:
