@@ -7,7 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from .cluster import Cluster
-from .json_codec import encode_json
+from .json_codec import decode_json, encode_json
 from .kinds import Served, ServedKind, TableColumn
 from .negotiation import Form
 from .store import Entry
@@ -120,7 +120,11 @@ class ObjectView:
 
     @staticmethod
     def _metadata(entry: Entry) -> bytes:
-        raw = bytes(_metadata_decoder.decode(b'{"metadata":{' + entry.tail).metadata)
+        text = b'{"metadata":{' + entry.tail
+        try:
+            raw = bytes(_metadata_decoder.decode(text).metadata)
+        except RecursionError:
+            raw = encode_json(decode_json(text)["metadata"])
         return b'%b%d",%b}' % (_META_HEAD, entry.version, raw[1:])
 
 

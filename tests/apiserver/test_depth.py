@@ -59,6 +59,9 @@ def test_a_deep_object_is_written_read_and_changed(target: Target, defined: Defi
     assert whole.raw.count(value.encode()) == 2
     assert target.put(path, whole.raw.replace(b'"n":2', b'"n":3')).status == 200
     assert target.get(widgets).status == 200
+    for form in ("PartialObjectMetadataList", "Table"):
+        listed = target.request("GET", widgets, accept=f"application/json;as={form};g=meta.k8s.io;v=v1")
+        assert (listed.status, b'"name":"deep"' in listed.raw) == (200, True)
     with target.watch(widgets, resourceVersion="0") as events:
         assert value in events.next_line().decode()
     assert target.delete(path).status == 200
