@@ -65,8 +65,7 @@ class CacheStatus(Protocol):
 class ScheduleCache(Protocol):
     """The schedules of one kind; :class:`fivespot.runtime.cache.Informer` is one."""
 
-    @property
-    def status(self) -> CacheStatus: ...
+    def status_in(self, namespace: str) -> CacheStatus: ...
 
     def get(self, key: Key) -> Object | None: ...
 
@@ -104,7 +103,7 @@ def resolve_schedule(
     if not state.usable or not state.namespaced:
         return kind_unusable(state.crd_name, state.unusable_reason)
     informer = open_kind(group_kind, state).informer
-    status = informer.status
+    status = informer.status_in(namespace)
     # A cache that synced once and cannot be read now may be stale, which is no verdict either.
     if not status.synced or status.error_since is not None:
         return Unreadable(f"{reference.kind} objects cannot be read: {status.last_error or 'not listed yet'}")

@@ -89,8 +89,7 @@ class LiveObjects:
     def synced(self) -> bool:
         return self.last_error is None
 
-    @property
-    def status(self) -> LiveObjects:
+    def status_in(self, namespace: str) -> LiveObjects:
         return self
 
     def get(self, key: Key) -> Object | None:

@@ -55,8 +55,6 @@ class MachineInformers:
     :param capi_version: the Machine version that the administrator asked for, if any.
     :param enqueue: enqueues a ScheduledMachine, after some seconds.
     :ivar unseen: holds back the changes of machines that are being reconciled.
-    :ivar machines_outage: why the cache of Machines is outdated, once that has lasted; "" otherwise.
-    :ivar clusters_outage: the same for Clusters.
     """
 
     def __init__(self, cache: Cache, capi_version: str | None, enqueue: Callable[[Key, float], None]) -> None:
@@ -71,7 +69,7 @@ class MachineInformers:
         add_indexes(self.scheduled_machines)
         self._machines: Informer | None = None
         self._clusters: Informer | None = None
-        self.machines_outage = self.clusters_outage = ""
+        self._outages: dict[tuple[str, str | None], str] = {}
         self._schedules = DynamicInformers(cache, SCHEDULE_PROJECTION, self._schedule_changed, self._kind_changed)
         self._children = DynamicInformers(cache, CHILDREN, self._child_changed, self._kind_changed)
         # The facts of the kinds that decisions rest on; each entry is removed with the last machine that names the
@@ -101,10 +99,14 @@ class MachineInformers:
     def children(self, gk: GroupKind) -> Opened | None:
         return self._children.get(gk)
 
-    def relisting(self, kind: str) -> bool:
+    def relisting(self, kind: str, namespace: str) -> bool:
         """Whether the schedules of a kind are between two watches, and may have changed unseen."""
         opened = self._schedules.get(GroupKind(names.PROVIDER_GROUP, kind))
-        return opened is not None and opened.informer.status.state != "watching"
+        return opened is not None and opened.informer.status_in(namespace).state != "watching"
+
+    def outage(self, kind: GroupKind, namespace: str) -> str:
+        """Return why the cache of Machines or of Clusters is outdated, once that has lasted; "" otherwise."""
+        return self._outages.get((kind.kind, None)) or self._outages.get((kind.kind, namespace), "")
 
     def require(self, schedule: GroupKind, children: Iterable[NamedKind]) -> None:
         state = self._required[schedule] = self._kinds.lookup(schedule)
@@ -159,12 +161,16 @@ class MachineInformers:
 
     def note_outages(self, before: float) -> None:
         """Note the watches that have been broken since before an instant, and enqueue every machine on a change."""
-        machines = _outage(self._machines, "Machines", before)
-        clusters = _outage(self._clusters, "Clusters", before)
-        # The first error of an outage stays, so that varying messages cause no status writes.
-        outages = (machines and (self.machines_outage or machines), clusters and (self.clusters_outage or clusters))
-        if outages != (self.machines_outage, self.clusters_outage):
-            self.machines_outage, self.clusters_outage = outages
+        outages = {
+            (status.resource.kind, status.namespace): f"{status.resource.kind}s cannot be read: {status.last_error}"
+            for informer in (self._machines, self._clusters)
+            if informer is not None and informer.synced
+            for status in informer.statuses()
+            if status.error_since is not None and status.error_since <= before
+        }
+        if outages.keys() != self._outages.keys():
+            # The first error of an outage stays, so that varying messages cause no status writes.
+            self._outages = {where: self._outages.get(where, why) for where, why in outages.items()}
             self.enqueue_all()
 
     def _open_machines(self, resource: Resource) -> Informer:
@@ -238,11 +244,3 @@ class MachineInformers:
                 self._schedules.close(group_kind)
                 self._children.close(group_kind)
                 self._required.pop(group_kind, None)
-
-
-def _outage(informer: Informer | None, what: str, before: float) -> str:
-    if informer is None or informer.released:
-        return ""
-    status = informer.status
-    lasting = status.synced and status.error_since is not None and status.error_since <= before
-    return f"{what} cannot be read: {status.last_error}" if lasting else ""

@@ -110,9 +110,8 @@ def see_machine(inputs: Inputs, head: Head, capi_version: str | None) -> SeenMac
     if informer is None:
         return SeenMachine(capi, None, Known.UNKNOWN, "Machines are not listed yet")
     if not informer.synced:
-        return SeenMachine(
-            capi, None, Known.UNKNOWN, f"Machines cannot be read: {informer.status.last_error or 'not listed yet'}"
-        )
+        why = informer.status_in(head.namespace).last_error or "not listed yet"
+        return SeenMachine(capi, None, Known.UNKNOWN, f"Machines cannot be read: {why}")
     found = informer.get(Key(head.namespace, head.name))
     try:
         return SeenMachine(capi, read_machine(found) if found is not None else None, Known.YES)
@@ -157,8 +156,7 @@ class _Unread(msgspec.Struct, frozen=True):
     def informer(self) -> Self:
         return self
 
-    @property
-    def status(self) -> Self:
+    def status_in(self, namespace: str) -> Self:
         return self
 
     def get(self, key: Key) -> None:
@@ -228,7 +226,7 @@ def _child(inputs: Inputs, named: NamedKind, head: Head, machine: MachineView | 
     if opened is None:
         return None, f"{group_kind} objects cannot be read: not listed yet", False
     if not opened.informer.synced:
-        status = opened.informer.status
+        status = opened.informer.status_in(head.namespace)
         denied = status.error_since is not None and isinstance(status.last_error, ForbiddenError)
         return None, f"{group_kind} objects cannot be read: {status.last_error or 'not listed yet'}", denied
     found = opened.informer.get(Key(head.namespace, head.name))

@@ -156,7 +156,7 @@ class OrphanSearch:
         if names.ANNOTATION_PAUSED in head.annotations:
             return True
         clusters = self._inputs.clusters
-        if clusters is None or not clusters.synced or clusters.status.error_since is not None:
+        if clusters is None or not clusters.synced or clusters.status_in(head.namespace).error_since is not None:
             return not isinstance(self._inputs.lookup(CLUSTER_KIND), KindAbsent)
         found = clusters.get(Key(head.namespace, head.labels.get(names.LABEL_CLUSTER, "")))
         return found is not None and read_cluster(found).paused

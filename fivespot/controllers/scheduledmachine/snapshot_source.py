@@ -22,6 +22,7 @@ from .evaluate import observe_machine
 from .holds import Holds
 from .informers import MachineInformers
 from .large_objects import abridged
+from .observe import CLUSTER_KIND, MACHINE_KIND
 from .refusals import Refusals, fingerprint
 from .settings import MachineSettings
 from .snapshot import Snapshot, World
@@ -129,8 +130,8 @@ class SnapshotSource:
             stopped=self._holds.stopped,
             cancelled_uid=self._cancelled_uid(key, monotonic),
             creation_in_doubt=self._creations.in_doubt(key),
-            machines_outage=self._informers.machines_outage,
-            schedule_relisting=ending and self._informers.relisting(spec.schedule.kind),
+            machines_outage=self._informers.outage(MACHINE_KIND, key.namespace),
+            schedule_relisting=ending and self._informers.relisting(spec.schedule.kind, key.namespace),
         )
         if key not in self._refusals:
             return snapshot
@@ -138,7 +139,7 @@ class SnapshotSource:
 
     def _world(self, head: Head, spec: SpecView, stored: StoredStatus) -> World:
         world = observe_machine(self._informers, head, spec, stored, self._settings.capi_version)
-        if why := self._informers.clusters_outage:
+        if why := self._informers.outage(CLUSTER_KIND, head.namespace):
             # B6.2: the Cluster may have been paused since it was last seen, and no precondition would reveal that.
             return replace(world, cluster=replace(world.cluster, exists=Known.UNKNOWN, why=why))
         return world

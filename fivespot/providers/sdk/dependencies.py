@@ -234,7 +234,10 @@ class Dependencies:
             informer = self._objects.open(resource.group_kind, state, resource.version).informer
         else:
             raise ValueError(f"{resource} cannot be read: declare it in the provider's reads")
-        if informer is not None and (not (status := informer.status).synced or status.error_since is not None):
+        if informer is None:
+            return None
+        status = informer.status_in(namespace)
+        if not status.synced or status.error_since is not None:
             raise _unreadable(resource, str(status.last_error or "not listed yet"))
         return informer
 

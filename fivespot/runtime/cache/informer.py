@@ -81,6 +81,21 @@ class Informer:
             return self._parts[0].status
         return merged_status([part.status for part in self._parts])
 
+    def status_in(self, namespace: str) -> InformerStatus:
+        """Return the state of one namespace. Once synced, it is not affected by others that are watched separately.
+
+        :raises RuntimeError: the informer was released.
+        """
+        if len(self._parts) > 1 and self.synced:
+            for part in self._parts:
+                if part.namespace == namespace:
+                    return part.status
+        return self.status
+
+    def statuses(self) -> Sequence[InformerStatus]:
+        """Return the state of each watch: one for all namespaces, or one for each that is watched separately."""
+        return [part.status for part in self._parts]
+
     async def wait_synced(self) -> None:
         """Wait until :attr:`synced`. There is no limit: a resource may not be served for years."""
         for part in self._parts:

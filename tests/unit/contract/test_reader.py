@@ -56,6 +56,9 @@ class World:
     def informer(self) -> World:
         return self
 
+    def status_in(self, namespace: str) -> Status:
+        return self.status
+
     def get(self, key: Key) -> Object | None:
         return self.objects.get(key)
 

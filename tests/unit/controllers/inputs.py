@@ -52,8 +52,7 @@ class Read:
     def informer(self) -> Read:
         return self
 
-    @property
-    def status(self) -> Read:
+    def status_in(self, namespace: str) -> Read:
         return self
 
     def get(self, key: Key) -> Object | None:

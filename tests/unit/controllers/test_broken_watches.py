@@ -11,9 +11,12 @@ import pytest
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.runtime import merge_patch
+from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
+from fivespot.testing.system import EmbeddedSystem
+from simulation.fleet import SWITCHES, add_machine, add_switch
 from unit.controllers.one_machine import KEY, OfManager, One, one_machine
 
 pytestmark = pytest.mark.contract("B8.5")
@@ -130,3 +133,31 @@ async def test_nothing_is_deleted_while_a_pause_of_the_cluster_could_not_be_seen
         outage.code = 0
         await asyncio.sleep(60)
         assert not await one.is_up()
+
+
+@pytest.mark.parametrize("plural", ["", "manualschedules", "clusters", "machines"])
+async def test_a_namespace_that_cannot_be_read_any_more_holds_up_no_other(
+    fivespot_cluster: EmbeddedCluster, plural: str
+) -> None:
+    """With ``--namespaces``, a tenant may delete its RoleBinding, or the whole namespace."""
+    outage = Outage()
+    for verb in ("list", "watch"):
+        fivespot_cluster.faults.add(Rule(OfManager(outage), verb=verb, resource=plural, namespace="other"))
+    async with EmbeddedSystem(fivespot_cluster) as system:
+        await fivespot_cluster.namespace("other")
+        await system.add_cluster("default")
+        await add_switch(system, "web", enabled=True)
+        await add_machine(system, "web", "derived", kind=SWITCHES.kind, gracefulShutdownTimeout="0s")
+        derived = {"metadata": {"name": "derived"}, "spec": {"base": {"kind": SWITCHES.kind, "name": "web"}}}
+        body = {"apiVersion": SWITCHES.api_version, "kind": SWITCHES.kind, **derived}
+        await fivespot_cluster.client.create(SWITCHES, body, namespace="default")
+        one = One(system)
+        async with system.manager(controllers=ControllerSettings(namespaces=("default", "other"))):
+            await asyncio.sleep(60)
+            outage.code = 403
+            await asyncio.sleep(120)
+            assert (await one.condition("Ready"))["status"] == "True"
+            for on in (False, True):
+                await one.turn(on=on)
+                await asyncio.sleep(60)
+                assert await one.is_up() is on

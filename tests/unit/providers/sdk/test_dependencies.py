@@ -78,6 +78,9 @@ class Read:
     def status(self) -> Read:
         return self
 
+    def status_in(self, namespace: str) -> Read:
+        return self
+
     def informer(self, resource: Resource, **_: object) -> Read:
         return self
 
