@@ -19,6 +19,7 @@ from fivespot.controllers.scheduledmachine import (
     children,
     decide_down,
     decide_up,
+    limits,
     observe,
     reconciler,
     status_writer,
@@ -66,7 +67,8 @@ Mutant = Callable[[pytest.MonkeyPatch], None]
 
 def _plans(patch: pytest.MonkeyPatch, change: Callable[[Snapshot, Plan], Plan]) -> None:
     """Change the decisions."""
-    patch.setattr(reconciler, "decide", lambda s: change(s, decide(s)))
+    for module in (limits, reconciler):
+        patch.setattr(module, "decide", lambda s: change(s, decide(s)))
 
 
 def unresolved_is_inactive(patch: pytest.MonkeyPatch) -> None:

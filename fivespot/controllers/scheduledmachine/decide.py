@@ -35,7 +35,7 @@ _WHILE_RECREATED = (PROVIDER_NOT_FOUND, STATUS_ACTIVE_MISSING)
 
 def decide(s: Snapshot) -> Plan:
     """Return the plan for one ScheduledMachine at the instant of its snapshot."""
-    s = _without_earlier_shutdown(_with_brake_in_reach(s))
+    s = _without_earlier_shutdown(_without_future_replacement(s))
     verdict, want = wanted(s)
     plan = (decide_down if want.down or s.head.deleting else decide_up)(s, verdict, want)
     plan = _hold_when_unreadable(s, plan)
@@ -54,7 +54,7 @@ def wanted(s: Snapshot) -> tuple[EffectiveVerdict, Want]:
     return verdict, _want(s, verdict)
 
 
-def _with_brake_in_reach(s: Snapshot) -> Snapshot:
+def _without_future_replacement(s: Snapshot) -> Snapshot:
     """B7: count a replacement delay that begins in the future (the wall clock was set back) from now."""
     replaced = s.stored.replaced
     if replaced.last is None or replaced.last <= s.now + timedelta(seconds=1):

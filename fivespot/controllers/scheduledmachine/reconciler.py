@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial
@@ -21,25 +21,23 @@ from fivespot.runtime import (
     ManagerContext,
     NotFoundError,
     Object,
-    Resource,
     Result,
     TransportError,
     ensure_finalizer,
 )
-from fivespot.runtime.errors import ServerError, ServerTimeoutError, StaleReadError
+from fivespot.runtime.errors import StaleReadError
 from fivespot.runtime.objects import replace
 
 from .act import StepResults, StepRunner, changed_world
 from .common_plans import is_our_status
-from .creation_gate import CreationGate
 from .creations import Creations
 from .decide import decide
-from .deletion_limiter import DeletionLimiter
 from .evaluate import evaluate
 from .holds import Holds
 from .housekeeper import HOUSEKEEPING, Housekeeper
 from .informers import MachineInformers
-from .instants import read_instant, whole_second
+from .instants import whole_second
+from .limits import MachineLimits
 from .live_lookup import LiveLookup
 from .metrics import MachineMetrics
 from .observe import machine_resource, template_resources
@@ -49,7 +47,7 @@ from .run_end import Ending, RunEnd, plan_to_report
 from .settings import MachineSettings
 from .snapshot import Answers, Slot, Snapshot
 from .snapshot_source import LARGE_OBJECT, SnapshotSource
-from .sources import SCHEDULED_MACHINES, settled_since
+from .sources import SCHEDULED_MACHINES
 from .status import after_refusal, build_status
 from .status_writer import MachineStatusWriter
 from .stored_status import ReplacementCount, StoredStatus, read_stored_status, stored_status_of
@@ -61,7 +59,6 @@ _ROUNDS: Final = 4
 """The number of decisions with steps in one run: enough to delete leftovers and continue, too few to spin."""
 _SLOW: Final = 40.0
 """Seconds after which status reports a request that has not been answered."""
-_MINUTE: Final = 60.0
 
 
 class MachineReconciler:
@@ -83,7 +80,6 @@ class MachineReconciler:
         self._client = context.client
         self._clock = context.clock
         self._dry_run = context.settings.dry_run
-        self._settings = settings
         self._informers = informers
         self._metrics = metrics
         self._timings = timings
@@ -92,11 +88,9 @@ class MachineReconciler:
         self._steps = StepRunner(context.client, SCHEDULED_MACHINES)
         self._writer = MachineStatusWriter(context, metrics, timings)
         self._refusals = Refusals(timings, context.rng)
-        self._limiter = DeletionLimiter(settings.max_deletions_per_minute, enqueue)
-        self._holds = holds
-        self._activations = CreationGate(settings.activations, informers, context.clock, enqueue)
         self._housekeeper = Housekeeper(context, informers, timings, holds)
         self._creations = Creations()
+        self._limits = MachineLimits(settings, informers, self._lookup, self._creations, holds, context.clock, enqueue)
         self._snapshots = SnapshotSource(
             informers, self._refusals, self._creations, holds, context.clock, timings, settings
         )
@@ -104,31 +98,17 @@ class MachineReconciler:
 
     def begin_term(self) -> None:
         """Begin a term of leadership: forget what another process may have changed since."""
-        now = self._clock.monotonic()
         for key in [key for key in self._snapshots.known() if self._informers.scheduled_machines.get(key) is None]:
             # Deleted while this process was a standby.
             self.forget(key)
         self._lookup.forget_all()
         self._refusals.forget_all()
-        if self._settings.max_deletions_per_minute is not None:
-            self._limiter.begin_term(self._begun_lately(now))
-        self._activations.begin_term()
+        self._limits.begin_term()
         self._snapshots.begin_term()
         self._writer.begin_term()
         self._housekeeper.begin_term()
         self._unfinished.clear()
         self._enqueue(HOUSEKEEPING, 0.0)
-
-    def _begun_lately(self, now: float) -> Iterator[float]:
-        """Yield the times of deletions in the last minute, from Machines and statuses, on the loop's clock."""
-        wall = self._clock.now()
-        machines = self._informers.machines
-        traces = [obj.head.deletion_timestamp for obj in machines.list()] if machines is not None else []
-        traces += [settled_since(obj) for obj in self._informers.scheduled_machines.list()]
-        for text in traces:
-            at = read_instant(text)
-            if at is not None and 0 <= (wall - at).total_seconds() < _MINUTE:
-                yield now - (wall - at).total_seconds()
 
     async def reconcile(self, key: Key) -> Result:
         if key == HOUSEKEEPING:
@@ -160,8 +140,7 @@ class MachineReconciler:
         self._writer.forget(key)
         self._creations.forget(key)
         self._refusals.forget(key)
-        self._limiter.release(key, self._clock.monotonic())
-        self._activations.release(key)
+        self._limits.release(key)
         if not self._informers.scheduled_machines.count(key.namespace):
             self._metrics.forget_namespace(key.namespace)
 
@@ -200,7 +179,7 @@ class MachineReconciler:
         assert end.snapshot is not None
         assert end.plan is not None
         if end.plan.want.down and end.plan.steps:
-            end = await self._act(key, replace(end, plan=self._judge(key, end.snapshot)))
+            end = await self._act(key, replace(end, plan=self._limits.judge(key, end.snapshot)))
             assert end.plan is not None
             if end.error is not None or end.results.refused is not None:
                 return end
@@ -216,15 +195,14 @@ class MachineReconciler:
             stored = known.stored if known is not None and known.head is obj.head else self._writer.stored(key, obj)
             observed = partial(self._observe, key, obj, stored, fresh=fresh)
             found = await evaluate(
-                self._informers, self._lookup, observed, answers=answers, judge=partial(self._judge, key)
+                self._informers, self._lookup, observed, answers=answers, judge=partial(self._limits.judge, key)
             )
             s, plan = found.snapshot, found.plan
             if events:
                 plan = replace(plan, events=(*events, *plan.events))
             end = RunEnd(obj=obj, snapshot=s, plan=plan)
             if found.unanswered is not None:
-                self._limiter.release(key, self._clock.monotonic())
-                self._activations.release(key)
+                self._limits.release(key)
                 why = found.unanswered
                 return replace(end, error=why.error or StaleReadError(why.why))
             end = await self._act(key, end)
@@ -238,24 +216,6 @@ class MachineReconciler:
         self._informers.unseen.observed(key)
         return self._snapshots.take(key, obj, stored, fresh=fresh)
 
-    def _judge(self, key: Key, s: Snapshot) -> Plan:
-        """Return the plan; the administrator's limits are consulted only for one that would create a machine, or begin
-        a deletion by schedule.
-        """
-        plan, delayed = decide(s), self._creations.hold(key, s)
-        if not any(isinstance(step, CreateChildren) for step in plan.steps):
-            self._activations.release(key)
-        else:
-            hold = self._holds.creation or delayed or self._activations.hold(key, s.now, s.monotonic)
-            if hold is not None:
-                return decide(replace(s, creation_hold=hold))
-        limited = plan.want in (Want.INACTIVE, Want.DISABLED) and not s.head.deleting
-        if not limited or not any(isinstance(step, DeleteMachine) for step in plan.steps):
-            self._limiter.release(key, s.monotonic)
-            return plan
-        wait = self._limiter.wait(key, s.monotonic)
-        return decide(replace(s, deletion_wait=wait)) if wait > 0 else plan
-
     # Steps ---------------------------------------------------------------------------------------------------------
 
     async def _act(self, key: Key, end: RunEnd) -> RunEnd:
@@ -265,13 +225,12 @@ class MachineReconciler:
         assert plan is not None
         if not plan.steps or self._dry_run:
             if self._dry_run:
-                self._limiter.release(key, s.monotonic)
-                self._activations.release(key)
+                self._limits.release(key)
             return replace(end, results=StepResults(vanished=False), plan=self._conclude(key, s, plan, StepResults()))
         if _can_be_taken_back(s, plan):
             end = await self._announce(key, end)
             if end.error is not None or end.gone:
-                self._limiter.release(key, s.monotonic)
+                self._limits.release(key)
                 return end
             s = end.snapshot or s
         machines = machine_resource(self._informers, s.world.capi.version) if s.world.capi.version else None
@@ -289,7 +248,7 @@ class MachineReconciler:
                 slow.cancel()
         if reports:
             end = reports[0].result()
-        await self._settle_turn(key, s, results, machines)
+        await self._limits.settle(key, s, results, machines)
         if results.machine is not None:
             self._creations.confirm(key, results.machine.head.uid)
         s = end.snapshot or s
@@ -343,23 +302,6 @@ class MachineReconciler:
         assert slow is not None
         reported = await self._announce(key, replace(end, plan=slow))
         return replace(reported, plan=end.plan, error=None)
-
-    async def _settle_turn(self, key: Key, s: Snapshot, results: StepResults, machines: Resource | None) -> None:
-        """Count the turn that the steps used, or give it back; after an error that leaves it open, a read decides."""
-        done: bool | None = results.failure is None and results.refused is None
-        limited = self._limiter.has_turn(key) or self._settings.activations.any
-        if limited and machines is not None and isinstance(results.failure, TransportError | ServerError):
-            done = await self._lookup.took_effect(s, machines)
-        now = self._clock.monotonic()
-        # A deletion in doubt counts, which costs a minute; a creation does not, which would cost an hour.
-        if done is not False or isinstance(results.failure, TransportError | ServerTimeoutError):
-            self._limiter.used(key, now)
-        else:
-            self._limiter.release(key, now)
-        if done:
-            self._activations.used(key)
-        else:
-            self._activations.release(key)
 
     def _conclude(self, key: Key, s: Snapshot, plan: Plan, results: StepResults) -> Plan:
         """Return the plan with the results of its steps."""

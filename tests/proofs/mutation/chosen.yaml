@@ -24,7 +24,7 @@
   site: [fivespot.controllers.scheduledmachine.status, _message, plan.overdue]
   replacement: "False"
 - effect: a clock that is set back by 30 minutes stretches the replacement delay
-  site: [fivespot.controllers.scheduledmachine.decide, _with_brake_in_reach, timedelta(seconds=1)]
+  site: [fivespot.controllers.scheduledmachine.decide, _without_future_replacement, timedelta(seconds=1)]
   replacement: timedelta(hours=1)
 - effect: a machine in a terminating namespace is reported as Stalled
   site: [fivespot.controllers.scheduledmachine.act, _refusal, cause.reason == 'NamespaceTerminating']
