@@ -9,6 +9,7 @@ from typing import Any, Literal
 import msgspec
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
+from fivespot.apiserver.json_codec import decode_json
 
 from .answers import Fail
 from .streams import EditedStream
@@ -19,7 +20,7 @@ _INITIAL_END = "k8s.io/initial-events-end"
 
 
 def _event(line: bytes) -> dict[str, Any]:
-    found: dict[str, Any] = msgspec.json.decode(line)
+    found: dict[str, Any] = decode_json(line)
     return found
 
 
