@@ -79,6 +79,9 @@ def _check(value: Any, node: Node, path: str, old: Any, causes: list[FieldCause]
         causes.append(_wrong_type(path, wanted, shown))
         if node.type == "integer" and numeric:
             causes.append(_out_of_range(node, path))
+        if found == "string" and node.pattern is not None and not node.pattern.search(value):
+            # The real server matches a pattern against any string, also one that stands where a list should.
+            causes.append(_mismatch(value, node, path))
         return
     if found == "object":
         _check_object(value, node, path, old, causes)
@@ -163,12 +166,16 @@ def _check_text(value: str, node: Node, path: str, causes: list[FieldCause]) -> 
         if (least := limits.get("minLength")) is not None and size < least:
             causes.append(_bad(path, value, f"should be at least {least} chars long"))
     if node.pattern is not None and not node.pattern.search(value):
-        causes.append(_bad(path, value, f"should match '{node.raw['pattern']}'"))
+        causes.append(_mismatch(value, node, path))
     if node.format and not (check := FORMATS.get(node.format, _any_text))(value):
         assert check is not _any_text
         causes.append(
             _bad(path, value, f"must be of type {node.format}: {format_value(value)}", "FieldValueTypeInvalid")
         )
+
+
+def _mismatch(value: str, node: Node, path: str) -> FieldCause:
+    return _bad(path, value, f"should match '{node.raw['pattern']}'")
 
 
 def _any_text(text: str) -> bool:
