@@ -10,7 +10,7 @@ import structlog
 from fivespot.runtime.client import Client, Watch, WatchEnd, WatchEnded, WatchEvent
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import ApiError, ProtocolError, TransportError, UndecodableObjectError
-from fivespot.runtime.objects import Key, decode, parse_version
+from fivespot.runtime.objects import Key, WireMeta, decode, parse_version
 from fivespot.runtime.telemetry import LogLimiter
 
 from .reflector_state import (
@@ -242,7 +242,7 @@ class Reflector:
                     if not store.reach(_read_bookmark(event.object)[0]):
                         error = ProtocolError("an object that the server said is gone was never reported as deleted")
                         return await self._over(WatchEnd.GARBAGE, error)
-                else:
+                elif kind != "DELETED" or not self._is_own_deletion(event.meta):
                     try:
                         head = store.echoed(event.meta) or event.head(annotations)
                     except UndecodableObjectError as error:
@@ -263,6 +263,12 @@ class Reflector:
         except ProtocolError as error:
             # It may have been a DELETED, whose object would stay here for ever: only a list can tell.
             return await self._over(WatchEnd.GARBAGE, error)
+
+    def _is_own_deletion(self, meta: WireMeta | None) -> bool:
+        """Confirm a deletion by this process, before a head or a projection is made of its event."""
+        if meta is None:
+            return False
+        return self._shared.store.confirm(Key(meta.namespace, meta.name), parse_version(meta.resource_version))
 
     def _take_undecodable(self, event: WatchEvent, error: UndecodableObjectError) -> None:
         """Take in an event whose object has no readable metadata.

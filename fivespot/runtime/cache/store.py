@@ -191,17 +191,23 @@ class Store:
         """Store an admitted object."""
         return self._set(key, obj)
 
+    def confirm(self, key: Key, version: int) -> bool:
+        """Take in a DELETED event if it is the echo of a write of this process, which needs no object."""
+        hidden = self._hidden.get(key)
+        if hidden is None:
+            return False
+        self.version = max(self.version, version)
+        if version >= hidden.version:
+            del self._hidden[key]
+        return True
+
     def remove(self, obj: Object) -> Changes:
         """Take in a DELETED event: the object is gone, or no longer selected."""
-        head = obj.head
+        head, key = obj.head, obj.key
         version = head.version
-        self.version = max(self.version, version)
-        key = obj.key
-        hidden = self._hidden.get(key)
-        if hidden is not None:
-            if version >= hidden.version:
-                del self._hidden[key]
+        if self.confirm(key, version):
             return ()
+        self.version = max(self.version, version)
         current = self._objects.get(key)
         if current is None or version < current.head.version:
             return ()
