@@ -234,8 +234,9 @@ class MachineReconciler:
                 return end
             s = end.snapshot or s
         machines = machine_resource(self._informers, s.world.capi.version) if s.world.capi.version else None
-        templates = template_resources(self._informers, s.spec)
+        templates = {}
         if any(isinstance(step, CreateChildren) for step in plan.steps):
+            templates = template_resources(self._informers, s.spec)
             self._creations.begin(key, s)
         reports: list[asyncio.Task[RunEnd]] = []
         async with asyncio.TaskGroup() as group:
