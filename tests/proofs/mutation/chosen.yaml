@@ -30,8 +30,8 @@
   site: [fivespot.controllers.scheduledmachine.act, _refusal, cause.reason == 'NamespaceTerminating']
   replacement: "False"
 - effect: an edited spec keeps the back-off of the old one
-  site: [fivespot.providers.sdk.reconciler, ProviderReconciler._state_of, "found.failures, found.failing = (0, None)"]
-  replacement: found.failing = None
+  site: [fivespot.providers.sdk.reconciler, ProviderReconciler._state_of, "found.failures, found.failing, found.looked_ahead = (0, None, None)"]
+  replacement: "found.failing, found.looked_ahead = (None, None)"
 - effect: hundreds of messages are written at once after a quiet day
   site: [fivespot.providers.sdk.object_state, ObjectState.take_message_write, MESSAGE_WRITE_BURST]
   replacement: float('inf')
