@@ -79,7 +79,7 @@ def test_a_kubeconfig_that_is_missing(tmp_path: Path) -> None:
         (f"just {SECRET}", "not a kubeconfig, but a str"),
         ("{}", "no current-context"),
         ('{"current-context": "gone"}', "there is no context named 'gone'"),
-        (b"\xff\xfe", "not UTF-8 text"),
+        (b"\xff\x00", "not UTF-8 text"),
         ("", "no current-context"),
     ],
     ids=["yaml", "text", "empty-map", "context", "binary", "empty"],

@@ -241,4 +241,5 @@ def test_every_patch_of_an_object_that_others_write_names_uid_and_version() -> N
     json_patches = {where.partition(":")[0] for where, _ in calls("json_patch") if not where.startswith(by_person)}
     assert json_patches == {"runtime/objects/patch.py"}
     assert not [where for where, _ in calls("apply") if not where.startswith((by_person, operator, "testing/"))]
-    assert not constants("generateName")
+    # The preview lists the fields of metadata to report unknown ones; it creates nothing.
+    assert constants("generateName") == {"forecast/spec_fields.py"}
