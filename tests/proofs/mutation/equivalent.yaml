@@ -28,3 +28,4 @@
 "60bcfdc0d9": None is replaced on the next line, and an empty list yields nothing either
 "b2b254b496": a shortcut; with the earlier era the remaining days take the exact conversion, which gives the same instants
 "16958e3a7a": without windows it sorts the hours, which are sorted already
+"2882f1ae16": a shortcut; a creation that is confirmed but taken for doubtful costs a read, which finds the same objects

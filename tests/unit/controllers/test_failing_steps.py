@@ -115,6 +115,18 @@ async def test_retries_of_a_deletion_by_schedule_write_no_status(
         assert (await one.status())["phase"] == "Inactive"
 
 
+@pytest.mark.contract("B4.6")
+async def test_retries_of_a_creation_that_hangs_write_no_status(fivespot_cluster: EmbeddedCluster) -> None:
+    async with one_machine(fivespot_cluster, on=False) as (one, _):
+        tries = one.fail(Hang(), "create", "machines")
+        await one.turn(on=True)
+        await asyncio.sleep(70)
+        before, version = tries.count, (await one.body())["metadata"]["resourceVersion"]
+        await asyncio.sleep(240)
+        assert tries.count > before
+        assert (await one.body())["metadata"]["resourceVersion"] == version
+
+
 @pytest.mark.contract("B1.16")
 async def test_a_refused_preparation_does_not_reset_the_back_off_of_a_refused_deletion(
     fivespot_cluster: EmbeddedCluster,

@@ -46,6 +46,22 @@ async def test_a_deletion_that_took_effect_despite_an_error_uses_its_turn(
         assert await counts(one.system) == 2
 
 
+@pytest.mark.contract("B8.3")
+async def test_the_next_leader_counts_the_deletion_of_the_last_one(fivespot_cluster: EmbeddedCluster) -> None:
+    settings = {"max_deletions_per_minute": 1}
+    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as (one, first):
+        await add_two(one)
+        await one.turn(on=False)
+        await asyncio.sleep(5)
+        await first.kill()
+        deletions = one.watch("delete", "machines")
+        async with one.manager(**settings):
+            await asyncio.sleep(45)
+            assert not deletions.sent
+            await asyncio.sleep(45)
+            assert len(deletions.sent) == 1
+
+
 @pytest.mark.contract("B8.4")
 async def test_a_creation_that_took_effect_despite_an_error_is_an_activation(fivespot_cluster: EmbeddedCluster) -> None:
     settings = {"activations": ActivationLimits(per_namespace=1)}

@@ -323,6 +323,31 @@ async def test_a_watch_refused_with_401_is_opened_again() -> None:
         assert (await end_of(watch)).reason is WatchEnd.CLEAN
 
 
+async def test_a_refused_watch_is_closed_when_it_is_cancelled_while_credentials_load(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    loading, closed = asyncio.Event(), asyncio.Event()
+
+    async def respond(exchange: Exchange) -> None:
+        await exchange.send(b"HTTP/1.1 401 X\r\nTransfer-Encoding: chunked\r\n\r\n")
+        try:
+            await exchange.reader.read()
+        finally:
+            closed.set()
+
+    async def load_for_ever(credentials: Credentials, access: Access) -> None:
+        loading.set()
+        await asyncio.Event().wait()
+
+    monkeypatch.setattr(Credentials, "refused", load_for_ever)
+    async with connected(respond, "old") as (transport, _, _):
+        opening = asyncio.create_task(transport.stream(request(limits=Limits(5, 3600, None))))
+        await loading.wait()
+        opening.cancel()
+        await asyncio.wait({opening})
+        await asyncio.wait_for(closed.wait(), 5)
+
+
 async def test_credentials_that_cannot_be_loaded_are_a_connect_error() -> None:
     def load(now: datetime, interrupt: threading.Event) -> Access:
         raise ConfigError("token: empty")
