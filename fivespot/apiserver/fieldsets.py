@@ -144,7 +144,8 @@ def element(item: Any, node: Node) -> str:
     keys = {}
     for key in sorted(node.list_keys):
         value = item.get(key) if isinstance(item, dict) else None
-        if value is None and node.items is not None and (inner := node.items.properties.get(key)) is not None:
+        absent = not isinstance(item, dict) or key not in item
+        if absent and node.items is not None and (inner := node.items.properties.get(key)) is not None:
             value = decode_json(inner.default) if inner.default is not None else None
         keys[key] = value
     return f"k:{format_value(keys)}"

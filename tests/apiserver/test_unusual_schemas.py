@@ -15,11 +15,13 @@ RESOURCE = {"type": "object", "x-kubernetes-embedded-resource": True, **ANYTHING
 LIST = {"type": "array", "maxItems": 4, "items": TEXT}
 SET = {**LIST, "x-kubernetes-list-type": "set"}
 STATUS = {"type": "object", "properties": {"count": {"type": "integer", "format": "int32"}, "inner": RESOURCE}}
+PORT = {"type": "object", "properties": {"protocol": {**TEXT, "default": "TCP"}}}
 COMMON = {
     "at": {"type": "string", "format": "date-time"},
     "box": {"type": "object", "required": ["a"], "properties": {"a": ANYTHING}},
     "groups": {"type": "object", "additionalProperties": SET},
     "options": {"type": "object", "properties": {"names": SET}, **ANYTHING},
+    "ports": {**LIST, "items": PORT, "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["protocol"]},
     "rising": {"type": "integer", "x-kubernetes-validations": [{"rule": "self > oldSelf"}]},
     "note": TEXT,
     "word": {**TEXT, "pattern": r"^\w+$"},
@@ -128,6 +130,13 @@ def test_an_applied_null_without_a_type_is_stored_but_not_shown(kind: Defined, n
     applied = apply(kind, ns, {"box": {"a": None}})
     assert applied.ok()["spec"] == {"box": {}}
     assert version_of(applied) < version_of(merge(kind, ns, {})) == version_of(merge(kind, ns, {}))
+
+
+@pytest.mark.parametrize(("port", "key"), [({}, '"TCP"'), ({"protocol": None}, "null")], ids=["absent", "null"])
+def test_only_an_absent_key_of_an_item_is_owned_by_its_default(kind: Defined, ns: str, port: Json, key: str) -> None:
+    applied = apply(kind, ns, {"ports": [port]})
+    assert applied.ok()["spec"] == {"ports": [{"protocol": "TCP"}]}
+    assert list(owners(applied)["one"]["f:spec"]["f:ports"]) == [f'k:{{"protocol":{key}}}']
 
 
 def test_an_applied_empty_list_of_finalizers_is_stored_but_not_shown(kind: Defined, ns: str) -> None:
