@@ -48,6 +48,10 @@ def known_difference(embedded: Entry, real: Entry) -> str:
     if real.call.path == DEFINITIONS and (embedded.status, real.status) == (201, 422):
         costs = all(_COST.search(cause["message"]) for cause in real.body["details"]["causes"])
         return "a definition whose CEL rules could cost too much" if costs else ""
+    if real.call.content == CONTENT["json"] and real.status == 422 and embedded.status == 200:
+        tested = [step["value"] for step in real.call.body if step["op"] == "test"]
+        if "\\u" in json.dumps(tested):
+            return "a JSON patch that tests a string which it escapes differently than Go does"
     if real.call.content == CONTENT["json"] and "from" in real.call.body[0]:
         warnings = [each for each in real.warnings if each in embedded.warnings or "unknown field" not in each]
         if not difference(embedded, replace(real, warnings=warnings)):
