@@ -258,7 +258,7 @@ def _nearest_duration(text: str, at_most: timedelta) -> str | None:
     while match := _LOOSE_DURATION.match(rest):
         seconds += int(match[1]) * _UNITS[match[2][0].lower()]
         rest = rest[match.end() :]
-    if rest.strip() or not seconds or timedelta(seconds=seconds) > at_most:
+    if rest.strip() or not seconds or seconds > at_most.total_seconds():
         return None
     if lower == f"{seconds}s":
         return f'"{lower}"'

@@ -217,6 +217,7 @@ def test_duration(text: str, seconds: int) -> None:
         ("-5m", None),
         ("5x", None),
         ("", None),
+        ("999999999d3d", None),
         ("9" * 5000 + "h", None),
         ("9" * 5000, None),
     ],
