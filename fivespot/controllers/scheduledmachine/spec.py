@@ -20,6 +20,7 @@ from fivespot.contract import Reference
 from fivespot.runtime import GroupKind, Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import group_of, replace, share, version_of
+from fivespot.runtime.objects.nesting import is_deeper_than
 
 from .children import template_hash
 from .large_objects import DEEPEST, around_spec
@@ -127,7 +128,7 @@ def read_references(body: Mapping[str, Any]) -> SpecView:
 def read_spec(body: Mapping[str, Any]) -> SpecView:
     """Read a stored ScheduledMachine. Never raises for what the object holds."""
     spec = _mapping(body.get("spec"))
-    too_deep = [field for field, value in spec.items() if _is_too_deep(value)]
+    too_deep = [field for field, value in spec.items() if is_deeper_than(value, DEEPEST)]
     problems = tuple(f"spec.{field}: must not be nested more than {DEEPEST} levels deep" for field in too_deep)
     try:
         if not too_deep:
@@ -153,20 +154,6 @@ def read_spec(body: Mapping[str, Any]) -> SpecView:
         unsupported=tuple(field for field in _NOT_ACTED_ON if spec.get(field)),
         problems=problems,
     )
-
-
-def _is_too_deep(value: object) -> bool:
-    level: list[Any] = [value] if isinstance(value, dict | list) else []
-    for _ in range(DEEPEST):
-        if not level:
-            break
-        level = [
-            member
-            for parent in level
-            for member in (parent.values() if isinstance(parent, dict) else parent)
-            if isinstance(member, (dict, list))
-        ]
-    return bool(level)
 
 
 def _template(value: object) -> TemplateKind | None:

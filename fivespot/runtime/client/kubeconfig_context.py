@@ -12,6 +12,7 @@ from typing import Any, Final
 import yaml
 
 from fivespot.runtime.errors import ConfigError
+from fivespot.runtime.objects.nesting import is_deeper_than
 
 from .responses import one_line
 
@@ -20,6 +21,7 @@ __all__ = ["INLINE_FIELDS", "PATH_FIELDS", "KubeconfigContext", "read_kubeconfig
 INLINE_FIELDS: Final = {"cluster": ("certificate-authority",), "user": ("client-certificate", "client-key")}
 """Fields with a file, which have a ``-data`` twin with the file's content in base64."""
 PATH_FIELDS: Final = {**INLINE_FIELDS, "user": (*INLINE_FIELDS["user"], "tokenFile")}
+_DEEPEST: Final = 100
 _TEXTS: Final = {
     "cluster": ("server", "certificate-authority", "certificate-authority-data", "tls-server-name", "proxy-url"),
     "user": (
@@ -99,6 +101,8 @@ def read_kubeconfig(path: Path) -> dict[str, Any]:
         return {}
     if not isinstance(content, dict):
         raise ConfigError(f"kubeconfig {path}: not a kubeconfig, but a {type(content).__name__}")
+    if is_deeper_than(content, _DEEPEST):
+        raise ConfigError(f"kubeconfig {path}: nested more than {_DEEPEST} levels deep")
     return content
 
 

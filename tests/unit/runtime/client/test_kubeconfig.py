@@ -726,6 +726,7 @@ def user(**section: Any) -> dict[str, Any]:
         ("- a", "not a kubeconfig, but a list"),
         ("hunter2", "not a kubeconfig, but a str"),
         (b"\xff\xfe\x00", "not UTF-8 text"),
+        pytest.param('{"users":' + "[" * 600 + "]" * 600 + "}", "nested more than 100 levels deep", id="deep"),
         (changed(**{"current-context": "nowhere"}), "there is no context named 'nowhere'"),
         (changed(clusters=None), "there is no cluster named 'c'"),
         (changed(users=[]), "there is no user named 'u'"),
