@@ -28,8 +28,8 @@ __all__ = ["Fuzzer", "fuzz"]
 _HANG_SECONDS: Final = 5.0
 _SIZES: Final = (2_000, 16_000, 128_000, 1_000_000)
 _MEASURABLE_SECONDS: Final = 0.004
-_WORST_GROWTH: Final = 10
-"""Of the time, for four times the input: linear work takes 4 times as long, quadratic work 16 times."""
+_WORST_GROWTH: Final = {4: 10, 16: 128}
+"""Of the time, by the factor of the length: linear work takes 4 and 16 times as long, quadratic work 16 and 256."""
 
 
 class _Hang(BaseException):
@@ -63,16 +63,17 @@ class Fuzzer:
         return accepted
 
     def measure(self, repeated: Pump) -> None:
-        """Lengthen an input until its time can be measured, and compare that with four times the length."""
+        """Lengthen an input until its time can be measured, and compare that with greater lengths."""
         self.pumps += 1
         size = next((size for size in _SIZES if self._time(repeated, size) > _MEASURABLE_SECONDS), None)
-        # Time also steps up once where the allocator begins to map new pages, so the growth has to go on.
-        if size and self._outgrows(repeated, size) and self._outgrows(repeated, 4 * size):
+        # The longer input of a pair may also pay for newly mapped pages, so the growth has to hold over a wider span.
+        if size and all(self._outgrows(repeated, size, factor) for factor in _WORST_GROWTH):
             self._note("more than linear time", str(repeated))
 
-    def _outgrows(self, repeated: Pump, size: int) -> bool:
+    def _outgrows(self, repeated: Pump, size: int, factor: int) -> bool:
         # A slow run may be chance; three in a row are not.
-        return all(self._time(repeated, 4 * size) > _WORST_GROWTH * self._time(repeated, size) for _ in range(3))
+        worst = _WORST_GROWTH[factor]
+        return all(self._time(repeated, factor * size) > worst * self._time(repeated, size) for _ in range(3))
 
     def _time(self, repeated: Pump, size: int) -> float:
         # Never the same input twice in a row, which a reader may have cached.
