@@ -13,7 +13,7 @@ from ._report import REPOSITORY, parser, progress
 Series = dict[str, dict[str, list[float]]]
 """Program -> number of objects, or direction of the flip -> one value per round."""
 
-_COLOURS = {"fivespot": "#0b6fb8", "fivespot 0.1.0": "#9bbbd4", "controller-runtime": "#d9822b"}
+_COLOURS = {"fivespot": "#0b6fb8", "fivespot 0.1.0": "#9bbbd4", "controller-runtime": "#d9822b", "kube-rs": "#3f8f5b"}
 _OTHER = "#8a8f98"
 
 
