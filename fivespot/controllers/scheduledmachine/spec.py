@@ -20,7 +20,7 @@ from fivespot.contract import Reference
 from fivespot.runtime import GroupKind, Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import group_of, replace, share, version_of
-from fivespot.runtime.objects.nesting import is_deeper_than
+from fivespot.runtime.objects.depth import is_deeper_than
 
 from .children import template_hash
 from .large_objects import DEEPEST, around_spec

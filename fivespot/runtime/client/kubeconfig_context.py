@@ -12,7 +12,7 @@ from typing import Any, Final
 import yaml
 
 from fivespot.runtime.errors import ConfigError
-from fivespot.runtime.objects.nesting import is_deeper_than
+from fivespot.runtime.objects.depth import is_deeper_than
 
 from .responses import one_line
 
