@@ -187,14 +187,21 @@ def test_a_delete_of_a_machine_that_arrives_after_the_next_leader_recreated_it_c
 @contextmanager
 def asleep(first: ManagerProcess, second: ManagerProcess) -> Iterator[None]:
     """Freeze the leader for the block, in which the standby leads; then wait until it notices."""
-    before = len(said(first, "standing by"))
     os.kill(first.pid, signal.SIGSTOP)
     try:
         eventually(lambda: leads(second), 20, what="the second leads")
         yield
     finally:
         os.kill(first.pid, signal.SIGCONT)
-    eventually(lambda: len(said(first, "standing by")) > before, 20, what="the first sees who leads")
+
+    def stands_by() -> bool:
+        # It names each holder once, which may have been before the freeze if a stalled host cost it the short Lease.
+        roles = [each["msg"] for each in first.logs() if each.get("msg") in ("leading", "standing by")]
+        assert first.running, first.tail()
+        assert roles[-1] == "standing by", first.tail()
+        return True
+
+    eventually(stands_by, 20, what="the first sees who leads")
 
 
 @pytest.mark.contract("B5.5")
