@@ -52,10 +52,13 @@ def test_a_machine_goes_and_comes_back_and_both_are_timed(environment: Environme
 def test_the_manager_exports_the_labels_that_the_table_of_metrics_states(environment: Environment) -> None:
     stated = {metric.name: set(metric.labels) for metric in all_metrics()}
     namespace = sandbox(environment)
+    exported = set()
     for series in environment.manager.metrics():
         name = re.sub("_(bucket|count|sum)$", "", series.partition("{")[0])
         if not name.startswith("process_"):
             assert set(re.findall(r'(\w+)="', series)) - {"le"} == stated[name], series
+            exported.add(name)
+    assert {"fivespot_machines_active", "controller_runtime_reconcile_total", "workqueue_depth"} <= exported
     environment.delete_namespace(namespace)
 
 

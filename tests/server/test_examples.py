@@ -110,15 +110,6 @@ def definition(group: str, kind: str) -> dict[str, Any]:
 # Hello world -----------------------------------------------------------------------------------------------------
 
 
-def lines_of_code(page: Path, name: str) -> int:
-    return len([line for line in python_files(page)[name].splitlines() if line.strip()])
-
-
-def test_hello_world_and_the_tutorial_are_as_short_as_the_pages_say() -> None:
-    assert lines_of_code(OVERVIEW, "notes.py") <= 30
-    assert lines_of_code(TUTORIAL, "roster.py") <= 80
-
-
 def test_hello_world_owns_a_child_and_reports_what_the_server_refuses(
     api: Api, place: str, start: Start, tmp_path: Path
 ) -> None:

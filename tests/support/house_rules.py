@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import re
 from collections.abc import Iterator
 from itertools import chain
 
@@ -53,32 +52,6 @@ def yields_inside_scopes(source: str) -> list[str]:
         for inner in chain.from_iterable(_same_frame(statement) for statement in node.body)
         if isinstance(inner, ast.Yield | ast.YieldFrom)
     )
-
-
-_CLAUSE = re.compile(r"(?:What|How|Who|Whose|Where|That|When|Which)\b")
-_VERB_FORM = re.compile(r"(?:.*_)?(?!(?:ratcheting|string|testing|tracing)$)[a-z]+ing")
-"""Names that end in -ing, those of field terms excepted."""
-
-
-def clause_docstrings(source: str) -> list[str]:
-    """First lines of docstrings that are a clause in place of a sentence or a noun phrase.
-
-    Docstrings of constants and fields count too.
-    """
-    # Most files have no string that begins so, and parsing all of them takes seconds.
-    if not re.search(rf"""["'][\s\\]*{_CLAUSE.pattern}""", source):
-        return []
-    return [
-        text.splitlines()[0]
-        for node in ast.walk(ast.parse(source))
-        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
-        if _CLAUSE.match(text := str(node.value.value).lstrip())
-    ]
-
-
-def is_verb_form(stem: str) -> bool:
-    """Return whether a module is named by a verb form, such as ``waiting``."""
-    return _VERB_FORM.fullmatch(stem) is not None
 
 
 def _opens_scope(item: ast.withitem) -> bool:

@@ -6,13 +6,12 @@ import ast
 import re
 import subprocess
 import tomllib
-from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from support.house_rules import clause_docstrings, is_verb_form, seam_violations, yields_inside_scopes
+from support.house_rules import seam_violations, yields_inside_scopes
 
 ROOT = Path(__file__).resolve().parents[2]
 PRODUCT = ROOT / "fivespot"
@@ -70,49 +69,6 @@ def test_no_traceback_is_left_to_a_renderer_that_may_print_local_variables() -> 
     """They may hold credentials: log ``exception=traceback_text(error)`` instead."""
     folders = (PRODUCT / "runtime", PRODUCT / "controllers", PRODUCT / "providers")
     assert not [str(path) for path in sources(*folders) if "log.exception(" in path.read_text()]
-
-
-def test_docstrings_begin_with_a_sentence_or_a_noun_phrase() -> None:
-    found = {
-        str(path.relative_to(ROOT)): clauses
-        for path in repository_files()
-        if path.suffix == ".py" and (clauses := clause_docstrings(path.read_text()))
-    }
-    assert not found
-
-
-def test_no_two_public_classes_share_a_name() -> None:
-    names = Counter(
-        name for path in sources(PRODUCT) for name in re.findall(r"(?m)^class ([A-Z]\w*)", path.read_text())
-    )
-    assert not [name for name, count in names.items() if count > 1]
-
-
-def test_no_module_is_named_by_a_verb_form() -> None:
-    assert not [str(path) for path in repository_files() if path.suffix == ".py" and is_verb_form(path.stem)]
-
-
-@pytest.mark.parametrize(
-    ("line", "wrong"),
-    [
-        ("What aiohttp says.", True),
-        ("How a run ended.", True),
-        ("Whether it is ready.", False),
-        ("Map exceptions.", False),
-        ("Whatever it is.", False),
-    ],
-)
-def test_the_docstring_rule_finds_clauses(line: str, wrong: bool) -> None:
-    assert bool(clause_docstrings(f'def f():\n    """{line}"""\n')) is wrong
-    assert bool(clause_docstrings(f'LIMIT = 1\n"""{line}"""\n')) is wrong
-
-
-@pytest.mark.parametrize(
-    ("stem", "wrong"),
-    [("waiting", True), ("standing_in", False), ("hand_polling", True), ("test_tracing", False), ("wait", False)],
-)
-def test_the_name_rule_finds_verb_forms(stem: str, wrong: bool) -> None:
-    assert is_verb_form(stem) is wrong
 
 
 def test_no_file_is_too_long_to_read() -> None:

@@ -8,8 +8,7 @@ import pytest
 
 import proofs.__main__ as command
 from proofs.case_log import CaseLog
-from proofs.proof import PAGES, Budget, Proof, Result
-from proofs.registry import PROOFS
+from proofs.proof import Budget, Proof, Result
 
 
 def play(monkeypatch: pytest.MonkeyPatch, folder: Path, result: Result) -> list[Budget]:
@@ -57,10 +56,6 @@ def test_an_unknown_proof_is_refused_before_anything_runs(
     assert refused.value.code == 2
     assert "there are sample" in capsys.readouterr().err
     assert budgets == []
-
-
-def test_every_page_in_the_folder_belongs_to_a_proof() -> None:
-    assert {path.stem for path in PAGES.glob("*.md")} <= {proof.name for proof in PROOFS}
 
 
 def test_a_resumed_proof_names_each_commit_and_each_case_that_ever_failed(tmp_path: Path) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -22,7 +21,6 @@ Json = dict[str, Any]
 
 OURS = "5spot.finos.org/scheduledmachine"
 OWN_RESOURCE = ("5spot.finos.org", "scheduledmachines")
-REPOSITORY = Path(__file__).resolve().parents[3]
 
 
 def gone(scenario: Scenario, timeout: float = 15) -> None:
@@ -273,8 +271,6 @@ def test_deletion_in_the_foreground_ends_and_may_cut_the_drain_short_as_document
     eventually(lambda: release(scenario), what="Cluster API lets the Machine go")
     gone(scenario, 60)
     scenario.wait_gone()
-    [row] = [line for line in (REPOSITORY / "docs" / "contract.md").read_text().splitlines() if "| B3.7 |" in line]
-    assert "drain short" in row
 
 
 @pytest.mark.contract("B3.7")

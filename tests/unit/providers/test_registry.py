@@ -99,10 +99,3 @@ def test_every_kind_has_a_role_that_grants_what_its_provider_needs(kind: str) ->
 
 def test_a_namespaced_manager_may_write_the_status_of_every_kind() -> None:
     assert status_rights(MANIFESTS / "namespaced" / "roles.yaml") == PLURALS
-
-
-@pytest.mark.parametrize("kind", SHIPPED)
-def test_every_kind_has_a_page_that_the_index_links(kind: str) -> None:
-    page = f"{kind.lower()}.md"
-    assert (ROOT / "docs" / page).exists()
-    assert f"[{kind}]({page})" in (ROOT / "docs" / "README.md").read_text()

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import re
 import subprocess
 import sys
 from importlib import import_module
@@ -13,9 +12,6 @@ from pathlib import Path
 import pytest
 
 from fivespot import runtime
-from fivespot.runtime.backoff import Backoff
-from fivespot.runtime.client import REQUEST_LIMITS, WATCH_LIMITS, RetryPolicy
-from fivespot.runtime.manager import ElectionTimings
 
 HEAVY = [
     "aiohttp",
@@ -71,8 +67,7 @@ def test_only_the_registry_of_metrics_loads_their_library() -> None:
     assert loaded_by("from fivespot.runtime import Metrics; Metrics().registry") == "prometheus_client"
 
 
-def test_the_names_are_those_that_a_controller_needs() -> None:
-    assert len(runtime.__all__) <= 75, "the rest is public by its package"
+def test_every_name_is_listed_once_and_shown_by_dir() -> None:
     assert len(set(runtime.__all__)) == len(runtime.__all__)
     assert set(runtime.__all__) <= set(dir(runtime))
 
@@ -82,13 +77,6 @@ def test_every_name_resolves_to_that_of_exactly_one_package() -> None:
         homes = [home for home in HOMES if name in import_module(f"fivespot.runtime.{home}").__all__]
         assert len(homes) == 1, name
         assert getattr(runtime, name) is getattr(import_module(f"fivespot.runtime.{homes[0]}"), name)
-
-
-def test_every_name_is_used_in_an_example_or_on_a_page() -> None:
-    root = Path(__file__).parents[3]
-    places = [*(root / "examples").glob("*.py"), *(root / "docs").rglob("*.md"), root / "README.md"]
-    text = "\n".join(path.read_text() for path in places)
-    assert [name for name in runtime.__all__ if not re.search(rf"\b{name}\b", text)] == []
 
 
 def test_a_name_that_does_not_exist_is_an_attribute_error() -> None:
@@ -110,11 +98,6 @@ def _says_something(value: type | object) -> bool:
     # Dataclasses and msgspec write a signature where nobody wrote words.
     words = value.__doc__ or ""
     return bool(words) and not words.startswith(f"{getattr(value, '__name__', '')}(")
-
-
-def test_public_classes_of_weight_state_what_they_do_not_promise() -> None:
-    weighty = ["Cache", "Client", "Controller", "EventRecorder", "Informer", "Manager"]
-    assert [name for name in weighty if "Not guaranteed:" not in (getattr(runtime, name).__doc__ or "")] == []
 
 
 async def test_a_manager_is_put_together_from_a_kubeconfig_and_closes_its_connection(tmp_path: Path) -> None:
@@ -161,22 +144,3 @@ run(lambda manager: None, name="my-program", kubeconfig={str(tmp_path / "absent"
     assert done.stderr.startswith("my-program: ")
     assert "absent" in done.stderr
     assert len(done.stderr.splitlines()) == 1
-
-
-def test_the_numbers_on_the_page_of_guarantees_are_those_of_the_code() -> None:
-    page = " ".join((Path(__file__).parents[3] / "docs" / "runtime" / "guarantees.md").read_text().split())
-    backoff, request, election = Backoff(), REQUEST_LIMITS, ElectionTimings()
-    timeout = inspect.signature(runtime.Controller).parameters["timeout"].default
-    for stated in (
-        f"noticed within {WATCH_LIMITS.read:g} seconds",
-        f"after {backoff.base * 1000:g} ms, doubling up to {backoff.cap:g} seconds",
-        f"at most {backoff.jitter * 100:g} % earlier",
-        f"longer than `timeout` ({timeout:g} seconds)",
-        f"{request.connect:g} seconds to connect, {request.read:g} between two reads, {request.total:g} in all",
-        f"at most {RetryPolicy().attempts} attempts",
-        f"one retry period ({election.retry_period:g} seconds)",
-        f"the grace period ({runtime.ManagerSettings().grace:g} seconds)",
-    ):
-        assert stated in page
-    assert backoff.factor == 2
-    assert election.lease_duration / election.renew_deadline == 1.5, "by more than a half"

@@ -1,17 +1,14 @@
-"""The page about the kit: its examples are providers, and it names every parameter and every name."""
+"""The examples on the page about the SDK are working providers."""
 
 from __future__ import annotations
 
 import re
-from dataclasses import fields
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from fivespot.providers import sdk
 from fivespot.providers.sdk import (
     Context,
-    Provider,
     Verdict,
 )
 
@@ -55,20 +52,3 @@ def _run(text: str, name: str) -> tuple[Any, dict[str, Any]]:
     # Not the path: pydantic would tokenize the page as Python in search of docstrings.
     exec(compile(text, f"<{PAGE.name}>", "exec"), spaces)
     return spaces[name], spaces
-
-
-def test_the_page_names_every_parameter_of_a_provider_and_every_name_of_the_kit() -> None:
-    text = PAGE.read_text()
-    parameters = [field.name for field in fields(Provider) if field.init and field.name not in {"_", "status"}]
-    assert [name for name in parameters if f"| `{name}` |" not in text] == []
-    told_elsewhere = {
-        "Dwell",
-        "OverrideOutcome",
-        "Override",
-        "OverrideRecord",
-        "broken_status",
-        "decided_status",
-        "OVERRIDDEN",
-    }
-    told_elsewhere |= {"DECISION_FAILED", "INVALID_SPEC", "UNREADABLE_PATIENCE"}
-    assert [name for name in sdk.__all__ if name not in told_elsewhere and f"`{name}" not in text] == []

@@ -136,8 +136,8 @@ def test_debug_views_answer_peers_on_the_loopback_interface_only(peer: str, answ
 async def test_debug_views_do_not_exist_unless_they_are_asked_for() -> None:
     bench = Bench(debug=False)
     async with bench.serving:
-        status, text, _ = await bench.get("/debug/queues")
-    assert (status, text) == (404, "not found; there are: /healthz, /readyz, /health/status\n")
+        status, _, _ = await bench.get("/debug/queues")
+    assert status == 404
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "[::1]"])

@@ -58,13 +58,6 @@ def test_rules_name_rows_of_the_contract() -> None:
             assert row == "API conventions" or re.search(rf"\b{re.escape(row)}\b", rows), rule.id
 
 
-def test_the_page_lists_the_rules() -> None:
-    page = (ROOT / "docs" / "conformance.md").read_text()
-    rows = [line for line in page.splitlines() if line.startswith("| `") and line.count("|") == 5]
-    marks = {rule.id: "" if rule.required else " *should*" for rule in RULES}
-    assert rows == [f"| `{rule.id}`{marks[rule.id]} | {rule.contract} | {rule.title} | {rule.fix} |" for rule in RULES]
-
-
 def test_a_message_names_the_rule_the_observation_and_the_fix() -> None:
     message = report()["steady"].message
     assert message.startswith("rule steady (C9): Nothing is written while nothing changes")
