@@ -43,7 +43,7 @@ def follow(page: str, environment: Environment, namespace: str) -> None:
 
 def test_a_machine_goes_and_comes_back_and_both_are_timed(environment: Environment) -> None:
     before = environment.manager.metrics()
-    follow("sandbox.md", environment, sandbox(environment))
+    follow("demo.md", environment, sandbox(environment))
     after = environment.manager.metrics()
     for name in ("fivespot_machine_lead_time_seconds_sum", "fivespot_machine_drain_time_seconds_count"):
         assert total(after, name) - total(before, name) >= 1, name
@@ -62,15 +62,11 @@ def test_the_manager_exports_the_labels_that_the_table_of_metrics_states(environ
     environment.delete_namespace(namespace)
 
 
-def test_a_machine_is_put_on_a_schedule(environment: Environment) -> None:
+def test_a_machine_is_put_on_a_schedule_and_taken_back(environment: Environment) -> None:
     follow("schedule-a-machine.md", environment, sandbox(environment, machine=False))
 
 
-def test_a_machine_is_taken_back(environment: Environment) -> None:
-    follow("take-a-machine-back.md", environment, sandbox(environment))
-
-
-@pytest.mark.parametrize("page", ["migrating-from-kube-green.md", "migrating-from-kube-downscaler.md", "monitoring.md"])
+@pytest.mark.parametrize("page", ["migrating-from-other-tools.md", "monitoring.md"])
 def test_a_page_works_in_an_empty_namespace(environment: Environment, page: str) -> None:
     follow(page, environment, environment.namespace("page", cluster=None))
 

@@ -117,7 +117,7 @@ def test_the_pages_show_what_the_plugin_prints(own_environment: Callable[..., En
     assert top.returncode == 0
 
     replay("kubectl-plugin.md", alice)
-    replay("mistakes.md", alice)
+    replay(Path(__file__).with_name("mistakes.md"), alice)
 
 
 @pytest.mark.long

@@ -38,16 +38,12 @@ class Reader:
         self.plane, self.api, self.folder = plane, plane.api, folder
         self.namespace = make_namespace(plane.api, "team")
         self.shell = shell_in(folder, plane, self.namespace)
-        self.page = read_page(PAGE)
         self.machines: dict[str, str] = {}
-        for name, text in self.page.files.items():
+        for name, text in read_page(PAGE).files.items():
             (folder / name).write_text(text)
 
     def blocks(self, heading: str) -> list[str]:
-        [section] = [
-            part for part in re.split(r"^## ", PAGE.read_text(), flags=re.MULTILINE) if part.startswith(heading)
-        ]
-        return [step.script for step in self.page.steps if f"```sh\n{step.script}```" in section]
+        return [step.script for step in read_page(PAGE, section=heading).steps]
 
     def follow(self, heading: str) -> None:
         assert self.blocks(heading)

@@ -17,7 +17,7 @@ from support.machines import machine
 from support.sandbox import shell_in
 from support.scenario import BOOTSTRAP, INFRASTRUCTURE, MACHINES, Scenario
 
-PAGE = MANIFESTS.parent / "docs" / "migrating-from-v1alpha1.md"
+PAGE = MANIFESTS.parent / "docs" / "migrating-from-5-spot.md"
 OLD = {"apiVersion": "5spot.finos.org/v1alpha1", "kind": "ScheduledMachine"}
 
 
@@ -54,7 +54,7 @@ def test_a_running_machine_survives_the_conversion(
         }
     )
 
-    read_page(PAGE).run(tmp_path, shell_in(tmp_path, plane, namespace), 200)
+    read_page(PAGE, section="From v1alpha1").run(tmp_path, shell_in(tmp_path, plane, namespace), 200)
 
     scenario = Scenario(api, namespace, ProviderKind(api, "TimeBasedSpotSchedule"))
     with ManagerProcess(plane):

@@ -14,8 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGES = sorted({*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")} - {*ROOT.glob("docs/proofs/*.md")})
-"""Without the results of proofs, each of which is written by the one command that it shows."""
+PAGES = sorted({*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")})
 
 _BLOCK = re.compile(
     r"(?:<!-- (?P<mark>not run|run by): (?P<text>[^\n]+) -->\s*)?^ *```(?P<language>sh|bash|shell|console)\n"

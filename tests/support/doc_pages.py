@@ -75,15 +75,15 @@ class Walkthrough(NamedTuple):
         return "\n".join(lines)
 
 
-def read_page(page: Path) -> Walkthrough:
-    """The files and steps of a page."""
+def read_page(page: Path, section: str = "") -> Walkthrough:
+    """The files and steps of a page, or of the second-level section whose heading begins with ``section``."""
     text = page.read_text()
     files: dict[str, str] = {}
     steps: list[Step] = []
     for fence in _FENCE.finditer(text):
         language, body = fence[1], fence[2]
         line = text.count("\n", 0, fence.start()) + 1
-        if _left_out(fence):
+        if _left_out(fence) or not text[: fence.start()].rpartition("\n## ")[2].startswith(section):
             continue
         if language in ("python", "yaml"):
             named = _NAMED.match(body)

@@ -47,8 +47,8 @@ def shell(script: str, environment: Mapping[str, str]) -> subprocess.CompletedPr
     )
 
 
-def replay(name: str, environment: Mapping[str, str]) -> None:
-    """Run the commands of a page in order, and compare what they print with the page."""
+def replay(name: str | Path, environment: Mapping[str, str]) -> None:
+    """Run the commands of a page of the manual, or of the file at a path, and compare what they print with the page."""
     page = DOCS / name
     files, steps = read_page(page)
     assert steps

@@ -29,7 +29,7 @@ def test_every_condition_and_reason_of_the_code_has_a_meaning_and_no_other() -> 
 def test_every_page_is_in_the_navigation_and_in_llms_txt(site: dict[str, str]) -> None:
     listed = set(re.findall(r"^- \[.+?\]\((.+?)\): \S", llms_txt(site["index.md"]), re.MULTILINE))
     pages = {str(page.relative_to(DOCS)).replace("README", "index") for page in DOCS.rglob("*.md")}
-    missing = {page for page in pages - listed - {"index.md"} if not page.startswith("proofs/")}
+    missing = pages - listed - {"index.md"}
     assert not missing, "add a line `- [Title](page.md): summary.` to docs/README.md"
 
 
