@@ -29,6 +29,12 @@ def advice_on(schedule: WeeklySchedule) -> list[str]:
     rules = [*schedule.windows, *([schedule.hours] if schedule.hours is not None else [])]
     found = zone_advice(schedule.zone)
     found += hour_rule_advice(schedule.hours) if schedule.hours is not None else []
+    found += [
+        f"windows[{index}] never closes, because from and until are the same; "
+        'if that is meant, write {from: "mon 00:00", until: "sun 24:00"}'
+        for index, each in enumerate(schedule.windows)
+        if isinstance(each, SpanWindow) and (each.from_day, each.from_time) == (each.until_day, each.until_time)
+    ]
     bridged = widening(schedule)
     found += [*gap_advice(week_of(rules), bridged), *_recurring_gaps(schedule, bridged)]
     recurs = any(isinstance(rule, RecurringWindow) for rule in rules)

@@ -72,7 +72,10 @@ class DailyWindow:
 
 @dataclass(frozen=True)
 class SpanWindow:
-    """From one moment of the week until the first occurrence of another after it: ``mon 06:00`` to ``fri 21:00``."""
+    """From one moment of the week until the first occurrence of another after it: ``mon 06:00`` to ``fri 21:00``.
+
+    The same moment twice is a whole week.
+    """
 
     from_day: int
     from_time: int
@@ -83,12 +86,6 @@ class SpanWindow:
         check_days((self.from_day, self.until_day))
         if not (0 <= self.from_time < DAY and 0 <= self.until_time <= DAY):
             raise GrammarError("times of day are 00:00 to 24:00, and 24:00 can only be an end")
-        if (self.from_day, self.from_time) == (self.until_day, self.until_time):
-            raise GrammarError(
-                f'from and until are both "{DAYS[self.from_day]} {format_time(self.from_time)}": a window must have a '
-                'length; the whole week is {from: "mon 00:00", until: "sun 24:00"}',
-                field="until",
-            )
 
     @classmethod
     def parse(cls, start: str, until: str) -> SpanWindow:

@@ -294,7 +294,7 @@ spec:
                         required:
                         - start
                         - end
-                      maxItems: 4
+                      maxItems: 16
                     from:
                       description: Day and local time at which a session of a day or several opens, such as "sun
                         17:00".
@@ -597,7 +597,7 @@ spec:
                         required:
                         - start
                         - end
-                      maxItems: 4
+                      maxItems: 16
                   required:
                   - date
                   x-kubernetes-validations:

@@ -204,7 +204,7 @@ spec:
                           rule: self.matches(r'^[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*(-[ \t]*(mon|tue|wed|thu|fri|sat|sun)[
                             \t]*)?(,[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*(-[ \t]*(mon|tue|wed|thu|fri|sat|sun)[
                             \t]*)?)*$')
-                      maxItems: 7
+                      maxItems: 16
                       minItems: 1
                     start:
                       description: Local time of day "HH:MM" at which the window opens.

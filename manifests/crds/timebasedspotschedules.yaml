@@ -198,7 +198,7 @@ spec:
                           rule: self.matches(r'^[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*(-[ \t]*(mon|tue|wed|thu|fri|sat|sun)[
                             \t]*)?(,[ \t]*(mon|tue|wed|thu|fri|sat|sun)[ \t]*(-[ \t]*(mon|tue|wed|thu|fri|sat|sun)[
                             \t]*)?)*$')
-                      maxItems: 7
+                      maxItems: 16
                       minItems: 1
                     start:
                       description: Local time of day "HH:MM" at which the window opens.
@@ -279,10 +279,7 @@ spec:
                       && !has(self.end) && !has(self.recurrence)
                   - message: 'start and end must differ: a window must have a length; the full day is 00:00 to 24:00'
                     rule: '!has(self.start) || !has(self.end) || self.start != self.end'
-                  - message: 'from and until must differ; the whole week is {from: "mon 00:00", until: "sun 24:00"}'
-                    rule: '!has(self.from) || !has(self.until) || self.from.replace('' '', '''') != self.until.replace(''
-                      '', '''')'
-                maxItems: 32
+                maxItems: 64
               exceptions:
                 description: Local dates with other windows, or none, in place of the weekly rules.
                 type: array
@@ -347,10 +344,10 @@ spec:
                         - message: 'start and end must differ: a window must have a length; the full day is 00:00
                             to 24:00'
                           rule: '!has(self.start) || !has(self.end) || self.start != self.end'
-                      maxItems: 4
+                      maxItems: 16
                   required:
                   - date
-                maxItems: 366
+                maxItems: 1000
                 x-kubernetes-list-map-keys:
                 - date
                 x-kubernetes-list-type: map

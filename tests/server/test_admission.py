@@ -299,11 +299,6 @@ REFUSED_SCHEDULES: dict[str, tuple[Json, str, str]] = {
     "hour 24": ({"hoursOfDay": ["9-24"]}, "spec.hoursOfDay[0]", "0 to 23"),
     "minutes": ({"hoursOfDay": ["9:30"]}, "spec.hoursOfDay[0]", "use windows"),
     "zone": ({"timezone": "W. Europe"}, "spec.timezone", "should match"),
-    "span without length": (
-        {"windows": [{"from": "mon 06:00", "until": "mon  06:00"}]},
-        "spec.windows[0]",
-        "from and until must differ",
-    ),
     "abbreviated zone": ({"timezone": "CEST"}, "spec.timezone", "CEST is Central European Summer Time; write"),
     "offset for a zone": ({"timezone": "UTC-5"}, "spec.timezone", "UTC-5 is an offset, which does not follow summer"),
     "unit of a lead time": ({"leadTime": "15 min"}, "spec.leadTime", 'did you mean "15m"?'),
@@ -377,9 +372,9 @@ ACCEPTED_SCHEDULES: dict[str, Json] = {
     "as much as may be": {
         "daysOfWeek": ["mon-fri"] * 64,
         "hoursOfDay": ["9-17"] * 64,
-        "windows": [{"days": ["mon-fri"] * 7, "start": "22:00", "end": "06:00"}] * 32,
+        "windows": [{"days": ["mon-fri"] * 16, "start": "22:00", "end": "06:00"}] * 64,
         "exceptions": [
-            {"date": f"{2100 + n}-01-01", "windows": [{"start": "22:00", "end": "06:00"}] * 4} for n in range(366)
+            {"date": f"{2100 + n}-01-01", "windows": [{"start": "22:00", "end": "06:00"}] * 16} for n in range(1000)
         ],
     },
 }

@@ -57,7 +57,7 @@ class SessionBreak(ApiModel):
     """Local time of day "HH:MM" at which it ends."""
 
 
-Pauses = Annotated[list[SessionBreak], Field(max_length=4)]
+Pauses = Annotated[list[SessionBreak], Field(max_length=16)]
 
 _START: Final = "(has(self.start) ? self.start : self.open)"
 _END: Final = "(has(self.end) ? self.end : self.close)"

@@ -9,6 +9,7 @@ from pydantic import Field
 from fivespot.api.types import (
     DATE_PATTERN,
     INSTANT_PATTERN,
+    SPAN_HAS_LENGTH,
     VALIDITY_IN_ORDER,
     WINDOW_LIST,
     ApiModel,
@@ -73,6 +74,12 @@ class EventFilter(ApiModel):
     """The event's SUMMARY contains none of these texts."""
 
 
+class FreezeWindow(Window):
+    """A window, in one of three forms: {days, start, end}, {from, until}, or {recurrence, start, end}."""
+
+    RULES = (*Window.RULES, SPAN_HAS_LENGTH)
+
+
 class ChangeFreezeScheduleSpec(ApiModel):
     """A schedule that is active outside change freezes, or inside them. Freezes that touch or overlap are one."""
 
@@ -88,7 +95,7 @@ class ChangeFreezeScheduleSpec(ApiModel):
     """Local dates YYYY-MM-DD that are frozen from midnight to midnight."""
     freezes: Annotated[list[FreezePeriod], Field(max_length=128)] | None = None
     """Single freezes, each from a date or instant until another."""
-    windows: Annotated[list[Window], Field(max_length=32), WINDOW_LIST] | None = None
+    windows: Annotated[list[FreezeWindow], Field(max_length=32), WINDOW_LIST] | None = None
     """Recurring freezes, written like the windows of a TimeBasedSpotSchedule."""
     calendar: Annotated[str, Field(max_length=MAX_BYTES)] | None = None
     """An iCalendar text (RFC 5545) whose events are freezes. All feeds of a schedule together may have 1 MiB."""

@@ -13,7 +13,6 @@ from pydantic import Field
 from fivespot.api.types import (
     DAY_LIST,
     HOUR_LIST,
-    SPAN_HAS_LENGTH,
     VALIDITY_IN_ORDER,
     WINDOW_LIST,
     ApiModel,
@@ -85,10 +84,9 @@ class Window(ApiModel):
             check=_one_form,
         ),
         _HAS_LENGTH,
-        SPAN_HAS_LENGTH,
     )
 
-    days: Annotated[list[DayExpression], Field(min_length=1, max_length=7), DAY_LIST] | None = None
+    days: Annotated[list[DayExpression], Field(min_length=1, max_length=16), DAY_LIST] | None = None
     """Days that the window starts on, such as mon-fri."""
     start: StartTime | None = None
     """Local time of day "HH:MM" at which the window opens."""
@@ -123,7 +121,7 @@ class DateExceptionSpec(ApiModel):
 
     date: LocalDate
     """The local date YYYY-MM-DD."""
-    windows: Annotated[list[DayWindow], Field(max_length=4)] | None = None
+    windows: Annotated[list[DayWindow], Field(max_length=16)] | None = None
     """Windows that start on that date instead; none if empty or absent. A window that began the day before still ends
     as written.
     """
@@ -144,10 +142,10 @@ class TimeBasedSpotScheduleSpec(ApiModel):
     """IANA name of the time zone, such as Europe/Berlin."""
     enabled: bool = True
     """Whether the schedule can be active; false means never."""
-    windows: Annotated[list[Window], Field(max_length=32), WINDOW_LIST] | None = None
+    windows: Annotated[list[Window], Field(max_length=64), WINDOW_LIST] | None = None
     """Windows to the minute, of every week or of recurring dates, in addition to the weekly hours. Windows that touch
     or overlap are one."""
-    exceptions: Annotated[list[DateExceptionSpec], Field(max_length=366), list_map("date")] | None = None
+    exceptions: Annotated[list[DateExceptionSpec], Field(max_length=1000), list_map("date")] | None = None
     """Local dates with other windows, or none, in place of the weekly rules."""
     valid_from: Instant | None = None
     """Not active before this instant, such as 2027-01-01T00:00:00Z."""

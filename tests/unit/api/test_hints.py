@@ -150,12 +150,11 @@ def test_all_days_of_a_cron_line_are_not_taken_for_sunday() -> None:
 @pytest.mark.parametrize(
     ("model", "field"),
     [
-        (TimeBasedSpotScheduleSpec, "windows"),
         (CapitalMarketsScheduleSpec, "sessions"),
         (ChangeFreezeScheduleSpec, "windows"),
     ],
 )
-def test_a_span_of_the_same_moment_is_refused_by_the_server_and_python_in_every_kind(
+def test_a_session_or_freeze_of_the_same_moment_is_refused_by_the_server_and_python(
     model: type[Any], field: str
 ) -> None:
     spec = {field: [{"from": "mon 08:00", "until": "mon  08:00"}]}

@@ -37,6 +37,7 @@ TIME_BASED: dict[str, tuple[Json, str]] = {
         week({**DAY, "end": "11:24"}, {**DAY, "start": "11:25", "end": "12:00"}),
         'it closes for one minute at mon 11:24, and 4 times more a week: an end is exclusive, so write "11:25" for it',
     ),
+    "from is until": (week({"from": "mon 08:00", "until": "mon 08:00"}), "windows[0] never closes"),
     "a minute before midnight": (week({"days": ["mon-sun"], "start": "00:00", "end": "23:59"}), 'so write "24:00"'),
     "a minute over the end of the week": (week({"from": "mon 00:00", "until": "sun 23:59"}), "minute at sun 23:59"),
     "a few minutes between two windows": (

@@ -17,18 +17,15 @@ from fivespot.schedule.slices import SliceOver, work_slice
 
 Json = dict[str, Any]
 
-LIMIT: Final = 160_000
-"""Intervals examined for one verdict: about a tenth of a second."""
+LIMIT: Final = 640_000
+"""Intervals examined for one verdict: about half a second, which the manager spends in slices."""
 EVERY_DAY: Final = ["mon-sun"]
 EVEN_HOURS: Final = {"daysOfWeek": EVERY_DAY, "hoursOfDay": [",".join(str(hour) for hour in range(0, 24, 2))]}
 ODD_HOURS: Final = [{"days": EVERY_DAY, "start": f"{h:02}:00", "end": f"{h + 1:02}:00"} for h in range(1, 24, 2)]
-MINUTES: Final = [{"days": EVERY_DAY, "start": f"{h:02}:10", "end": f"{h:02}:20"} for h in range(20)]
-WHOLE_DAY: Final = [
-    {"start": "00:00", "end": "08:00"},
-    {"start": "07:00", "end": "15:00"},
-    {"start": "14:00", "end": "20:00"},
-    {"start": "19:00", "end": "24:00"},
+MINUTES: Final = [
+    {"days": EVERY_DAY, "start": f"{h:02}:{m}0", "end": f"{h:02}:{m}5"} for h in range(13) for m in range(4)
 ]
+WHOLE_DAY: Final = [{"start": f"{hour:02}:00", "end": f"{hour + 9:02}:00"} for hour in range(16)]
 START: Final = datetime(2026, 12, 1, tzinfo=UTC)
 
 
@@ -37,7 +34,7 @@ def dates(every: float, first: date = date(2027, 3, 26), count: int = 366) -> li
 
 
 def exceptions(every: float, windows: Sequence[Json] = WHOLE_DAY) -> list[Json]:
-    return [{"date": day, "windows": list(windows)} for day in dates(every)]
+    return [{"date": day, "windows": list(windows)} for day in dates(every, count=1000)]
 
 
 ALWAYS: Final[Json] = {**EVEN_HOURS, "windows": ODD_HOURS + MINUTES}
@@ -51,7 +48,7 @@ DAYS: Final = {"daysOfWeek": EVERY_DAY, "open": "07:00", "close": "15:00"}
     "spec",
     [
         pytest.param({"timezone": "Europe/Berlin", **ALWAYS, "exceptions": exceptions(1)}, id="every-day"),
-        pytest.param({"timezone": "Europe/Berlin", **ALWAYS, "exceptions": exceptions(9)}, id="for-nine-years"),
+        pytest.param({"timezone": "Europe/Berlin", **ALWAYS, "exceptions": exceptions(9)}, id="for-decades"),
         pytest.param({"timezone": "Europe/Berlin", **ALWAYS, "exceptions": exceptions(HALF_YEAR)}, id="near-changes"),
         pytest.param(
             {"timezone": "Europe/Berlin", **ALWAYS, "leadTime": "168h", "exceptions": exceptions(HALF_YEAR)},
@@ -87,7 +84,7 @@ def test_the_largest_schedules_cost_a_bounded_amount_of_work(spec: Json) -> None
 
 
 def test_the_largest_market_costs_a_bounded_amount_of_work() -> None:
-    days, pauses = dates(9), [{"start": f"{10 + hour}:00", "end": f"{10 + hour}:30"} for hour in range(4)]
+    days, pauses = dates(9), [{"start": f"{8 + hour:02}:10", "end": f"{8 + hour:02}:30"} for hour in range(16)]
     timeline = MarketTimeline(
         read_calendar(
             {
@@ -129,7 +126,7 @@ def test_periods_that_were_found_before_change_no_answer(lead: str, lag: str) ->
             {"days": ["mon-fri"], "start": "22:00", "end": "06:00"},
             {"from": "sat 00:00", "until": "sun 12:00"},
         ],
-        "exceptions": exceptions(11, [{"start": "01:00", "end": "04:00"}]),
+        "exceptions": exceptions(11, [{"start": "01:00", "end": "04:00"}])[:150],
     }
     schedule = read_schedule(spec)
     kept, rng = Timeline(schedule), random.Random(3)

@@ -86,9 +86,7 @@ def test_nights_over_every_change_of_2026_and_2027_in_every_kind_of_zone(part: i
 days = st.frozensets(st.integers(0, 6), min_size=1)
 minutes = st.one_of(st.integers(0, 1439), st.sampled_from([0, 30, 60, 90, 120, 150, 180, 22 * 60]))
 pairs = st.tuples(minutes, st.one_of(minutes, st.just(1440))).filter(lambda pair: pair[0] != pair[1])
-spans = st.tuples(st.integers(0, 6), minutes, st.integers(0, 6), st.one_of(minutes, st.just(1440))).filter(
-    lambda span: span[:2] != span[2:]  # refused: a window must have a length
-)
+spans = st.tuples(st.integers(0, 6), minutes, st.integers(0, 6), st.one_of(minutes, st.just(1440)))
 
 
 @st.composite

@@ -121,7 +121,7 @@ def test_dates_become_overrides_that_keep_their_precedence() -> None:
         (sleep_info(weekdays="5-1"), "spec.weekdays"),
         (sleep_info(timezone="Europe/Rome"), "spec.timezone: unknown field"),
         (sleep_info(timeZone="Europe/Rom"), "is not a time zone"),
-        (sleep_info(sleepAt="*:*/2", wakeUpAt="*:1/2"), "at most 32"),
+        (sleep_info(sleepAt="*:*/2", wakeUpAt="*:1/2"), "at most 64"),
         (annotated(uptime="Mon-Fri 22:00-22:00 UTC"), "never matches"),
         (sleep_info(weekdays="monday"), "spec.weekdays"),
         (sleep_info() | {"kind": "Sleepinfo"}, "did you mean SleepInfo?"),
