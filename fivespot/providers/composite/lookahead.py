@@ -19,6 +19,7 @@ from fivespot.providers.sdk import Context, NoVerdict, Verdict
 from fivespot.providers.sdk.decider import Decider, PreparedSpec
 from fivespot.providers.sdk.override_spec import read_records
 from fivespot.providers.settings import ProviderSettings
+from fivespot.runtime.turn_budget import TURN_SECONDS
 from fivespot.schedule.slices import SliceOver, work_slice
 
 from .composition import Composition
@@ -31,8 +32,6 @@ MEMBER_LATE: Final = "MemberLate"
 
 _SECONDS: Final = 0.1
 """The time after which no further calendar is asked: a small spec can be expensive too."""
-_SLICE_SECONDS: Final = 0.02
-"""The time after which an interruptible look-ahead gives way to other work."""
 _KEPT_SPANS: Final = 64
 _LARGEST_SPEC: Final = 16_384
 """Bytes of a spec whose future is computed. Of a larger one, only the change that it announces is known."""
@@ -138,7 +137,7 @@ class Lookahead:
 
     def _has_time(self) -> bool:
         """Whether more may be computed now. Raises :class:`NoVerdict` to have that done in another turn."""
-        if self.interruptible and self._seconds > _SLICE_SECONDS:
+        if self.interruptible and self._seconds > TURN_SECONDS:
             raise NoVerdict(MEMBER_LATE, "looking ahead takes another turn", patience=math.inf, retry=0.0)
         self.timed_out = self._seconds > _SECONDS
         return not self.timed_out

@@ -25,6 +25,7 @@ from fivespot.runtime import (
 )
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import decode, members
+from fivespot.runtime.turn_budget import TurnBudget
 from fivespot.schedule.slices import SliceOver, work_slice
 
 from .calendar_end import with_calendar_end
@@ -51,10 +52,13 @@ from .status import (
 from .status_updater import StatusUpdater, Written
 from .status_writer import StatusWriter, with_setter, with_switch
 from .verdict import EventNote, Verdict
-from .work_budget import WorkBudget
 from .write_trouble import Contest, UnwrittenStatus
 
 __all__ = ["ProviderReconciler"]
+
+_TURN_BYTES: Final = 65_536
+"""Bytes of objects that are evaluated in one turn of the loop: some tens of ordinary schedules, or one of the largest
+that the definitions admit, whose evaluation takes a few hundredths of a second."""
 
 _log = structlog.get_logger("fivespot.provider")
 
@@ -97,7 +101,7 @@ class ProviderReconciler(Generic[Spec]):
         self._states: dict[Key, ObjectState] = {}
         # Decisions that wait for answers or read other objects cannot be made in a batch.
         self._due = DueBatch(context.clock, self._decide_due, self._spend) if provider.pure else None
-        self._budget = WorkBudget(context.clock.monotonic)
+        self._budget = TurnBudget(context.clock.monotonic, _TURN_BYTES)
         # An interrupted search continues only in a timeline that is kept, which another provider may not do.
         self._slice = work_slice if provider.pure and provider.kind in SHIPPED else nullcontext
         labels = ("namespace", "name")

@@ -12,6 +12,7 @@ from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import ApiError, ProtocolError, TransportError, UndecodableObjectError
 from fivespot.runtime.objects import Key, WireMeta, decode, parse_version, replace
 from fivespot.runtime.telemetry import LogLimiter
+from fivespot.runtime.turn_budget import TurnBudget
 
 from .reflector_events import (
     Begin,
@@ -35,7 +36,6 @@ from .reflector_events import (
 )
 from .reflector_state import BackingOff, State, Watching, is_idle_cut, step
 from .shared_informer import SharedInformer
-from .yield_budget import YieldBudget
 
 __all__ = ["Reflector"]
 
@@ -63,7 +63,7 @@ class Reflector:
         self._clock = clock
         self._rng = rng
         self._no_streaming = no_streaming
-        self._budget = YieldBudget(shared.settings.burst_events, shared.settings.burst_seconds)
+        self._budget = TurnBudget(self._clock.monotonic, shared.settings.burst_events, shared.settings.burst_seconds)
         self._limiter = LogLimiter(_LOG_INTERVAL)
         self._watch: Watch | None = None
         self._following: asyncio.Timeout | None = None
@@ -269,8 +269,8 @@ class Reflector:
                             key = store.admit(head)
                             if key is not None:
                                 shared.dispatch(store.put(key, shared.make(event.object, head, event.meta)))
-                now = shared.last_activity = self._clock.monotonic()
-                if self._budget.over(now):
+                shared.last_activity = self._clock.monotonic()
+                if self._budget.charge():
                     await asyncio.sleep(0)
         except WatchEnded as ended:
             return await self._over(ended.reason, ended)
@@ -318,8 +318,8 @@ class Reflector:
 
     async def _breathe(self) -> None:
         """Let other tasks run if it is time."""
-        now = self._shared.last_activity = self._clock.monotonic()
-        if self._budget.over(now):
+        self._shared.last_activity = self._clock.monotonic()
+        if self._budget.charge():
             await asyncio.sleep(0)
 
     async def _rest(self, seconds: float, until_served: bool) -> Event:

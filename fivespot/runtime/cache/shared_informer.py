@@ -30,6 +30,7 @@ from fivespot.runtime.objects import (
 from fivespot.runtime.objects.object import with_annotations
 from fivespot.runtime.telemetry import LogLimiter
 from fivespot.runtime.telemetry.logs import traceback_text
+from fivespot.runtime.turn_budget import TurnBudget
 
 from .index import IndexFunction
 from .informer_status import InformerStatus
@@ -37,7 +38,6 @@ from .listener import Handler, Listener, name_of
 from .reflector_settings import ReflectorSettings
 from .staged_list import Swap
 from .store import Changes, Store
-from .yield_budget import YieldBudget
 
 __all__ = ["SharedInformer", "Spawn"]
 
@@ -190,13 +190,13 @@ class SharedInformer:
         if self.undecodable:
             exists = self.store.objects.keys() | self._undecodable_in_list
             self.undecodable = {key: reason for key, reason in self.undecodable.items() if key in exists}
-        budget = YieldBudget(self.settings.burst_events, self.settings.burst_seconds)
+        budget = TurnBudget(self._clock.monotonic, self.settings.burst_events, self.settings.burst_seconds)
         for changes in self._swap:
             if first:
                 for change in changes:
                     change.initial = change.type is ChangeType.ADDED
             self.dispatch(changes)
-            if budget.over(self._clock.monotonic()):
+            if budget.charge():
                 await asyncio.sleep(0)
         self._swap = None
         self.relists += 1

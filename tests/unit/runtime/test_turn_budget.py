@@ -6,14 +6,14 @@ import asyncio
 
 import pytest
 
-from fivespot.providers.sdk.work_budget import WorkBudget
+from fivespot.runtime.turn_budget import TurnBudget
 
 pytestmark = pytest.mark.looptime
 
 
 async def turns_of(sizes: list[int], limit: int) -> list[int]:
     """For each piece of work, the turn of the loop in which it was done."""
-    budget, turn, done = WorkBudget(lambda: 0.0, limit), 0, [-1] * len(sizes)
+    budget, turn, done = TurnBudget(lambda: 0.0, limit), 0, [-1] * len(sizes)
 
     async def work(number: int) -> None:
         await budget.spend(sizes[number])
@@ -39,7 +39,7 @@ async def test_what_is_larger_than_a_budget_has_a_turn_of_its_own() -> None:
 
 
 async def test_small_work_does_not_wait() -> None:
-    budget = WorkBudget(lambda: 0.0, 100)
+    budget = TurnBudget(lambda: 0.0, 100)
     for _ in range(10):
         with pytest.raises(StopIteration):
             budget.spend(10).send(None)
@@ -47,7 +47,7 @@ async def test_small_work_does_not_wait() -> None:
 
 async def test_work_that_took_long_uses_up_its_turn_and_lets_the_others_go_first() -> None:
     done: list[str] = []
-    budget = WorkBudget(lambda: 0.05 * sum(map(str.isalpha, done)))
+    budget = TurnBudget(lambda: 0.05 * sum(map(str.isalpha, done)), 100)
 
     async def worker(name: str) -> None:
         for _ in range(2):
@@ -63,7 +63,7 @@ async def test_work_that_took_long_uses_up_its_turn_and_lets_the_others_go_first
 
 async def test_a_request_of_many_turns_meets_one_stall_of_small_but_expensive_objects() -> None:
     stalls: list[float] = []
-    budget = WorkBudget(lambda: sum(stalls))
+    budget = TurnBudget(lambda: sum(stalls), 65_536)
 
     async def decide() -> None:
         await budget.spend(500)
@@ -79,8 +79,20 @@ async def test_a_request_of_many_turns_meets_one_stall_of_small_but_expensive_ob
 
 
 async def test_work_that_used_up_the_turn_lets_others_go_first() -> None:
-    budget, other = WorkBudget(lambda: 0.0, 100), asyncio.Event()
+    budget, other = TurnBudget(lambda: 0.0, 100), asyncio.Event()
     await budget.spend(500)
     asyncio.get_running_loop().call_soon(other.set)
     await budget.give_way()
     assert other.is_set()
+
+
+@pytest.mark.parametrize(("seconds_each", "turns"), [(0.0, "....|....|.."), (0.6, "...|...|...|.")])
+async def test_one_task_is_told_to_yield_by_count_or_by_time(seconds_each, turns):
+    done = []
+    budget = TurnBudget(lambda: done.count(".") * seconds_each / 100, 4, seconds=0.01)
+    for _ in range(10):
+        done.append(".")
+        if budget.charge():
+            done.append("|")
+            await asyncio.sleep(0)
+    assert "".join(done) == turns
