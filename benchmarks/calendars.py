@@ -16,8 +16,8 @@ from fivespot.schedule import load_zone
 from fivespot.schedule.freeze.events import FeedError
 from fivespot.schedule.freeze.feed import read_feed
 from fivespot.schedule.freeze.sweep import Margins, sweep
-from fivespot.schedule.freeze.work import Steps, Work
 from fivespot.schedule.market.catalog import Catalog
+from fivespot.schedule.work import Steps, Work
 from harness.feeds import HOSTILE
 
 from ._report import Row, parser, report, resident

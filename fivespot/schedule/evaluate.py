@@ -72,12 +72,15 @@ class Bounds(Protocol):
 
 
 class Timeline:
-    """A schedule prepared for evaluation. Create one per schedule and keep it, because it caches."""
+    """A schedule prepared for evaluation. Create one per schedule and keep it, because it caches.
 
-    def __init__(self, schedule: WeeklySchedule) -> None:
+    :param resumable: as for :class:`~.search.Search`.
+    """
+
+    def __init__(self, schedule: WeeklySchedule, *, resumable: bool = False) -> None:
         self.schedule = schedule
         # Rules, exceptions, merge, lead and lag time, merge; validity and `enabled` are applied to the result.
-        self._search = Search(schedule.zone, Pattern(schedule), widening(schedule))
+        self._search = Search(schedule.zone, Pattern(schedule), widening(schedule), resumable=resumable)
 
     def evaluate(self, at: datetime) -> Evaluation:
         """Return the state at ``at``, which must have an offset (ValueError otherwise)."""

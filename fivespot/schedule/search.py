@@ -9,7 +9,7 @@ everything is a repetition. When nothing is left that could cause a change, ther
 from __future__ import annotations
 
 from bisect import bisect_right, insort
-from collections.abc import Iterator, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import NamedTuple, Protocol
@@ -17,7 +17,7 @@ from typing import NamedTuple, Protocol
 from .civil import CYCLE, FAR, Zone
 from .grammar import DAY
 from .intervals import LAST, Interval, clip, merge, open_earlier
-from .slices import SLICE, SliceOver, is_slice_over
+from .work import SLICE, SliceOver, is_slice_over
 
 WEEK = 7 * DAY
 
@@ -104,23 +104,19 @@ class Segment:
     active: bool
 
 
-class _Progress(NamedTuple):
-    """An interrupted search: the period without a change so far, and the rest of its variables."""
-
-    segment: Segment
-    horizon: int
-    harmless: frozenset[tuple[int, int, int]]
-    swallowed: int
+_Walk = Generator[int, None, tuple[int, bool]]
+"""A search that yields each instant up to which there is no change, and returns the end of the period and its state."""
 
 
 class Search:
     """A pattern applied to a zone: finds active periods, and caches them.
 
     :param lead: by how many seconds each opening of the merged windows moves earlier.
+    :param resumable: whether :func:`~.work.work_slice` may interrupt it. Its owner has to keep it and ask again.
     :ivar work: intervals examined so far, the measure of what a search costs.
     """
 
-    def __init__(self, zone: Zone, pattern: Readings, lead: int = 0) -> None:
+    def __init__(self, zone: Zone, pattern: Readings, lead: int = 0, *, resumable: bool = False) -> None:
         self._zone = zone
         self._pattern = pattern
         self._lead = lead
@@ -129,7 +125,8 @@ class Search:
         # zone: both clocks that windows and hours are read from always show something.)
         self._zone_disturbs = pattern.has_rule and not pattern.covers_every_week
         self._known: list[Segment] = []
-        self._progress: _Progress | None = None
+        self._resumable = resumable
+        self._paused: tuple[range, _Walk] | None = None
         self.work = 0
         self._gap = self._longest_gap()
         self._charged = self.work
@@ -175,11 +172,25 @@ class Search:
         """
         if self._slice_over():
             raise SliceOver
+        if (paused := self._paused) is not None and at in paused[0]:
+            walk, self._paused = paused[1], None
+        else:
+            walk = self._walk(at)
+        try:
+            while True:
+                reached = next(walk)
+                if self._slice_over():
+                    self._paused = range(at, reached), walk
+                    raise SliceOver
+        except StopIteration as found:
+            return Segment(at, *found.value)
+
+    def _walk(self, at: int) -> _Walk:
         first = self.active(at, at + DAY)
         active = bool(first) and first[0][0] == at
         end = self._edge(first, at, at + DAY, active)
         if end is not None:
-            return Segment(at, end, active)
+            return end, active
 
         # Once the zone has settled, and no exception hides a change of it, it shows all it has in one cycle.
         last = self._pattern.last_exception
@@ -189,12 +200,9 @@ class Search:
             horizon = at + _LONGEST_OPEN
         harmless: set[tuple[int, int, int]] = set()
         now, swallowed = at + DAY, 0
-        if (progress := self._progress) is not None and progress.segment.start <= at < progress.segment.end:
-            now, horizon = progress.segment.end, progress.horizon
-            harmless, swallowed = set(progress.harmless), progress.swallowed
         while (now := self._quiet_until(now, active, horizon)) <= min(LAST, horizon):
             if (known := self._known_around(now)) is not None and known.active is active:
-                return Segment(at, known.end, active)
+                return known.end, active
             if (later := self._undisturbed_until(now, active, harmless)) > now:
                 now = later
                 continue
@@ -206,7 +214,7 @@ class Search:
             until = max(now + 3 * DAY, over)
             end = self._edge(self.active(now, until), now, until, active)
             if end is not None:
-                return Segment(at, end, active)
+                return end, active
             if kind is not None:
                 harmless.add(kind)
             if self._pattern.recurs and not active and self.skipped(now, until):
@@ -214,14 +222,12 @@ class Search:
                 if swallowed >= _MOST_SKIPPED:
                     break
             now = until
-            if self._slice_over():
-                self._progress = _Progress(Segment(at, now, active), horizon, frozenset(harmless), swallowed)
-                raise SliceOver
-        return Segment(at, FAR, active)
+            yield now
+        return FAR, active
 
     def _slice_over(self) -> bool:
         work, self._charged = self.work - self._charged, self.work
-        return is_slice_over(work)
+        return self._resumable and is_slice_over(work)
 
     @staticmethod
     def _edge(intervals: list[Interval], start: int, end: int, active: bool) -> int | None:

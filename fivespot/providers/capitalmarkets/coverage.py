@@ -64,7 +64,9 @@ class Coverage:
         self._endless = endless
         self.exchange = self._continued(exchange)
         self._listed = max(self.last, self.exchange.last)
-        self.timeline = MarketTimeline(own, OverlayPattern(own, self.exchange, self._listed, endless=endless))
+        self.timeline = MarketTimeline(
+            own, OverlayPattern(own, self.exchange, self._listed, endless=endless), resumable=True
+        )
         self._start = self._instant(exchange.first, 0)
         ends = self._end()
         reached = own.enabled and (own.valid_until is None or own.valid_until > ends)

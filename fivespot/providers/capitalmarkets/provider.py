@@ -72,7 +72,7 @@ def prepare(spec: CapitalMarketsScheduleSpec, catalog: Catalog | None = None) ->
             endless = spec.after_horizon == "Sessions"
             coverage = Coverage(calendar, spec.exchange, spec.extend_until, catalog, endless=endless)
             return Market(coverage.timeline, holidays, coverage)
-        return Market(MarketTimeline(calendar), holidays)
+        return Market(MarketTimeline(calendar, resumable=True), holidays)
     except ScheduleError as error:
         raise SpecError(f"spec.{error}") from error
 

@@ -13,8 +13,8 @@ from fivespot.schedule import Zone
 from fivespot.schedule.civil import FAR
 from fivespot.schedule.freeze.encodings import decode_feed
 from fivespot.schedule.freeze.events import MAX_BYTES, MAX_SERIES, CalendarEvent, FeedError
-from fivespot.schedule.freeze.work import Steps, Work
 from fivespot.schedule.grammar import DAY
+from fivespot.schedule.work import Steps, Work
 
 from .spec import ChangeFreezeScheduleSpec, EventFilter, FeedReference
 

@@ -35,10 +35,10 @@ from fivespot.schedule.evaluate import widening
 from fivespot.schedule.fields import within
 from fivespot.schedule.freeze.events import FeedError, Freeze
 from fivespot.schedule.freeze.sweep import KnownFreezes, Margins, closed_source, sweep, window_source
-from fivespot.schedule.freeze.work import Steps, Work
 from fivespot.schedule.grammar import DAY
 from fivespot.schedule.intervals import instant_at, seconds_of
 from fivespot.schedule.pattern import day_of
+from fivespot.schedule.work import Steps, Work
 
 from .feeds import CONFIG_MAPS, feed_texts, select_events, unreadable
 from .spec import KIND, ChangeFreezeScheduleSpec

@@ -20,7 +20,7 @@ from fivespot.providers.sdk.decider import Decider, PreparedSpec
 from fivespot.providers.sdk.override_spec import read_records
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime.turn_budget import TURN_SECONDS
-from fivespot.schedule.slices import SliceOver, work_slice
+from fivespot.schedule.work import SliceOver, work_slice
 
 from .composition import Composition
 from .outlook import NEVER, UNKNOWN, FinalSpan, Outlook, StateSpan, constant, overridden

@@ -15,7 +15,6 @@ from pydantic import BaseModel
 from fivespot.api import validate
 from fivespot.runtime import Condition
 from fivespot.runtime.telemetry.logs import traceback_text
-from fivespot.schedule.slices import SliceOver
 
 from .almanac import Almanac
 from .context import Context
@@ -164,8 +163,6 @@ class Decider(Generic[Spec]):
         try:
             found = self._call(prepared, at, context)
             return _checked((yield from found) if self._provider.pauses else found, at)
-        except SliceOver:
-            raise
         except _ERRORS as error:
             return _failed("the decision", error)
 
@@ -194,8 +191,6 @@ class Decider(Generic[Spec]):
                     return decided[at]
                 if base.rule is not None and (later := base.rule(at)) is not None:
                     return _checked(later, at)
-            except SliceOver:
-                raise
             except _ERRORS as error:
                 _log.debug("no verdict at another instant", kind=provider.kind, at=str(at), error=str(error))
             if base.until is None or at < base.until:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Callable, Mapping
-from contextlib import nullcontext
 from datetime import datetime
 from typing import Any, Final, Generic, TypeVar
 
@@ -26,7 +25,7 @@ from fivespot.runtime import (
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import decode, members
 from fivespot.runtime.turn_budget import TurnBudget
-from fivespot.schedule.slices import SliceOver, work_slice
+from fivespot.schedule.work import SliceOver, work_slice
 
 from .calendar_end import with_calendar_end
 from .context import Context, NoDependencies
@@ -102,8 +101,6 @@ class ProviderReconciler(Generic[Spec]):
         # Decisions that wait for answers or read other objects cannot be made in a batch.
         self._due = DueBatch(context.clock, self._decide_due, self._spend) if provider.pure else None
         self._budget = TurnBudget(context.clock.monotonic, _TURN_BYTES)
-        # An interrupted search continues only in a timeline that is kept, which another provider may not do.
-        self._slice = work_slice if provider.pure and provider.kind in SHIPPED else nullcontext
         labels = ("namespace", "name")
         self._active = context.metrics.gauge(
             f"{provider.metrics}_active", f"Whether a {provider.kind} is active.", labels, leader_only=True
@@ -229,7 +226,7 @@ class ProviderReconciler(Generic[Spec]):
         await self._spend(key)
         now = self._clock.now()
         context = self._context(key, state, status)
-        with self._slice():
+        with work_slice():
             found = await self._decider.decide(state.prepared, now, context, lambda: self._take_turn(key))
         if self._dependencies is not None:
             self._dependencies.end(key)
@@ -258,7 +255,7 @@ class ProviderReconciler(Generic[Spec]):
         state = self._states.get(key)
         if state is not None and state.prepared.failure is None:
             try:
-                with self._slice():
+                with work_slice():
                     found = self._decider.decide_now(state.prepared, now, _NO_CONTEXT)
             except SliceOver:
                 # Its own run continues.
@@ -275,7 +272,7 @@ class ProviderReconciler(Generic[Spec]):
             return OverrideOutcome(base, False, (), (), None)
         state.looked_ahead = state.looked_ahead or {}
         rule = self._decider.rule(prepared, base or Verdict(False), now, _NO_CONTEXT, state.looked_ahead)
-        with self._slice():
+        with work_slice():
             outcome = apply_overrides(prepared.overrides, read_records(status.get("overrides")), base, rule, now)
         state.looked_ahead = None
         return outcome

@@ -22,7 +22,7 @@ def prepare(spec: TimeBasedSpotScheduleSpec) -> Timeline:
     :raises SpecError: the spec is invalid; the text begins with the field's path.
     """
     try:
-        return Timeline(read_schedule(spec.model_dump(by_alias=True, exclude_none=True)))
+        return Timeline(read_schedule(spec.model_dump(by_alias=True, exclude_none=True)), resumable=True)
     except ScheduleError as error:
         raise SpecError(f"spec.{error}") from error
 

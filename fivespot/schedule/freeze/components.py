@@ -14,8 +14,9 @@ from typing import Final, NamedTuple
 
 from icalendar.parser import Contentline
 
+from fivespot.schedule.work import Steps, Work
+
 from .events import FeedError
-from .work import Steps, Work
 
 _LINE: Final = re.compile(r"([^\r\n]*)\r?\n?")
 _NAME: Final = re.compile(r"([A-Za-z0-9_.-]{1,256})[;:]")

@@ -8,9 +8,9 @@ from typing import Final, NamedTuple, TypeAlias
 from fivespot.schedule.civil import FAR, Zone
 from fivespot.schedule.errors import ScheduleError
 from fivespot.schedule.grammar import DAY, MINUTE
+from fivespot.schedule.work import Work
 
 from .rrule import RecurrenceRule
-from .work import Work
 
 MAX_BYTES: Final = 1 << 20
 """The size of all feeds of one schedule together, which also bounds the number of their events."""

@@ -12,6 +12,7 @@ from icalendar.parser import split_on_unescaped_comma, unescape_backslash
 
 from fivespot.schedule.civil import FAR, Zone
 from fivespot.schedule.grammar import DAY
+from fivespot.schedule.work import Steps, Work
 
 from .components import Component, Property, printable, read_calendars
 from .events import (
@@ -27,7 +28,6 @@ from .events import (
 from .revisions import Revision, current
 from .timezones import Timezones
 from .values import MAX_WORK, Time, named_day, read_duration, read_rule, read_time
-from .work import Steps, Work
 
 _MAX_DATES: Final = 20_000
 """Dates and times that RDATE and EXDATE of a feed may list."""

@@ -15,8 +15,7 @@ from typing import Final
 
 from fivespot.schedule.grammar import DAY, HOUR
 from fivespot.schedule.pattern import date_of, day_of, weekday_of
-
-from .work import Work
+from fivespot.schedule.work import Work
 
 LAST_COUNTED: Final = day_of(date(2100, 12, 31))
 """The date up to which COUNT and VTIMEZONE rules are followed."""

@@ -12,9 +12,9 @@ from fivespot.schedule.intervals import LAST
 from fivespot.schedule.pattern import Pattern
 from fivespot.schedule.rules import WeeklySchedule
 from fivespot.schedule.search import WEEK, Search
+from fivespot.schedule.work import Steps, Work
 
 from .events import SLACK, CalendarEvent, FeedError, Freeze, Source
-from .work import Steps, Work
 
 MAX_WORK: Final = 500_000
 """Units of work after which a sweep stops, whether it has found a change or not."""

@@ -15,6 +15,7 @@ from icalendar.timezone.windows_to_olson import WINDOWS_TO_OLSON
 
 from fivespot.schedule.civil import Zone
 from fivespot.schedule.grammar import DAY, HOUR, MINUTE
+from fivespot.schedule.work import SLICE, Steps, Work
 from fivespot.schedule.zone_hints import zone_hint, zone_names
 from fivespot.schedule.zones import load_zone
 
@@ -22,7 +23,6 @@ from .components import Component, Property, printable
 from .events import FeedError
 from .rrule import LAST_COUNTED
 from .values import MAX_WORK, Time, read_rule, read_time
-from .work import SLICE, Steps, Work
 
 _MAX_ZONES: Final = 32
 _MAX_CHANGES: Final = 1_000

@@ -13,12 +13,12 @@ from fivespot.schedule.civil import FAR, Zone
 from fivespot.schedule.grammar import DAY, HOUR, MINUTE
 from fivespot.schedule.intervals import seconds_of
 from fivespot.schedule.pattern import date_of, day_of
+from fivespot.schedule.work import Steps, Work
 from fivespot.schedule.zones import load_zone
 
 from .components import Property, printable
 from .events import Length, resolve
 from .rrule import LAST_COUNTED, RecurrenceRule
-from .work import Steps, Work
 
 MAX_PER_DAY: Final = 96
 """Occurrences of one rule in a day."""

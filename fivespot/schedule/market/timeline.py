@@ -133,11 +133,18 @@ def closed_spans(calendar: MarketCalendar) -> dict[int, list[Interval]]:
 
 
 class MarketTimeline:
-    """A calendar prepared for evaluation. Make it once for each calendar and keep it: it remembers."""
+    """A calendar prepared for evaluation. Make it once for each calendar and keep it: it remembers.
 
-    def __init__(self, calendar: MarketCalendar, pattern: MarketPattern | None = None) -> None:
+    :param resumable: as for :class:`~fivespot.schedule.search.Search`.
+    """
+
+    def __init__(
+        self, calendar: MarketCalendar, pattern: MarketPattern | None = None, *, resumable: bool = False
+    ) -> None:
         self.calendar = calendar
-        self._search = Search(calendar.zone, pattern or MarketPattern(calendar), widening(calendar))
+        self._search = Search(
+            calendar.zone, pattern or MarketPattern(calendar), widening(calendar), resumable=resumable
+        )
 
     def evaluate(self, at: datetime) -> Evaluation:
         """The state at ``at``, which must carry an offset (ValueError otherwise)."""

@@ -13,7 +13,7 @@ import pytest
 from fivespot.schedule import Timeline, read_schedule
 from fivespot.schedule.market import MarketTimeline, read_calendar
 from fivespot.schedule.recurrence import Recurrence
-from fivespot.schedule.slices import SliceOver, work_slice
+from fivespot.schedule.work import SliceOver, work_slice
 
 Json = dict[str, Any]
 
@@ -192,9 +192,9 @@ def test_a_search_in_slices_finds_the_same_change(
     windows = [recurring("FREQ=DAILY;UNTIL=20280520", *hours)]
     schedule = read_schedule({"timezone": zone, "windows": windows, "leadTime": lead})
     whole = Timeline(schedule).evaluate(START)
-    for module in ("slices", "search"):
+    for module in ("work", "search"):
         monkeypatch.setattr(f"fivespot.schedule.{module}.SLICE", 100)
-    timeline, found, slices = Timeline(schedule), None, 0
+    timeline, found, slices = Timeline(schedule, resumable=True), None, 0
     while found is None and (slices := slices + 1) < 1_000:
         with suppress(SliceOver), work_slice():
             found = timeline.evaluate(START + timedelta(seconds=slices))

@@ -16,7 +16,7 @@ from fivespot.providers.sdk.decider import Decider, DecisionFailure
 from fivespot.schedule import load_zone
 from fivespot.schedule.freeze import sweep, values
 from fivespot.schedule.freeze.feed import cached_feed, read_feed
-from fivespot.schedule.freeze.work import Steps, Work
+from fivespot.schedule.work import Steps, Work
 from harness.feeds import HOSTILE, NEVER, event, feed, recurring, vtimezone
 
 from .test_timelines import CASES
