@@ -115,6 +115,7 @@ PROVIDER: Final = Provider(
     prepare=prepare,
     advise=Market.advice,
     decide=decide,
+    reporter="",
     review=Market.review,
     almanac=lambda market: market.coverage,
     conditions=(CALENDAR_ENDING, CALENDAR_CHANGED, CALENDAR_PROVISIONAL),

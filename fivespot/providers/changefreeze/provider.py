@@ -207,6 +207,7 @@ PROVIDER: Final = Provider(
     prepare=FreezeCalendar,
     advise=FreezeCalendar.advice,
     decide=decide,
+    reporter="",
     conditions=(FEED_WARNINGS,),
     # In no namespace until an administrator names some.
     reads=(Selection(CONFIG_MAPS, namespaces=()),),

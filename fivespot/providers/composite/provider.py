@@ -145,6 +145,7 @@ PROVIDER: Final = Provider(
     status=CompositeScheduleStatus,
     prepare=prepare,
     decide=partial(decide, specs=Specs()),
+    reporter="",
     # kubectl knows `cs` as ComponentStatus.
     short_names=("composite",),
     description="A schedule that combines other schedules of its namespace: all, any, none or at least some of them.",

@@ -126,6 +126,7 @@ PROVIDER: Final = Provider(
     MANUAL_SCHEDULES.plural,
     spec=ManualScheduleSpec,
     decide=decide,
+    reporter="",
     version=MANUAL_SCHEDULES.version,
     # Cluster API's MachineSets claim `ms` as well, and kubectl prefers them.
     short_names=("ms", "manual"),

@@ -156,6 +156,7 @@ PROVIDER: Final = Provider(
     status=PrometheusScheduleStatus,
     prepare=prepare,
     decide=decide,
+    reporter="",
     poller=partial(_poller, ProviderSettings()),
     short_names=("promsched",),
     columns=(

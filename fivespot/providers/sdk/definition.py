@@ -104,6 +104,8 @@ class Provider(Generic[Spec]):
     :param almanac: returns the :class:`~fivespot.providers.sdk.Almanac` of what ``prepare`` made, if it has one.
     :param conditions: the types of ``Verdict.conditions``. Each is removed from the status while no verdict has it.
     :param metrics: prefix of the provider's metrics; by default from the kind, such as ``fivespot_office_hours``.
+    :param reporter: ``reportingController`` of its events; by default the kind in lower case, "" for the name of the
+        program.
     :param version: the served version that is read and written.
     :param short_names: for kubectl; by default the initials, where they are two or more and not a shipped kind's.
     :param columns: shown by ``kubectl get`` between Active and NextTransition.
@@ -133,6 +135,7 @@ class Provider(Generic[Spec]):
     almanac: Callable[[Any], Almanac | None] | None = None
     conditions: tuple[str, ...] = ()
     metrics: str = ""
+    reporter: str | None = None
     version: str = PROVIDER_VERSION
     short_names: tuple[str, ...] | None = None
     columns: tuple[Column, ...] = ()
@@ -164,6 +167,8 @@ class Provider(Generic[Spec]):
             raise TypeError(f"{self.kind}: spec {spec!r} is not a pydantic model")
         settle("plural", self.plural or plural(self.kind))
         settle("metrics", self.metrics or metric_prefix(self.kind))
+        if self.reporter is None:
+            settle("reporter", self.name)
         if self.short_names is None:
             settle("short_names", short_names(self.kind))
         for what, text, pattern in (("plural", self.plural, _PLURAL), ("metrics", self.metrics, _METRIC)):

@@ -11,7 +11,6 @@ import msgspec
 import structlog
 from pydantic import BaseModel
 
-from fivespot.providers.shipped import SHIPPED
 from fivespot.runtime import (
     DONE,
     Change,
@@ -96,7 +95,7 @@ class ProviderReconciler(Generic[Spec]):
         self._plans = context.plans if context.settings.dry_run else None
         self._dependencies = dependencies
         self._decider = Decider(provider)
-        self._writer = StatusWriter(provider.resource, context, "" if provider.kind in SHIPPED else provider.name)
+        self._writer = StatusWriter(provider.resource, context, provider.reporter or "")
         self._states: dict[Key, ObjectState] = {}
         # Decisions that wait for answers or read other objects cannot be made in a batch.
         self._due = DueBatch(context.clock, self._decide_due, self._spend) if provider.pure else None

@@ -55,6 +55,7 @@ PROVIDER: Final = Provider(
     prepare=prepare,
     advise=lambda timeline: advice_on(timeline.schedule),
     decide=decide,
+    reporter="",
     metrics="fivespot_time_based",
     short_names=("tbss",),
     columns=(Column("Enabled", "boolean", ".spec.enabled"), Column("Timezone", "string", ".spec.timezone")),

@@ -11,7 +11,9 @@ import pytest
 
 from fivespot.providers.composite.lookahead import Lookahead, Specs
 from fivespot.providers.references import Target
+from fivespot.providers.sdk import ApiModel, Provider, Verdict
 from fivespot.providers.timebased.provider import PROVIDER
+from fivespot.schedule import Timeline, read_schedule
 from fivespot.schedule.search import Search
 from unit.providers.sdk.stage import START, Stage, on_stage
 
@@ -98,3 +100,15 @@ def test_a_look_ahead_stops_within_a_search_and_a_later_one_continues(dates: lis
         assert len(dates) < 3_500
         assert len(ends) < 10
     assert ends[-1] == 2051
+
+
+async def test_a_provider_that_makes_its_timeline_in_each_decision_is_not_interrupted():
+    def decide(spec, at):
+        found = Timeline(read_schedule({"windows": [every_day(2026, 2050)]})).evaluate(at)
+        return Verdict(found.active, found.until)
+
+    stage, own = Stage(), Provider("Own", spec=ApiModel, decide=decide)
+    async with on_stage(stage, own):
+        stage.apply(own.resource, "a", {})
+        await asyncio.sleep(1)
+    assert stage.status(own.resource, "a")["nextTransitionTime"] == "2051-01-01T00:00:00Z"
