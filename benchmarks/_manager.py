@@ -6,6 +6,7 @@ import argparse
 import contextlib
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -16,17 +17,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from harness.wait import eventually
-
+from ._process import PATIENCE, MeasuredProcess
 from ._report import REPOSITORY
 
 __all__ = ["Account", "Build", "MeasuredManager", "add_build_options", "builds", "pod", "running"]
-
-PATIENCE = 900.0
-"""Seconds for which a benchmark waits for anything."""
-_IDLE_WINDOW = 0.4
-_IDLE_CPU = 0.004
-"""CPU seconds within the window below which a manager is idle: renewing the Lease takes less."""
 
 
 @dataclass(frozen=True)
@@ -52,62 +46,49 @@ class Build:
 def add_build_options(options: argparse.ArgumentParser) -> None:
     """Add the options that :func:`builds` reads."""
     options.add_argument(
-        "--beside", action="append", default=[], metavar="PATH", help="also measure the manager of this checkout"
+        "--beside", action="append", default=[], metavar="PATH", help="also measure the code of this checkout"
     )
-    options.add_argument("--python", default=sys.executable, metavar="PATH", help="the interpreter of the manager")
+    options.add_argument(
+        "--python", metavar="PATH", help="the interpreter for all checkouts (default: the .venv of each, or this one)"
+    )
 
 
 def builds(given: argparse.Namespace) -> list[Build]:
     """Return the builds to measure, this checkout first, with their bytecode compiled as it is in an image."""
-    found = [Build(Path(checkout).resolve(), given.python) for checkout in (REPOSITORY, *given.beside)]
-    for build in found:
-        subprocess.run([build.python, "-m", "compileall", "-q", build.checkout / "fivespot"], check=True)
+    found = []
+    for checkout in (REPOSITORY, *(Path(path).resolve() for path in given.beside)):
+        if not (checkout / "fivespot").is_dir():
+            sys.exit(f"bench: --beside {checkout} is not a checkout of fivespot")
+        own = checkout / ".venv" / "bin" / "python"
+        python = shutil.which(given.python or (own if own.exists() else sys.executable))
+        if python is None:
+            sys.exit(f"bench: --python {given.python} is not a program")
+        subprocess.run([python, "-m", "compileall", "-q", checkout / "fivespot"], check=True)
+        found.append(Build(checkout, str(Path(python).absolute())))
     return found
 
 
-class MeasuredManager:
+class MeasuredManager(MeasuredProcess):
     """A running manager."""
 
     def __init__(self, process: subprocess.Popen[bytes], log: Path) -> None:
-        self._process = process
-        self._proc = Path(f"/proc/{process.pid}")
-        self.log = log
+        super().__init__(process, log)
         self._port = int(self.logged(r'"metrics_port":(\d+)')[1])
 
     def logged(self, pattern: str) -> re.Match[str]:
         """Wait until the log matches."""
         end = time.monotonic() + PATIENCE
         while (found := re.search(pattern, self.log.read_text())) is None:
-            if self._process.poll() is not None or time.monotonic() > end:
+            if self.ended or time.monotonic() > end:
                 raise RuntimeError(f"the manager has not logged {pattern}:\n{self.log.read_text()[-2000:]}")
             time.sleep(0.02)
         return found
-
-    @property
-    def cpu(self) -> float:
-        """CPU seconds of all threads since the start."""
-        # The process's CPU clock, as clock_getcpuclockid(3) computes it on Linux; /proc counts in steps of 10 ms.
-        return time.clock_gettime(~self._process.pid << 3 | 2)
-
-    def memory(self, field: str = "VmRSS") -> float:
-        """Return a field of ``/proc/PID/status`` in MiB."""
-        return int((self._proc / "status").read_text().partition(f"{field}:")[2].split()[0]) / 1024
 
     def metric(self, prefix: str) -> float:
         """Scrape, and return the sum of the samples that begin with ``prefix``."""
         with urllib.request.urlopen(f"http://127.0.0.1:{self._port}/metrics", timeout=PATIENCE) as response:
             lines = response.read().decode().splitlines()
         return sum(float(line.rpartition(" ")[2]) for line in lines if line.startswith(prefix))
-
-    def wait_idle(self) -> None:
-        """Wait until it uses next to no CPU time."""
-
-        def idle() -> bool:
-            before = self.cpu
-            time.sleep(_IDLE_WINDOW)
-            return self.cpu - before < _IDLE_CPU
-
-        eventually(idle, PATIENCE, what="an idle manager", poll=0.001)
 
     def settle(self, phase: str, count: int) -> float:
         """Wait until so many machines are in a phase and the manager is idle; return its CPU seconds at that time.

@@ -1,7 +1,7 @@
 """Flip 10,000 machines off and on under leader election, and measure memory and the renewals of the Lease.
 
-The goal is less than 150 MiB and no lost renewal. The stub server answers faster than a real one, so the manager's
-event loop is saturated for the whole flip, which is the worst case for a renewal.
+The stub server answers faster than a real one, so the manager's event loop is saturated for the whole flip, which is
+the worst case for a renewal.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from fivespot.api import names
 
 from ._manager import Account, Build, add_build_options, builds, running
-from ._report import Row, parser, report
+from ._report import Row, parser, progress, report
 from ._scenes import NAMESPACES
 from ._server import RENEWALS, send, serving_tls
 
@@ -24,6 +24,7 @@ def measure(build: Build, count: int) -> Iterator[Row]:
     ):
         before = 0.0
         for step, phase in (("start", "Active"), ("off", "Inactive"), ("on", "Active")):
+            progress(f"{build}: {step}")
             if step != "start":
                 _set_schedules(account, count, active=step == "on")
             cpu = manager.settle(phase, count) - before

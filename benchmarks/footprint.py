@@ -1,7 +1,6 @@
 """Measure the resident memory of a manager with all controllers in a small installation.
 
-The goals are 50 MiB in a pod, and 3 MiB more with a kubeconfig. The API server and Prometheus are real ones. Every
-figure is taken after a scrape, from a manager that holds the Lease.
+The API server and Prometheus are real ones. Every figure is taken after a scrape, from a manager that holds the Lease.
 """
 
 from __future__ import annotations
@@ -16,12 +15,13 @@ from harness.prometheus import PrometheusServer, prometheus_server
 from harness.wait import eventually
 
 from ._cluster import SCHEDULED_MACHINE, add_namespace, installed, scheduled_machine
-from ._manager import PATIENCE, Account, Build, MeasuredManager, add_build_options, builds, running
+from ._manager import Account, Build, MeasuredManager, add_build_options, builds, running
+from ._process import PATIENCE
 from ._report import Row, parser, progress, report
 
 _SCHEDULES = f"{names.PROVIDER_GROUP}/{names.PROVIDER_VERSION}"
 _ALWAYS = {"apiVersion": _SCHEDULES, "kind": "ManualSchedule", "name": "always"}
-_NAMESPACE = "bench"
+NAMESPACE = "bench"
 
 
 class Installation:
@@ -42,7 +42,7 @@ class Installation:
 
     def _create(self, kind: str, name: str, spec: object) -> None:
         if (kind, name) not in self._schedules:
-            where = {"name": name, "namespace": _NAMESPACE}
+            where = {"name": name, "namespace": NAMESPACE}
             self._api.create({"apiVersion": _SCHEDULES, "kind": kind, "metadata": where, "spec": spec})
             self._schedules.append((kind, name))
             eventually(lambda: "active" in self._api.get(_SCHEDULES, kind, **where).get("status", {}), 60, what=kind)
@@ -50,9 +50,9 @@ class Installation:
     def scale(self, count: int) -> None:
         """Create or delete machines, and wait until ``count`` are active and no other is left."""
         for number in range(self._machines, count):
-            self._api.create(scheduled_machine(f"m{number}", _NAMESPACE, _ALWAYS))
+            self._api.create(scheduled_machine(f"m{number}", NAMESPACE, _ALWAYS))
         for number in range(count, self._machines):
-            self._api.delete(*SCHEDULED_MACHINE, f"m{number}", _NAMESPACE)
+            self._api.delete(*SCHEDULED_MACHINE, f"m{number}", NAMESPACE)
         self._machines = count
         self._manager.settle("Active", count)
         eventually(lambda: self._manager.metric("fivespot_machines_by_phase") == count, PATIENCE, poll=0.5)
@@ -61,20 +61,19 @@ class Installation:
         """Delete all objects."""
         self.scale(0)
         for kind, name in self._schedules:
-            self._api.delete(_SCHEDULES, kind, name, _NAMESPACE)
+            self._api.delete(_SCHEDULES, kind, name, NAMESPACE)
 
 
-def _steps(objects: Installation, *, optional_kinds: bool) -> Iterator[str]:
+def _steps(objects: Installation) -> Iterator[str]:
     """Grow the installation, and yield the name of each state that is to be measured."""
     objects.scale(0)
     yield "no objects"
     objects.add_schedules(REQUIRED)
     objects.scale(1)
     yield f"one machine, {len(REQUIRED)} kinds"
-    if optional_kinds:
-        objects.add_schedules(kind for kind in SHIPPED if kind not in REQUIRED)
-        objects.scale(1)
-        yield f"one machine, all {len(SHIPPED)} kinds"
+    objects.add_schedules(kind for kind in SHIPPED if kind not in REQUIRED)
+    objects.scale(1)
+    yield f"one machine, all {len(SHIPPED)} kinds"
     objects.remove()
 
 
@@ -82,11 +81,8 @@ def measure(plane: ControlPlane, account: Account, build: Build, prometheus: Pro
     """Yield the rows of one build, in a pod and with a kubeconfig."""
     kubeconfig = plane.kubeconfig(plane.folder / "bench.kubeconfig", token=account.token)
     for access, arguments in (("pod", []), ("kubeconfig", [f"--kubeconfig={kubeconfig}"])):
-        # Another checkout may not have the optional kinds.
-        here = build.checkout == Build().checkout
-        flags = [*arguments, *prometheus.flags] if here else arguments
-        with running(build, account, "--enable-leader-election", *flags) as manager:
-            for step in _steps(Installation(plane, manager), optional_kinds=here):
+        with running(build, account, "--enable-leader-election", *arguments, *prometheus.flags) as manager:
+            for step in _steps(Installation(plane, manager)):
                 progress(what := f"{build}, {access}: {step}")
                 yield {
                     "what": what,
@@ -102,7 +98,7 @@ def main() -> None:
     add_build_options(options)
     given = options.parse_args()
     with installed() as (plane, account), prometheus_server() as prometheus:
-        add_namespace(plane, _NAMESPACE)
+        add_namespace(plane, NAMESPACE)
         rows = [row for build in builds(given) for row in measure(plane, account, build, prometheus)]
     report(given, "resident memory of fivespot manager", rows)
 

@@ -1,7 +1,6 @@
 """Measure the path from watch events of 3 kB to enqueued keys: client, store, index, handler and work queue.
 
-The baseline splits the same bytes into lines and checks each line's type. Where that handles 900,000 lines a second,
-the goals are 60,000 events a second, and 25,000 with all metrics. Only ratios to the baseline compare between machines.
+The baseline splits the same bytes into lines and checks each line's type. Only ratios to it compare between machines.
 """
 
 from __future__ import annotations

@@ -22,7 +22,8 @@ from harness.wait import eventually
 from testhosts import NAMESPACE, HostCluster, unavailable
 
 from ._cluster import SCHEDULED_MACHINE
-from ._manager import PATIENCE, Account, Build, add_build_options, builds, running
+from ._manager import Account, Build, add_build_options, builds, running
+from ._process import PATIENCE
 from ._report import Row, parser, progress, report
 
 _ARGUMENTS = ("--enable-leader-election", "--controllers=scheduledmachine")

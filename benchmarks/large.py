@@ -1,7 +1,7 @@
 """Measure the resident memory that 60 ScheduledMachines of 1.4 MB cost, and how much of it their deletion returns.
 
-The goal is at most 1.3 times their bytes. All of them become active, so their embedded specs pass through the manager
-several times: in watch events, in the bodies of creates, and in the responses. The server is the stub.
+All of them become active, so their embedded specs pass through the manager several times: in watch events, in the
+bodies of creates, and in the responses. The server is the stub.
 """
 
 from __future__ import annotations

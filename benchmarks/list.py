@@ -1,8 +1,8 @@
 """Measure a list of 50,000 objects of 3 kB, from the stub server to a synced informer.
 
-The goal is that the event loop never stalls for 100 ms, because leader election runs on it too. Stalls are reported in
-CPU time and in wall time, which includes other load on the machine. Each case runs in its own process; the first is the
-baseline, which only reads the bytes.
+Stalls of the event loop matter because leader election runs on it too. They are reported in CPU time and in wall time,
+which includes other load on the machine. Each case runs in its own process; the first is the baseline, which only reads
+the bytes.
 """
 
 from __future__ import annotations

@@ -24,7 +24,8 @@ from harness.providers import ProviderKind
 from harness.wait import eventually
 
 from ._cluster import SCHEDULED_MACHINE, add_namespace, installed, scheduled_machine
-from ._manager import PATIENCE, Account, Build, MeasuredManager, add_build_options, builds, pod, running
+from ._manager import Account, Build, MeasuredManager, add_build_options, builds, pod, running
+from ._process import PATIENCE
 from ._report import Row, parser, progress, report
 
 _NAMESPACES = [f"bench-{number}" for number in range(10)]

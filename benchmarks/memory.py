@@ -1,7 +1,7 @@
 """Measure the memory of a manager with 10,000 active machines and their 30,000 children.
 
-The goal is less than 150 MiB resident. The manager runs as in a pod against the stub server, evaluates every machine
-and writes its status once. The baseline is a process that holds the JSON of the same objects in a dict.
+The manager runs as in a pod against the stub server, evaluates every machine and writes its status once. The baseline
+is a process that holds the JSON of the same objects in a dict.
 """
 
 from __future__ import annotations

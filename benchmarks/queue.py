@@ -1,7 +1,6 @@
 """Measure the work queue: add, get and done of many keys with turns, priorities and metrics.
 
-Goal: 100,000 keys a second on a quiet machine. The ratio to a bare ``asyncio.Queue`` of the same keys in the same
-process is what can be compared between machines.
+The ratio to a bare ``asyncio.Queue`` of the same keys in the same process is what can be compared between machines.
 """
 
 from __future__ import annotations

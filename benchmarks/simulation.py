@@ -1,7 +1,7 @@
 """Measure the whole system in virtual time: a month of 100 machines, and a day of 1,000.
 
-The goal for each is a minute on one core. The figure to compare is the CPU time of a cycle, in which one machine is
-created, runs and is deleted. It includes the embedded server and the simulated Cluster API.
+The figure to compare is the CPU time of a cycle, in which one machine is created, runs and is deleted. It includes the
+embedded server and the simulated Cluster API.
 """
 
 from __future__ import annotations

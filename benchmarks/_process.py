@@ -1,0 +1,51 @@
+"""A process under measurement, observed from outside."""
+
+from __future__ import annotations
+
+import subprocess
+import time
+from pathlib import Path
+
+from harness.wait import eventually
+
+__all__ = ["PATIENCE", "MeasuredProcess"]
+
+PATIENCE = 900.0
+"""Seconds for which a benchmark waits for anything."""
+_IDLE_WINDOW = 0.4
+_IDLE_CPU = 0.004
+"""CPU seconds within the window below which a process is idle: renewing a Lease takes less."""
+
+
+class MeasuredProcess:
+    """A running program and the file of its log."""
+
+    def __init__(self, process: subprocess.Popen[bytes], log: Path) -> None:
+        self._process = process
+        self.log = log
+
+    @property
+    def ended(self) -> bool:
+        """Whether the process has exited."""
+        return self._process.poll() is not None
+
+    @property
+    def cpu(self) -> float:
+        """CPU seconds of all threads since the start."""
+        # The process's CPU clock, as clock_getcpuclockid(3) computes it on Linux; /proc counts in steps of 10 ms.
+        return time.clock_gettime(~self._process.pid << 3 | 2)
+
+    def memory(self, field: str = "VmRSS") -> float:
+        """Return a field of ``/proc/PID/status`` in MiB."""
+        status = Path(f"/proc/{self._process.pid}/status").read_text()
+        return int(status.partition(f"{field}:")[2].split()[0]) / 1024
+
+    def wait_idle(self) -> None:
+        """Wait until it uses next to no CPU time."""
+
+        def idle() -> bool:
+            before = self.cpu
+            time.sleep(_IDLE_WINDOW)
+            return self.cpu - before < _IDLE_CPU
+
+        eventually(idle, PATIENCE, what="an idle process", poll=0.001)
