@@ -9,6 +9,7 @@ import argparse
 import runpy
 import sys
 from pathlib import Path
+from pkgutil import iter_modules
 
 from ._compare import compare
 
@@ -17,7 +18,7 @@ _FOLDER = Path(__file__).parent
 
 def main() -> int:
     """Run the named benchmark with the rest of the command line."""
-    names = sorted(path.stem for path in _FOLDER.glob("*.py") if not path.stem.startswith("_"))
+    names = sorted(module.name for module in iter_modules([str(_FOLDER)]) if not module.name.startswith("_"))
     if len(sys.argv) < 2 or sys.argv[1] not in names:
         sys.stderr.write(f"benchmarks: {', '.join(names)}\n")
         return 2

@@ -25,7 +25,8 @@ import msgspec
 import trustme
 from aiohttp import web
 
-from ._manager import PATIENCE, Account
+from ._manager import Account
+from ._process import PATIENCE
 from ._report import REPOSITORY
 from ._scenes import CREATED, SCENES, Collection, Make
 

@@ -1,54 +1,83 @@
-"""Draw the charts of docs/performance.md from the measurements in benchmarks/peers.json."""
+"""Draw the charts of docs/performance.md from a result of ``./dev bench peers -o json``, and print its table."""
 
 from __future__ import annotations
 
 import json
-from statistics import median
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+from typing import Any
 
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from ._report import REPOSITORY, parser, progress
+from ._report import REPOSITORY, cell, parser, progress
+from .peers.results import FLIP_CPU, IDLE_MEMORY, START, label
 
-Series = dict[str, dict[str, list[float]]]
-"""Program -> number of objects, or direction of the flip -> one value per round."""
+Json = dict[str, Any]
 
-_COLOURS = {"fivespot": "#0b6fb8", "fivespot 0.1.0": "#9bbbd4", "controller-runtime": "#d9822b", "kube-rs": "#3f8f5b"}
+_COLOURS = {"fivespot": "#0b6fb8", "controller-runtime": "#d9822b", "kube-rs": "#3f8f5b"}
 _OTHER = "#8a8f98"
 
 
-def _lines(axes: Axes, series: Series, title: str) -> None:
-    for name, by_size in series.items():
-        sizes = [int(size) for size in by_size]
-        axes.plot(sizes, [median(values) for values in by_size.values()], "o-", label=name, color=_COLOURS[name])
-        axes.set_xticks(sizes, [f"{size:,}" for size in sizes])
-    axes.set(title=title, xlabel="objects", ylim=(0, None))
+def _values(result: Json, objects: int, figure: str) -> dict[str, float]:
+    """Return each program's value of a figure."""
+    row = {row["what"]: row for row in result["rows"]}[label(objects, figure)]
+    return {name: value for name, value in row.items() if name != "what" and not name.startswith("ratio")}
+
+
+def _lines(figure: str, axes: Axes, result: Json) -> None:
+    sizes = [result["objects"], *result["larger"]]
+    by_size = [_values(result, size, figure) for size in sizes]
+    for name in by_size[0]:
+        axes.plot(sizes, [values[name] for values in by_size], "o-", label=name, color=_COLOURS.get(name, _OTHER))
+    axes.set_xticks(sizes, [f"{size:,}" for size in sizes])
+    axes.set(xlabel="objects", ylim=(0, None))
     axes.legend(frameon=False)
 
 
-def _bars(axes: Axes, series: Series, title: str) -> None:
-    medians = [median(flips["on"]) for flips in series.values()]
-    bars = axes.barh(list(series), medians, 0.6, color=[_COLOURS.get(name, _OTHER) for name in series])
+def _bars(axes: Axes, result: Json) -> None:
+    values = _values(result, result["objects"], FLIP_CPU.format("on"))
+    bars = axes.barh(list(values), list(values.values()), 0.6, color=[_COLOURS.get(name, _OTHER) for name in values])
     axes.bar_label(bars, fmt="%.2f", padding=3)
     axes.invert_yaxis()
-    axes.set(title=title, xmargin=0.12)
+    axes.set(xmargin=0.12)
+
+
+def _markdown(result: Json) -> Iterator[str]:
+    _, *columns = result["rows"][0]
+    yield f"| | {' | '.join(columns)} |"
+    yield "|---" * (1 + len(columns)) + "|"
+    for row in result["rows"]:
+        yield f"| {' | '.join(map(cell, row.values()))} |"
 
 
 def main() -> None:
-    parser("charts", __doc__).parse_args()
-    results: dict[str, Series] = json.loads((REPOSITORY / "benchmarks" / "peers.json").read_text())
-    for name, draw, key, title in (
-        ("memory", _lines, "idle MiB", "Resident memory when idle (MiB)"),
-        ("start", _lines, "start s", "Cold start until every object is reconciled (s)"),
-        ("flip", _bars, "flip CPU s", "CPU time to turn 1,000 machines on (s)"),
+    options = parser("charts", __doc__, formats=False)
+    options.add_argument("result", type=Path, metavar="FILE", help="the output of `./dev bench peers -o json`")
+    options.add_argument(
+        "--to", type=Path, default=REPOSITORY / "docs" / "images", metavar="FOLDER", help="default: docs/images"
+    )
+    given = options.parse_args()
+    try:
+        result = json.loads(given.result.read_text())
+        _values(result, result["objects"], START)
+    except (OSError, ValueError, LookupError, TypeError) as error:
+        options.error(f"{given.result} is not the output of `./dev bench peers -o json`: {error}")
+    given.to.mkdir(parents=True, exist_ok=True)
+    for name, draw, title in (
+        ("memory", partial(_lines, IDLE_MEMORY), "Resident memory when idle (MiB)"),
+        ("start", partial(_lines, START), "Cold start until every object is reconciled (s)"),
+        ("flip", _bars, f"CPU time to turn {result['objects']:,} objects on (s)"),
     ):
         figure = Figure((6.4, 3.0), layout="constrained")
         axes = figure.subplots()
         axes.spines[["top", "right"]].set_visible(False)
-        draw(axes, results[key], title)
-        path = REPOSITORY / "docs" / "images" / f"performance-{name}.png"
-        figure.savefig(path, dpi=120)
-        progress(f"wrote {path.relative_to(REPOSITORY)}")
+        axes.set_title(title)
+        draw(axes, result)
+        figure.savefig(path := given.to / f"performance-{name}.png", dpi=120)
+        progress(f"wrote {path}")
+    print(result["about"], "", *_markdown(result), sep="\n")
 
 
 if __name__ == "__main__":

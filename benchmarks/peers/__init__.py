@@ -1,0 +1,1 @@
+"""One controller job on controller-runtime, kube-rs and fivespot.runtime, and the driver that compares them."""
