@@ -6,7 +6,7 @@ import zlib
 from importlib.resources import files
 from typing import Final
 
-from fivespot.runtime.manager.http_server import ServerRequest, ServerResponse
+from aiohttp import web
 
 __all__ = ["GZIP_HEADERS", "HEADERS", "Assets", "accepts_gzip"]
 
@@ -28,7 +28,7 @@ _TYPES: Final = {"html": "text/html", "css": "text/css", "js": "text/javascript"
 _GZIP: Final = 31
 
 
-def accepts_gzip(request: ServerRequest) -> bool:
+def accepts_gzip(request: web.Request) -> bool:
     """Whether the response to a request may be compressed."""
     return "gzip" in request.headers.get("accept-encoding", "").replace(" ", "").split(",")
 
@@ -38,17 +38,19 @@ class Assets:
 
     def __init__(self) -> None:
         self._files = {
-            f"/{file.name}": (f"{_TYPES[suffix]}; charset=utf-8", zlib.compress(file.read_bytes(), wbits=_GZIP))
+            f"/{file.name}": (_TYPES[suffix], zlib.compress(file.read_bytes(), wbits=_GZIP))
             for file in files("fivespot.ui").joinpath("static").iterdir()
             if (suffix := file.name.rpartition(".")[2]) in _TYPES
         }
         self._files["/"] = self._files.pop("/index.html")
 
-    def respond(self, request: ServerRequest) -> ServerResponse:
+    async def respond(self, request: web.Request) -> web.Response:
         """Return the file that a request names, or 404."""
         if request.path not in self._files:
-            return ServerResponse(404, b"not found\n", headers=HEADERS)
+            return web.Response(status=404, text="not found\n", headers=HEADERS)
         content_type, body = self._files[request.path]
         if accepts_gzip(request):
-            return ServerResponse(200, body, content_type, GZIP_HEADERS)
-        return ServerResponse(200, zlib.decompress(body, _GZIP), content_type, HEADERS)
+            return web.Response(body=body, content_type=content_type, charset="utf-8", headers=GZIP_HEADERS)
+        return web.Response(
+            body=zlib.decompress(body, _GZIP), content_type=content_type, charset="utf-8", headers=HEADERS
+        )

@@ -10,11 +10,12 @@ from functools import partial
 from typing import Any, Final
 
 import msgspec
+from aiohttp import web
 
 from fivespot.providers.sdk import Provider
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime import Cache, Client, ConfigError, Offload
-from fivespot.runtime.manager.http_server import HttpServer, Send, ServerRequest, ServerResponse
+from fivespot.runtime.manager.listener import Listener
 from fivespot.runtime.manager.runnable_group import leaf_error
 from fivespot.runtime.manager.serving_certificate import ServingCertificate
 
@@ -25,7 +26,7 @@ from .detail import MachineDetail
 from .feed import Feed
 from .forecaster import Forecaster
 from .sources import Sources
-from .stream import ViewerStream
+from .stream import Send, ViewerStream
 from .viewers import Denied, Viewers
 
 __all__ = ["STREAMS", "STREAMS_PER_VIEWER", "UiSettings", "WebUi"]
@@ -94,24 +95,38 @@ class WebUi:
         finally:
             self._inputs.release()
 
-    async def respond(self, request: ServerRequest) -> ServerResponse:
-        """Answer one request while :meth:`run` runs. Only the stream carries data, so only it needs a token."""
-        if request.path != "/stream":
-            return self._assets.respond(request)
+    async def open_stream(self, request: web.Request) -> Callable[[Send], Awaitable[None]]:
+        """Admit a request for ``/stream`` while :meth:`run` runs; returns the function that sends its updates.
+
+        Only the stream carries data, so only it needs a token.
+
+        :raises Denied: the viewer may see nothing, or has too many pages open.
+        """
         detail = MachineDetail(self._cache, self._client, self._inputs)
         stream = ViewerStream(request, self._viewers, self._feed, self._sources, detail, self._client.clock)
+        viewer, _ = await stream.authorize()
+        if self._streams.total() >= STREAMS or self._streams[viewer.name] >= STREAMS_PER_VIEWER:
+            raise Denied(429, "too many pages are open")
+        return partial(self._stream, viewer.name, stream)
+
+    async def _respond_with_stream(self, request: web.Request) -> web.StreamResponse:
         try:
-            viewer, _ = await stream.authorize()
-            if self._streams.total() >= STREAMS or self._streams[viewer.name] >= STREAMS_PER_VIEWER:
-                raise Denied(429, "too many pages are open")
+            stream = await self.open_stream(request)
         except Denied as denied:
             challenge = {"WWW-Authenticate": "Bearer"} if denied.status == 401 else {}
-            return ServerResponse(denied.status, f"{denied}\n".encode(), headers=HEADERS | challenge)
-        return ServerResponse(
-            content_type="application/x-ndjson",
-            headers=GZIP_HEADERS if accepts_gzip(request) else HEADERS,
-            stream=partial(self._stream, viewer.name, stream),
-        )
+            return web.Response(status=denied.status, text=f"{denied}\n", headers=HEADERS | challenge)
+        response = web.StreamResponse(headers=GZIP_HEADERS if accepts_gzip(request) else HEADERS)
+        response.content_type = "application/x-ndjson"
+        await response.prepare(request)
+
+        async def send(data: bytes) -> None:
+            await response.write(data)
+            # Writing does not yield while the peer keeps up.
+            await asyncio.sleep(0)
+
+        if request.method != "HEAD":
+            await stream(send)
+        return response
 
     async def _stream(self, name: str, stream: ViewerStream, send: Send) -> None:
         self._streams[name] += 1
@@ -128,9 +143,10 @@ class WebUi:
         if certificate is not None:
             await self._offload.run(certificate.load)
         tls = (lambda: certificate.context) if certificate is not None else None
-        async with HttpServer(self.respond, what="ui", tls=tls, speed=settings.speed) as server:
+        routes = [web.get("/stream", self._respond_with_stream), web.get("/{file:.*}", self._assets.respond)]
+        async with Listener(routes, what="ui", tls=tls, speed=settings.speed) as listener:
             try:
-                port = await server.listen(settings.address, settings.port)
+                port = listener.listen(settings.address, settings.port)
             except OSError as error:
                 raise ConfigError(
                     f"cannot listen on {settings.address or '*'}:{settings.port} for the web UI: "

@@ -13,9 +13,9 @@ from contextlib import closing, suppress
 from typing import Any, Final, NamedTuple
 
 import msgspec
+from aiohttp import web
 
 from fivespot.runtime import Clock, Key
-from fivespot.runtime.manager.http_server import Send, ServerRequest
 from fivespot.runtime.telemetry.events import EVENTS
 
 from .assets import accepts_gzip
@@ -25,7 +25,10 @@ from .rows import Removed
 from .sources import MACHINES, Sources
 from .viewers import Denied, Viewer, Viewers, covers
 
-__all__ = ["ViewerStream"]
+__all__ = ["Send", "ViewerStream"]
+
+Send = Callable[[bytes], Awaitable[None]]
+"""Sends a part of the body, and waits while the peer is behind."""
 
 _HEARTBEAT: Final = 5.0
 """Seconds without a change after which an empty update moves the page's clock."""
@@ -51,7 +54,7 @@ class ViewerStream:
 
     def __init__(
         self,
-        request: ServerRequest,
+        request: web.Request,
         viewers: Viewers,
         feed: Feed,
         sources: Sources,
@@ -64,9 +67,9 @@ class ViewerStream:
         self._sources = sources
         self._detail = detail
         self._clock = clock
-        cursor = _CURSOR.fullmatch(request.query.get("cursor", [""])[0])
+        cursor = _CURSOR.fullmatch(request.query.get("cursor", ""))
         self._cursor = _Cursor(cursor[1], int(cursor[2]), int(cursor[3])) if cursor else _Cursor()
-        namespace, _, name = request.query.get("machine", [""])[0].partition("/")
+        namespace, _, name = request.query.get("machine", "").partition("/")
         self._machine = Key(namespace, name)
         self._gzip = accepts_gzip(request)
         self._shown: dict[str, Any] | None = None

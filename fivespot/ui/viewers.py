@@ -92,7 +92,7 @@ class TokenViewers:
         return f"http://127.0.0.1:{port}/#token={self.token}"
 
     async def identify(self, authorization: str) -> Viewer:
-        if not secrets.compare_digest(authorization.encode(), f"Bearer {self.token}".encode()):
+        if not secrets.compare_digest(authorization.encode(errors="replace"), f"Bearer {self.token}".encode()):
             raise Denied(401, "open the address that the command printed; its token changes with every start")
         return self._viewer
 

@@ -81,9 +81,9 @@ class AccessReview:
         """
         scheme, _, token = authorization.partition(" ")
         token = token.strip()
-        if scheme.lower() != "bearer" or not token:
+        if scheme.lower() != "bearer" or not token or not token.isascii():
             return AccessDecision(401, "send the token of an account as Authorization: Bearer TOKEN")
-        key = (hashlib.sha256(token.encode("latin-1", "replace")).digest(), path)
+        key = (hashlib.sha256(token.encode()).digest(), path)
         known = self._known.get(key)
         if known is not None and self._clock.monotonic() < known[1]:
             return known[0]

@@ -2,32 +2,33 @@
 
 from __future__ import annotations
 
-import ipaddress
-import ssl
-from collections.abc import Awaitable, Callable, Mapping
-from contextlib import AsyncExitStack
+import os
+import resource
+from collections.abc import Callable, Mapping
+from contextlib import AsyncExitStack, suppress
 from dataclasses import dataclass
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, Final, Self
 
-import msgspec
 import structlog
 
 from fivespot.runtime.clock import Offload
 from fivespot.runtime.errors import ConfigError
-from fivespot.runtime.telemetry.metrics import CONTENT_TYPE, Metrics
+from fivespot.runtime.telemetry.metrics import Metrics
 
-from .health import Connectivity, Health, HealthReport
-from .http_server import HttpServer, ServerRequest, ServerResponse, raise_descriptor_limit
+from .access_review import AccessReview
+from .health import Connectivity, Health
+from .serving_certificate import ServingCertificate
 
 if TYPE_CHECKING:
-    from .access_review import AccessReview
-    from .serving_certificate import ServingCertificate
+    from .listener import Listener
 
-__all__ = ["DebugView", "Serving", "ServingSettings", "is_loopback"]
+__all__ = ["DebugView", "Serving", "ServingSettings", "raise_descriptor_limit"]
 
 DebugView = Callable[[], Any]
 """Returns something that JSON can hold. Called on the loop."""
+
+_DESCRIPTORS: Final = 65_536
 
 _log = structlog.get_logger(__name__)
 
@@ -83,17 +84,32 @@ class Serving:
         self._offload = offload
         self._debug = debug
         self._reviews = reviews
-        self._certificate: ServingCertificate | None = None
         self._servers = AsyncExitStack()
         self.metrics_port = settings.metrics_port
         self.health_port = settings.health_port
 
     async def __aenter__(self) -> Self:
+        # With them comes aiohttp, 11 MiB that a program without endpoints does not need.
+        from .listener import Listener  # noqa: PLC0415
+        from .routes import health_routes, metrics_routes  # noqa: PLC0415
+
         raise_descriptor_limit()
+        settings = self._settings
+        certificate = ServingCertificate(settings.metrics_cert_dir) if settings.metrics_secure else None
+        if certificate is not None:
+            # Nothing else runs yet, so blocking the loop delays nobody and spares a small manager the thread pool.
+            certificate.load()
+        scrapes = Listener(
+            metrics_routes(self._metrics, self._offload, certificate, self._reviews),
+            what="metrics",
+            tls=(lambda: certificate.context) if certificate is not None else None,
+        )
+        probes = Listener(
+            health_routes(self._health, self._connectivity, self._debug if settings.debug else None), what="health"
+        )
         try:
-            tls = await self._load_certificate() if self._settings.metrics_secure else None
-            self.metrics_port = await self._listen("metrics", self._settings.metrics_port, self._on_metrics_port, tls)
-            self.health_port = await self._listen("health", self._settings.health_port, self._on_health_port)
+            self.metrics_port = await self._listen(scrapes, "metrics", settings.metrics_port)
+            self.health_port = await self._listen(probes, "health", settings.health_port)
         except BaseException:
             await self._servers.aclose()
             raise
@@ -110,93 +126,22 @@ class Serving:
     ) -> None:
         await self._servers.aclose()
 
-    async def _load_certificate(self) -> Callable[[], ssl.SSLContext]:
-        from .serving_certificate import ServingCertificate  # noqa: PLC0415 - few managers serve by TLS
-
-        certificate = self._certificate = ServingCertificate(self._settings.metrics_cert_dir)
-        # Nothing else runs yet, so blocking the loop delays nobody and spares a small manager the thread pool.
-        certificate.load()
-        return lambda: certificate.context
-
-    async def _listen(
-        self,
-        what: str,
-        port: int,
-        handler: Callable[[ServerRequest], Awaitable[ServerResponse]],
-        tls: Callable[[], ssl.SSLContext] | None = None,
-    ) -> int:
-        server = await self._servers.enter_async_context(HttpServer(handler, what=what, tls=tls))
+    async def _listen(self, listener: Listener, what: str, port: int) -> int:
+        await self._servers.enter_async_context(listener)
         try:
-            return await server.listen(self._settings.bind_address, port)
+            return listener.listen(self._settings.bind_address, port)
         except OSError as error:
-            cause = error.strerror or str(error)
+            cause = os.strerror(error.errno) if (error.errno or 0) > 0 else error.strerror or str(error)
             raise ConfigError(
                 f"cannot listen on {self._settings.bind_address or '*'}:{port} for {what}: {cause.lower()}; "
                 f"choose another --{what}-port or --bind-address"
             ) from error
 
-    async def _on_metrics_port(self, request: ServerRequest) -> ServerResponse:
-        if request.path != "/metrics":
-            return _not_found("/metrics")
-        if self._settings.metrics_secure:
-            refused = await self._refusal(request)
-            if refused is not None:
-                return refused
-        return ServerResponse(200, await self._metrics.render_with(self._offload), CONTENT_TYPE)
 
-    async def _refusal(self, request: ServerRequest) -> ServerResponse | None:
-        """The answer to a request that may not read the metrics; None for one that may."""
-        if self._certificate is not None:
-            # A certificate that was renewed serves the connections after the next scrape.
-            # A mounted Secret is in memory (tmpfs), so this does not block.
-            self._certificate.refresh()
-        if self._reviews is None:
-            return ServerResponse.of_text("tokens cannot be checked\n", 500)
-        access = await self._reviews.check(request.headers.get("authorization", ""), request.path)
-        return None if access.status == 200 else ServerResponse.of_text(f"{access.why}\n", access.status)
-
-    async def _on_health_port(self, request: ServerRequest) -> ServerResponse:
-        match request.path:
-            case "/healthz" | "/health":
-                return _probe(request, self._health.live())
-            case "/readyz" | "/ready":
-                return _probe(request, self._health.ready())
-            case "/health/status":
-                healthy, ready = self._health.live().ok, self._health.ready().ok
-                status = {"healthy": healthy, "ready": ready, "k8s_connected": self._connectivity.connected}
-                return _json(status, 200 if healthy and ready else 503)
-        prefix, _, view = request.path.rpartition("/")
-        if prefix == "/debug" and self._settings.debug:
-            return self._show(view, request.peer)
-        return _not_found("/healthz, /readyz, /health/status")
-
-    def _show(self, name: str, peer: str) -> ServerResponse:
-        if not is_loopback(peer):
-            return ServerResponse.of_text("debug views answer peers on the loopback interface only\n", 403)
-        view = self._debug.get(name)
-        if view is None:
-            return ServerResponse.of_text(f"no such view; there are: {', '.join(sorted(self._debug))}\n", 404)
-        return _json(view())
-
-
-def _not_found(there_are: str) -> ServerResponse:
-    return ServerResponse.of_text(f"not found; there are: {there_are}\n", 404)
-
-
-def _probe(request: ServerRequest, report: HealthReport) -> ServerResponse:
-    return ServerResponse.of_text(report.text(verbose="verbose" in request.query), 200 if report.ok else 503)
-
-
-def _json(value: Any, status: int = 200) -> ServerResponse:
-    body = msgspec.json.format(msgspec.json.encode(value, enc_hook=str), indent=2) + b"\n"
-    return ServerResponse(status, body, "application/json")
-
-
-def is_loopback(peer: str) -> bool:
-    """Whether an address is of the loopback interface, also where it is mapped into IPv6; False for none."""
-    try:
-        address = ipaddress.ip_address(peer.partition("%")[0])
-    except ValueError:
-        return False
-    mapped = getattr(address, "ipv4_mapped", None)
-    return bool((mapped or address).is_loopback)
+def raise_descriptor_limit() -> None:
+    """Raise the soft limit of open files towards the hard one: each watch, request and peer holds a descriptor."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    wanted = _DESCRIPTORS if hard == resource.RLIM_INFINITY else min(hard, _DESCRIPTORS)
+    if soft != resource.RLIM_INFINITY and soft < wanted:
+        with suppress(OSError, ValueError):
+            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))

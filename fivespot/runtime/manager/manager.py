@@ -15,6 +15,7 @@ from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.telemetry.logs import LogLimiter, traceback_text
 
 from . import debug
+from .access_review import AccessReview
 from .context import ControllerFactory, ManagerContext
 from .election import Election, ElectionSettings
 from .endpoints import DebugView, Serving, ServingSettings
@@ -26,8 +27,6 @@ from .runnable_group import RunnableGroup
 if TYPE_CHECKING:
     from fivespot.runtime.objects import Object
     from fivespot.runtime.reconcile import Controller
-
-    from .access_review import AccessReview
 
 __all__ = ["Manager", "ManagerSettings"]
 
@@ -156,19 +155,12 @@ class Manager:
                 connectivity=self._connectivity,
                 offload=context.offload,
                 debug=self.debug_views,
-                reviews=self._access_review(self.settings.serving),
+                reviews=AccessReview(context.ungated_client, context.clock),
             )
         self._loop_lag = context.metrics.histogram(
             "fivespot_event_loop_lag_seconds", "Delay with which a timer fires on the event loop.", (), _LAG_BOUNDS
         ).child()
         self._register()
-
-    def _access_review(self, serving: ServingSettings) -> AccessReview | None:
-        if not serving.metrics_secure:
-            return None
-        from .access_review import AccessReview  # noqa: PLC0415 - few managers serve by TLS
-
-        return AccessReview(self.context.ungated_client, self.context.clock)
 
     def add(self, factory: ControllerFactory) -> None:
         """Add a controller. It is built once the cache is running: at once if the manager is running already.

@@ -45,9 +45,6 @@ http-responses:
   - "HTTP/1.0 503 Unavailable\r\nConnection: close\r\n\r\nlater"
   - "HTTP/1.1 204 No Content\r\n\r\n"
   - !!binary SFRUUC8xLjEgMjAwIE9LDQpDb250ZW50LUVuY29kaW5nOiBnemlwDQoNCh+LCAAAAAAAAgOrrgUAQ7+mowIAAAA=
-http-requests:
-  - "GET /readyz?verbose=1&exclude=a%20b HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer abc\r\n\r\n"
-  - "HEAD /metrics HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n"
 kubeconfig:
   - current-context: a
     contexts: [{name: a, context: {cluster: a, user: a, namespace: team}}]

@@ -217,7 +217,6 @@ TARGETS: Final[Mapping[str, Reader]] = {
     "status": wire_targets.status,
     "headers": wire_targets.headers,
     "http-responses": wire_targets.http_responses,
-    "http-requests": wire_targets.http_requests,
     "kubeconfig": kubeconfig,
     "yaml-files": yaml_files,
     "provider-status": provider_status,

@@ -23,7 +23,6 @@ from fivespot.runtime.client.responses import (
 )
 from fivespot.runtime.client.watch import Watch, WatchEnd, WatchEnded
 from fivespot.runtime.errors import ProtocolError, TransportError
-from fivespot.runtime.manager.http_server import HttpServer, ServerRequest, ServerResponse, _Connection
 from fivespot.runtime.objects import FULL
 
 NOW: Final = datetime(2027, 3, 1, 8, tzinfo=UTC)
@@ -81,22 +80,6 @@ async def http_responses(data: bytes) -> bool:
     whole = await _response(data, len(_BUFFER.view))
     assert whole == await _response(data, 1 + len(data) // 200), "depends on the size of packets"
     return whole is not None
-
-
-async def http_requests(data: bytes) -> bool:
-    """The server of probes and metrics answers once or not at all."""
-
-    async def handle(request: ServerRequest) -> ServerResponse:
-        return ServerResponse()
-
-    socket = _Socket()
-    async with HttpServer(handle, what="health") as server:
-        connection = _Connection(server)
-        connection.connection_made(socket)
-        connection.data_received(data)
-        await asyncio.sleep(0)
-    assert socket.sent.count(b"HTTP/1.1 ") <= 1, "several answers"
-    return socket.sent.startswith(b"HTTP/1.1 200")
 
 
 def reference_json(data: bytes) -> Any:

@@ -7,8 +7,10 @@ import json
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
+from urllib.parse import urlencode
 
 import pytest
+from aiohttp.test_utils import make_mocked_request
 
 from fivespot.api import names
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
@@ -21,12 +23,13 @@ from fivespot.providers.grants import GRANTS, grant_definition
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import build_controller
 from fivespot.runtime import CRDS, Key, Resource, merge_patch
-from fivespot.runtime.manager.http_server import ServerRequest
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.ui import TokenViewers, WebUi
+from fivespot.ui.assets import Assets
 from fivespot.ui.server import STREAMS_PER_VIEWER
+from fivespot.ui.viewers import Denied
 from simulation.disaster_day import Backup
 from support.ui_fleet import (
     HOURS,
@@ -69,13 +72,20 @@ class Reader:
         self.head, self.detail, self._pending = frame, frame["detail"] or self.detail, []
 
 
+async def status(page: WebUi, headers: dict[str, str] = HEADERS) -> int:
+    try:
+        await page.open_stream(make_mocked_request("GET", "/stream", headers))
+    except Denied as denied:
+        return denied.status
+    return 200
+
+
 @asynccontextmanager
 async def reading(page: WebUi, **query: str) -> AsyncIterator[Reader]:
     await asyncio.sleep(1)
-    response = await page.respond(ServerRequest("GET", "/stream", {k: [v] for k, v in query.items()}, HEADERS))
-    assert response.stream is not None, response
+    stream = await page.open_stream(make_mocked_request("GET", f"/stream?{urlencode(query)}", HEADERS))
     reader = Reader()
-    reader.task = asyncio.ensure_future(response.stream(reader.receive))
+    reader.task = asyncio.ensure_future(stream(reader.receive))
     try:
         await asyncio.sleep(3)
         yield reader
@@ -162,7 +172,7 @@ async def test_a_revoked_right_takes_the_rows_back_within_a_minute(cluster: Embe
         rights.granted.clear()
         await cluster.until(reader.task.done, within=61)
         assert "theirs" not in reader.text
-        assert (await page.respond(ServerRequest("GET", "/stream", headers=HEADERS))).status == 403
+        assert await status(page) == 403
 
 
 async def test_a_stream_ends_when_rights_cannot_be_checked(cluster: EmbeddedCluster) -> None:
@@ -171,7 +181,7 @@ async def test_a_stream_ends_when_rights_cannot_be_checked(cluster: EmbeddedClus
         assert (reader.detail["events"], "may not list events" in reader.detail["eventsNote"]) == ([], True)
         cluster.faults.replace([Rule(Unavailable(), resource="subjectaccessreviews")])
         await cluster.until(reader.task.done, within=90)
-        assert (await page.respond(ServerRequest("GET", "/stream", headers=HEADERS))).status == 503
+        assert await status(page) == 503
 
 
 async def test_the_kind_of_a_third_party_shows_while_it_is_installed(cluster: EmbeddedCluster) -> None:
@@ -252,14 +262,11 @@ async def test_an_outage_of_the_api_server_is_announced_and_remembered(cluster: 
 
 async def test_strangers_paths_and_too_many_pages_are_refused(fivespot_cluster: EmbeddedCluster) -> None:
     async with served(fivespot_cluster, OWNER) as (page, _):
-
-        async def status(path: str, headers: dict[str, str] = HEADERS) -> int:
-            return (await page.respond(ServerRequest("GET", path, headers=headers))).status
-
-        assert [await status("/stream", headers) for headers in ({}, {"authorization": "Bearer \xff"})] == [401, 401]
-        assert [await status(path) for path in ("/", "/../server.py", "//etc/passwd")] == [200, 404, 404]
+        assert [await status(page, headers) for headers in ({}, {"authorization": "Bearer \xff"})] == [401, 401]
+        requests = [make_mocked_request("GET", path) for path in ("/", "/../server.py", "//etc/passwd")]
+        assert [(await Assets().respond(request)).status for request in requests] == [200, 404, 404]
         async with AsyncExitStack() as stack:
             readers = [await stack.enter_async_context(reading(page)) for _ in range(STREAMS_PER_VIEWER)]
-            assert await status("/stream") == 429
-        assert await status("/stream") == 200
+            assert await status(page) == 429
+        assert await status(page) == 200
         assert "definition is not installed" in readers[0].head["notices"][0]

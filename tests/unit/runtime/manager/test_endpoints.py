@@ -12,7 +12,7 @@ import pytest
 from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.manager import Connectivity, Health, Serving, ServingSettings
-from fivespot.runtime.manager.endpoints import is_loopback
+from fivespot.runtime.manager.routes import is_loopback
 from fivespot.runtime.telemetry import Metrics
 
 

@@ -17,8 +17,9 @@ import trustme
 
 from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.errors import ConfigError, ForbiddenError, TransportError
-from fivespot.runtime.manager import Connectivity, Health, Serving, ServingSettings, http_server
+from fivespot.runtime.manager import Connectivity, Health, Serving, ServingSettings, listener
 from fivespot.runtime.manager.access_review import AccessReview
+from fivespot.runtime.manager.endpoints import raise_descriptor_limit
 from fivespot.runtime.telemetry import Metrics
 from support.faulty_servers import ManualClock
 
@@ -236,14 +237,14 @@ async def test_probes_stay_as_they_are(reviews: Reviews) -> None:
 
 
 async def test_handshakes_that_never_end_keep_nobody_out(reviews: Reviews, monkeypatch: pytest.MonkeyPatch) -> None:
-    http_server.raise_descriptor_limit()
+    raise_descriptor_limit()
     async with serving(reviews) as made:
         peers = [await asyncio.open_connection("127.0.0.1", made.metrics_port) for _ in range(400)]
         for _, writer in peers[::2]:
             writer.write(b"\x16\x03\x01")
         assert (await scrape(made.metrics_port, "good"))[0] == 200
         ended = [reader.at_eof() or reader.exception() is not None for reader, _ in peers]
-        assert 0 < ended.count(False) <= http_server.MAX_CONNECTIONS
+        assert 0 < ended.count(False) <= listener.MAX_CONNECTIONS
         for _, writer in peers:
             writer.close()
 
@@ -251,7 +252,7 @@ async def test_handshakes_that_never_end_keep_nobody_out(reviews: Reviews, monke
 async def test_a_handshake_that_never_ends_is_dropped_at_its_limit(
     reviews: Reviews, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(http_server, "HEAD_SECONDS", 0.3)
+    monkeypatch.setattr(listener, "HEAD_SECONDS", 0.3)
     async with serving(reviews) as made:
         reader, writer = await asyncio.open_connection("127.0.0.1", made.metrics_port)
         async with asyncio.timeout(5):

@@ -1,4 +1,4 @@
-"""The endpoint server under slow and misbehaving clients."""
+"""The listener under slow and misbehaving clients."""
 
 from __future__ import annotations
 
@@ -10,24 +10,20 @@ from contextlib import asynccontextmanager
 
 import pytest
 import structlog
+from aiohttp import web
 
-from fivespot.runtime.manager import http_server
-from fivespot.runtime.manager.http_server import (
-    MAX_CONNECTIONS,
-    HttpServer,
-    Send,
-    ServerRequest,
-    ServerResponse,
-    raise_descriptor_limit,
-)
+from fivespot.runtime.manager import listener
+from fivespot.runtime.manager.endpoints import raise_descriptor_limit
+from fivespot.runtime.manager.listener import MAX_CONNECTIONS, Listener
 
+Send = Callable[[bytes], Awaitable[None]]
 PROBE = b"GET /healthz?verbose HTTP/1.1\r\nHost: x\r\n\r\n"
 
 
 @pytest.fixture(autouse=True)
 def _hurry(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(http_server, "HEAD_SECONDS", 0.3)
-    monkeypatch.setattr(http_server, "SEND_SECONDS", 0.3)
+    monkeypatch.setattr(listener, "HEAD_SECONDS", 0.3)
+    monkeypatch.setattr(listener, "SEND_SECONDS", 0.3)
 
 
 @pytest.fixture
@@ -36,19 +32,19 @@ def logged() -> Iterator[list[structlog.typing.EventDict]]:
         yield records
 
 
-async def answer(request: ServerRequest) -> ServerResponse:
+async def answer(request: web.Request) -> web.Response:
     if request.path == "/broken":
         raise RuntimeError("bug in a view")
     if request.path == "/large":
-        return ServerResponse(200, b"x" * 50_000_000)
+        return web.Response(body=b"x" * 50_000_000)
     shown = "&".join(sorted(request.query))
-    return ServerResponse.of_text(f"{request.path} {shown}\n")
+    return web.Response(text=f"{request.path} {shown}\n")
 
 
 @asynccontextmanager
 async def serving() -> AsyncIterator[int]:
-    async with HttpServer(answer, what="health") as server:
-        yield await server.listen("127.0.0.1", 0)
+    async with Listener([web.get("/{path:.*}", answer)], what="health") as server:
+        yield server.listen("127.0.0.1", 0)
 
 
 async def said(port: int, data: bytes, *, seconds: float = 5.0) -> bytes:
@@ -83,9 +79,8 @@ async def test_a_connection_serves_one_request_after_the_other() -> None:
         for _ in range(3):
             writer.write(PROBE)
             head = (await reader.readuntil(b"\r\n\r\n")).decode()
-            assert head.startswith(
-                "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: 17\r\n"
-            )
+            assert head.startswith("HTTP/1.1 200 OK")
+            assert {"X-Content-Type-Options: nosniff", "Cache-Control: no-store"} <= set(head.splitlines())
             assert await reader.readexactly(17) == b"/healthz verbose\n"
         writer.close()
 
@@ -94,7 +89,7 @@ async def test_over_a_thousand_half_open_connections_keep_no_probe_out(
     logged: list[structlog.typing.EventDict], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     raise_descriptor_limit()
-    monkeypatch.setattr(http_server, "HEAD_SECONDS", 10.0)
+    monkeypatch.setattr(listener, "HEAD_SECONDS", 10.0)
     async with serving() as port:
         peers = [await asyncio.open_connection("127.0.0.1", port) for _ in range(1100)]
         for _, writer in peers[::2]:
@@ -112,12 +107,12 @@ async def test_over_a_thousand_half_open_connections_keep_no_probe_out(
 async def test_peers_that_do_not_read_their_responses_keep_no_probe_out(
     header: bytes, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(http_server, "MAX_CONNECTIONS", 1)
-    monkeypatch.setattr(http_server, "SEND_SECONDS", 60.0)
+    monkeypatch.setattr(listener, "MAX_CONNECTIONS", 1)
+    monkeypatch.setattr(listener, "SEND_SECONDS", 60.0)
     async with serving() as port:
         reader, writer = await asyncio.open_connection("127.0.0.1", port)
         with contextlib.closing(writer):
-            writer.write(b"GET /large HTTP/1.1\r\n%b\r\n" % header)
+            writer.write(b"GET /large HTTP/1.1\r\nHost: x\r\n%b\r\n" % header)
             await reader.readline()
             assert b"200 OK" in await probe(port)
 
@@ -159,13 +154,12 @@ async def test_a_peer_that_does_not_read_its_answer_is_dropped() -> None:
     [
         (b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03\r\n\r\n", b"400"),
         (b"GET\r\n\r\n", b"400"),
-        (b"GET / HTTP/1.1\r\nX: " + b"y" * 20_000, b"431"),
-        (b"GET / HTTP/1.1\r\nContent-Length: 9000000\r\n\r\n" + b"z" * 70_000, b"413"),
-        (b"POST / HTTP/1.1\r\nContent-Length: 1\r\nConnection: close\r\n\r\nx", b"405"),
-        (b"GET /broken HTTP/1.1\r\nConnection: close\r\n\r\n", b"500"),
+        (b"GET / HTTP/1.1\r\nX: " + b"y" * 20_000, b"400"),
+        (b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nConnection: close\r\n\r\nx", b"405"),
+        (b"GET /broken HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n", b"500"),
         (b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", b"400"),
     ],
-    ids=["tls", "no version", "long head", "long body", "post", "bug", "http/2"],
+    ids=["tls", "no version", "long head", "post", "bug", "http/2"],
 )
 async def test_what_cannot_be_answered_is_refused_without_a_traceback(
     data: bytes, status: bytes, logged: list[structlog.typing.EventDict]
@@ -179,20 +173,32 @@ async def test_what_cannot_be_answered_is_refused_without_a_traceback(
 async def test_nonsense_is_logged_once_a_minute(logged: list[structlog.typing.EventDict]) -> None:
     async with serving() as port:
         for _ in range(20):
-            await said(port, b"\x00\x01\x02\r\n\r\n")
+            await said(port, b"GET / HTTP/1.1\r\nAuthorization: hunter2\x00\r\n\r\n")
+    assert "hunter2" not in str(logged)
     assert [record["event"] for record in logged] == ["a request cannot be read"]
 
 
-async def test_several_requests_at_once_get_the_first_answer_and_no_more() -> None:
+@pytest.mark.parametrize("filler", [b"X: " + b"y" * 8000 + b"\r\n", b"\r\n" + PROBE[:-2]], ids=["headers", "pipeline"])
+async def test_a_peer_that_sends_too_much_is_dropped(filler: bytes, logged: list[structlog.typing.EventDict]) -> None:
     async with serving() as port:
-        text = await said(port, PROBE + b"GET /second HTTP/1.1\r\nHost: x\r\n\r\n")
-        assert text.count(b"HTTP/1.1 200 OK") == 1
-        assert text.endswith(b"/healthz verbose\n")
+        await said(port, PROBE[:-2] + filler * (100_000 // len(filler)))
+        assert b"200 OK" in await probe(port)
+    assert [record["event"] for record in logged] == ["a request is too large"]
+
+
+async def test_the_head_of_a_later_request_has_its_limit_too() -> None:
+    async with serving() as port, asyncio.timeout(10):
+        reader, writer = await asyncio.open_connection("127.0.0.1", port)
+        with contextlib.closing(writer):
+            writer.write(PROBE)
+            await reader.readuntil(b"verbose\n")
+            writer.write(b"GET /heal")
+            assert await _rest(reader) == b""
 
 
 async def test_head_has_no_body_and_closing_waits_for_nobody() -> None:
     async with asyncio.timeout(2), serving() as port:
-        text = await said(port, b"HEAD /healthz HTTP/1.1\r\nConnection: close\r\n\r\n")
+        text = await said(port, b"HEAD /healthz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
         assert b"Content-Length: 10" in text
         assert text.endswith(b"\r\n\r\n")
         _, writer = await asyncio.open_connection("127.0.0.1", port)
@@ -214,11 +220,14 @@ def test_the_soft_limit_of_open_files_is_raised_and_never_lowered() -> None:
 
 @asynccontextmanager
 async def streaming(stream: Callable[[Send], Awaitable[None]]) -> AsyncIterator[int]:
-    async def handler(_: ServerRequest) -> ServerResponse:
-        return ServerResponse(headers={"Vary": "Accept"}, stream=stream)
+    async def handler(request: web.Request) -> web.StreamResponse:
+        response = web.StreamResponse(headers={"Vary": "Accept"})
+        await response.prepare(request)
+        await stream(response.write)
+        return response
 
-    async with HttpServer(handler, what="ui") as server:
-        yield await server.listen("127.0.0.1", 0)
+    async with Listener([web.get("/healthz", handler)], what="ui") as server:
+        yield server.listen("127.0.0.1", 0)
 
 
 @pytest.mark.parametrize("fails", [False, True])
@@ -230,7 +239,7 @@ async def test_a_stream_is_chunked_and_ends_with_the_last_chunk_unless_it_fails(
             raise RuntimeError("bug in a view")
 
     async with streaming(stream) as port:
-        head, _, body = (await said(port, PROBE)).partition(b"\r\n\r\n")
+        head, _, body = (await probe(port)).partition(b"\r\n\r\n")
     assert {b"Transfer-Encoding: chunked", b"Vary: Accept"} <= set(head.split(b"\r\n"))
     assert body == b"3\r\none\r\nb\r\neleven more\r\n" + (b"" if fails else b"0\r\n\r\n")
 

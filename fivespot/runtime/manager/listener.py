@@ -1,0 +1,277 @@
+"""Serves routes with aiohttp.web on one port, and adds the limits that it lacks: a cap on connections and deadlines."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import socket
+import ssl
+from collections.abc import Callable, Iterable
+from types import TracebackType
+from typing import Any, Final, Self, cast
+
+import structlog
+from aiohttp import web
+from aiohttp.http import HttpProcessingError
+from aiohttp.typedefs import Handler
+
+from fivespot.runtime.telemetry import LogLimiter
+
+__all__ = ["Listener"]
+
+MAX_CONNECTIONS: Final = 256
+"""The most connections to one port. Prometheus and kubelet hold a handful."""
+HEAD_SECONDS: Final = 5.0
+"""Seconds from the opening of a connection, or the first byte of a request, to the end of the request's head."""
+IDLE_SECONDS: Final = 75.0
+"""Seconds between two requests of one connection: more than the usual scrape interval of a minute."""
+SEND_SECONDS: Final = 30.0
+"""Seconds for a peer to read a response, or to catch up with a stream."""
+HEADER_BYTES: Final = 16 * 1024
+"""The size limit of one header. A token with many groups is larger than aiohttp's default."""
+REQUEST_BYTES: Final = 64 * 1024
+"""The most that a peer may send before it has read a response. No route takes a body."""
+_HEADERS: Final = {"Server": "fivespot", "X-Content-Type-Options": "nosniff", "Cache-Control": "no-store"}
+_LOG_INTERVAL: Final = 60.0
+
+_log = structlog.get_logger(__name__)
+
+
+class Listener:
+    """An async context manager that serves while it is entered, once :meth:`listen` was called.
+
+    Every connection has to send the head of a request within 5 seconds, and may be idle for 75 between two. When there
+    are as many connections as are allowed, a new one takes the place of the one that has been without a request for
+    longest, so that peers which only connect cannot keep others out. What a peer sends is logged once a minute at most.
+    A handler is cancelled when its peer leaves or stops reading.
+
+    :param what: the port in logs, such as ``health``.
+    :param tls: the context for TLS on the next connection; None for no TLS. The handshake has to be over within the
+        time for the head of a request.
+    :param speed: seconds on the loop's clock per real second. Peers live in real time, so time limits are scaled by it.
+    """
+
+    def __init__(
+        self,
+        routes: Iterable[web.RouteDef],
+        *,
+        what: str,
+        tls: Callable[[], ssl.SSLContext] | None = None,
+        speed: float = 1.0,
+    ) -> None:
+        self._what = what
+        self._tls = tls
+        self._speed = speed
+        self._log_limiter = LogLimiter(_LOG_INTERVAL)
+        self._connections: set[_Connection] = set()
+        self._evictable: dict[_Connection, None] = {}
+        self._tasks = asyncio.TaskGroup()
+        self._accepting: asyncio.Task[None] | None = None
+        self._sockets = contextlib.ExitStack()
+        application = web.Application(middlewares=[self._respond])
+        application.add_routes(routes)
+        application.on_response_prepare.append(_add_headers)
+        self._runner = web.AppRunner(application, handler_cancellation=True)
+
+    def listen(self, address: str, port: int) -> int:
+        """Start to listen; the port in use.
+
+        :param address: an IP address of this machine; "" for all of them, IPv6 and IPv4.
+        :raises OSError: the address or the port cannot be used.
+        """
+        listening = self._sockets.enter_context(_bind(address, port))
+        listening.setblocking(False)
+        self._accepting = self._tasks.create_task(self._accept(listening), name=f"{self._what} port")
+        return int(listening.getsockname()[1])
+
+    async def __aenter__(self) -> Self:
+        await self._runner.setup()
+        await self._tasks.__aenter__()
+        return self
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        if self._accepting is not None:
+            self._accepting.cancel()
+        for connection in self._connections:
+            connection.drop()
+        with self._sockets:
+            await self._tasks.__aexit__(None, None, None)
+        await self._runner.cleanup()
+
+    async def _accept(self, listening: socket.socket) -> None:
+        """Accept connections here: with asyncio's server, one would not count until its TLS handshake is over."""
+        assert self._runner.server is not None
+        while True:
+            try:
+                accepted, _ = await asyncio.get_running_loop().sock_accept(listening)
+            except OSError as error:
+                self._warn("a connection cannot be accepted", error=str(error))
+                await asyncio.sleep(0.1 * self._speed)
+                continue
+            connection = _Connection(self._runner.server, accepted, self._speed, self._warn)
+            self._connections.add(connection)
+            self._evictable[connection] = None
+            self._tasks.create_task(self._serve(connection))
+            if len(self._connections) > MAX_CONNECTIONS:
+                oldest = next(iter(self._evictable))
+                self._forget(oldest)
+                oldest.drop()
+                self._warn("too many connections", connections=MAX_CONNECTIONS)
+            # Accepting does not yield while peers are waiting.
+            await asyncio.sleep(0)
+
+    async def _serve(self, connection: _Connection) -> None:
+        try:
+            await connection.serve(self._tls() if self._tls is not None else None)
+        finally:
+            self._forget(connection)
+
+    def _forget(self, connection: _Connection) -> None:
+        self._connections.discard(connection)
+        self._evictable.pop(connection, None)
+
+    @web.middleware
+    async def _respond(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+        connection = cast("_Connection", request.protocol)
+        self._evictable.pop(connection, None)
+        connection.enter_handler()
+        try:
+            response = await handler(request)
+        except web.HTTPException as refusal:
+            response = web.Response(status=refusal.status, body=refusal.body, headers=refusal.headers)
+        finally:
+            # From here on only the peer can delay the connection, so it has to make room for others.
+            connection.leave_handler()
+            if connection in self._connections:
+                self._evictable[connection] = None
+        with contextlib.suppress(ConnectionError):
+            await response.prepare(request)
+            await response.write_eof()
+            connection.await_request()
+        return response
+
+    def _warn(self, what: str, **details: Any) -> None:
+        suppressed = self._log_limiter.allow(what, asyncio.get_running_loop().time())
+        if suppressed is not None:
+            _log.warning(what, port=self._what, suppressed=suppressed, **details)
+
+
+class _Connection(web.RequestHandler):
+    """aiohttp's protocol, with a deadline for whatever it waits for from the peer."""
+
+    def __init__(self, server: web.Server, accepted: socket.socket, speed: float, warn: Callable[..., None]) -> None:
+        super().__init__(
+            server,
+            loop=asyncio.get_running_loop(),
+            access_log=None,
+            keepalive_timeout=IDLE_SECONDS * speed,
+            max_field_size=HEADER_BYTES,
+            auto_decompress=False,
+        )
+        self._socket = accepted
+        self._speed = speed
+        self._warn = warn
+        self._wire: asyncio.Transport | None = None
+        self._ended = asyncio.Event()
+        self._deadline: asyncio.TimerHandle | None = None
+        self._unanswered = 0
+        self._between_requests = False
+        self._in_handler = False
+
+    async def serve(self, tls: ssl.SSLContext | None) -> None:
+        """Serve requests until the connection ends."""
+        self._limit(HEAD_SECONDS)
+        try:
+            await asyncio.get_running_loop().connect_accepted_socket(
+                lambda: self, self._socket, ssl=tls, ssl_handshake_timeout=tls and HEAD_SECONDS * self._speed
+            )
+            await self._ended.wait()
+        except OSError:
+            self._warn("a TLS handshake failed")
+        finally:
+            self.drop()
+            self._limit(None)
+
+    def drop(self) -> None:
+        """End the connection at once, whatever is still to be sent."""
+        if self._wire is not None:
+            self._wire.abort()
+        elif not self._ended.is_set():
+            with contextlib.suppress(OSError):
+                self._socket.shutdown(socket.SHUT_RDWR)
+
+    def enter_handler(self) -> None:
+        self._between_requests, self._in_handler = False, True
+        self._limit(None)
+
+    def leave_handler(self) -> None:
+        self._in_handler = False
+        self._limit(SEND_SECONDS)
+
+    def await_request(self) -> None:
+        self._between_requests = True
+        self._limit(IDLE_SECONDS)
+
+    def _limit(self, seconds: float | None) -> None:
+        if self._deadline is not None:
+            self._deadline.cancel()
+        if seconds is not None and not self._ended.is_set():
+            self._deadline = asyncio.get_running_loop().call_later(seconds * self._speed, self.drop)
+
+    # Called by the loop and by aiohttp ---------------------------------------------------------------------------
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        # aiohttp forgets its transport when it closes it, which then still waits for the peer to read.
+        self._wire = cast("asyncio.Transport", transport)
+        super().connection_made(transport)
+
+    def connection_lost(self, exc: BaseException | None) -> None:
+        self._wire = None
+        self._ended.set()
+        super().connection_lost(exc)
+
+    def data_received(self, data: bytes) -> None:
+        if self._between_requests:
+            self._between_requests, self._unanswered = False, 0
+            self._limit(HEAD_SECONDS)
+        self._unanswered += len(data)
+        if self._unanswered > REQUEST_BYTES:
+            self._warn("a request is too large", bytes=REQUEST_BYTES)
+            self.drop()
+        else:
+            super().data_received(data)
+
+    def pause_writing(self) -> None:
+        super().pause_writing()
+        if self._in_handler:
+            self._limit(SEND_SECONDS)
+
+    def resume_writing(self) -> None:
+        super().resume_writing()
+        if self._in_handler:
+            self._limit(None)
+
+    def log_exception(self, *args: Any, **kw: Any) -> None:
+        """Log one line in place of a traceback. A parser's error quotes the request, which may hold a token."""
+        error = kw.get("exc_info")
+        if isinstance(error, HttpProcessingError):
+            self._warn("a request cannot be read")
+        elif not isinstance(error, ConnectionError):
+            self._warn("a request failed", error=repr(error))
+
+
+async def _add_headers(_: web.Request, response: web.StreamResponse) -> None:
+    response.headers.update(_HEADERS)
+
+
+def _bind(address: str, port: int) -> socket.socket:
+    """Without an address, one socket serves both families, so that a free port is the same in both."""
+    if not address and socket.has_dualstack_ipv6():
+        with contextlib.suppress(OSError):
+            return socket.create_server(
+                ("", port), family=socket.AF_INET6, dualstack_ipv6=True, backlog=MAX_CONNECTIONS
+            )
+    family = socket.AF_INET6 if ":" in address else socket.AF_INET
+    return socket.create_server((address, port), family=family, backlog=MAX_CONNECTIONS)
