@@ -14,7 +14,7 @@ from aiohttp import web
 
 from fivespot.providers.sdk import Provider
 from fivespot.providers.settings import ProviderSettings
-from fivespot.runtime import Cache, Client, ConfigError, Offload
+from fivespot.runtime import Cache, Client, ConfigError, Metrics, Offload
 from fivespot.runtime.manager.listener import Listener
 from fivespot.runtime.manager.runnable_group import leaf_error
 from fivespot.runtime.manager.serving_certificate import ServingCertificate
@@ -48,6 +48,7 @@ class UiSettings(msgspec.Struct, frozen=True, kw_only=True):
     :param discover: the client may not watch CustomResourceDefinitions.
     :param speed: the most seconds that pass on the loop's clock in a real one.
     :param tick: waits between two updates of a stream, for about a quarter of a real second.
+    :param metrics: gets the duration of each request.
     """
 
     address: str = "127.0.0.1"
@@ -60,6 +61,7 @@ class UiSettings(msgspec.Struct, frozen=True, kw_only=True):
     discover: bool = False
     speed: float = 1.0
     tick: Callable[[], Awaitable[object]] = partial(asyncio.sleep, 0.25)
+    metrics: Metrics | None = None
 
 
 class WebUi:
@@ -144,7 +146,7 @@ class WebUi:
             await self._offload.run(certificate.load)
         tls = (lambda: certificate.context) if certificate is not None else None
         routes = [web.get("/stream", self._respond_with_stream), web.get("/{file:.*}", self._assets.respond)]
-        async with Listener(routes, what="ui", tls=tls, speed=settings.speed) as listener:
+        async with Listener(routes, what="ui", tls=tls, speed=settings.speed, metrics=settings.metrics) as listener:
             try:
                 port = listener.listen(settings.address, settings.port)
             except OSError as error:

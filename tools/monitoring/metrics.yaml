@@ -484,6 +484,16 @@ Process:
     labels: [name]
     meaning: Whether this process holds the Lease of that name.
 
+  - name: fivespot_http_request_duration_seconds
+    type: histogram
+    labels: [handler]
+    meaning: Time taken to answer a scrape, a probe or the web UI, by route. For `/stream`, the time that a page was open.
+
+  - name: fivespot_http_requests_in_flight
+    type: gauge
+    labels: [handler]
+    meaning: Requests that are being answered, by route. For `/stream`, the open pages.
+
   - name: fivespot_event_loop_lag_seconds
     type: histogram
     meaning: Delay with which a timer fires on the event loop, sampled every 15 seconds.

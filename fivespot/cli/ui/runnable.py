@@ -25,6 +25,7 @@ def add_ui(manager: Manager, options: ManagerOptions) -> None:
         providers=options.providers,
         provider_settings=options.provider_settings,
         capi_version=options.capi_version,
+        metrics=context.metrics,
     )
     page = WebUi(context.cache, client, context.offload, ReviewedViewers(client, context.clock), settings)
     manager.add_runnable("web ui", lambda: page.run(lambda port: _log.info("web UI listening", ui_port=port)))

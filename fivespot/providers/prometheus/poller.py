@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 import structlog
+from prometheus_async.aio import time
 
 from fivespot.providers.settings import PrometheusEndpoint, ProviderSettings
 from fivespot.runtime import Clock, Key, ManagerContext, Offload
@@ -171,10 +172,8 @@ class QueryPoller:
     async def _repeat(self, shared: _SharedQuery, client: QueryClient) -> None:
         clock, endpoint = self._context.clock, shared.query.endpoint
         while shared.intervals:
-            began = clock.monotonic()
-            reading = shared.reading = await self._ask(shared, client)
+            reading = shared.reading = await time(self._seconds.child(endpoint), self._ask(shared, client))
             ended = clock.monotonic()
-            self._seconds.child(endpoint).observe(ended - began)
             self._results.child(endpoint, reading.reason if isinstance(reading, Failure) else "Success").inc()
             for key in shared.intervals:
                 self._changed(key)

@@ -145,7 +145,7 @@ def _describe(
 
 
 def _poller(settings: ProviderSettings, context: ManagerContext, changed: Callable[[Key], None]) -> Poller:
-    from .poller import QueryPoller  # noqa: PLC0415 - tools that only read the kind need no HTTP client
+    from .poller import QueryPoller  # noqa: PLC0415 - prometheus-async brings aiohttp
 
     return QueryPoller(settings, context, changed)
 

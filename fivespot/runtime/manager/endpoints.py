@@ -89,11 +89,14 @@ class Serving:
         self.health_port = settings.health_port
 
     async def __aenter__(self) -> Self:
-        # With them comes aiohttp, 11 MiB that a program without endpoints does not need.
+        # With them come aiohttp and prometheus_client, 13 MiB that a program without endpoints does not need.
+        from fivespot.runtime.telemetry.timing import TimedControllerMetrics  # noqa: PLC0415
+
         from .listener import Listener  # noqa: PLC0415
         from .routes import health_routes, metrics_routes  # noqa: PLC0415
 
         raise_descriptor_limit()
+        self._metrics.controller_type = TimedControllerMetrics
         settings = self._settings
         certificate = ServingCertificate(settings.metrics_cert_dir) if settings.metrics_secure else None
         if certificate is not None:
@@ -103,9 +106,12 @@ class Serving:
             metrics_routes(self._metrics, self._offload, certificate, self._reviews),
             what="metrics",
             tls=(lambda: certificate.context) if certificate is not None else None,
+            metrics=self._metrics,
         )
         probes = Listener(
-            health_routes(self._health, self._connectivity, self._debug if settings.debug else None), what="health"
+            health_routes(self._health, self._connectivity, self._debug if settings.debug else None),
+            what="health",
+            metrics=self._metrics,
         )
         try:
             self.metrics_port = await self._listen(scrapes, "metrics", settings.metrics_port)

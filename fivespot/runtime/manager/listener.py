@@ -15,7 +15,8 @@ from aiohttp import web
 from aiohttp.http import HttpProcessingError
 from aiohttp.typedefs import Handler
 
-from fivespot.runtime.telemetry import LogLimiter
+from fivespot.runtime.telemetry import LogLimiter, Metrics
+from fivespot.runtime.telemetry.timing import RequestMetrics
 
 __all__ = ["Listener"]
 
@@ -49,6 +50,7 @@ class Listener:
     :param tls: the context for TLS on the next connection; None for no TLS. The handshake has to be over within the
         time for the head of a request.
     :param speed: seconds on the loop's clock per real second. Peers live in real time, so time limits are scaled by it.
+    :param metrics: gets the duration of each request.
     """
 
     def __init__(
@@ -58,10 +60,12 @@ class Listener:
         what: str,
         tls: Callable[[], ssl.SSLContext] | None = None,
         speed: float = 1.0,
+        metrics: Metrics | None = None,
     ) -> None:
         self._what = what
         self._tls = tls
         self._speed = speed
+        self._metrics = RequestMetrics(metrics) if metrics is not None else None
         self._log_limiter = LogLimiter(_LOG_INTERVAL)
         self._connections: set[_Connection] = set()
         self._evictable: dict[_Connection, None] = {}
@@ -138,7 +142,10 @@ class Listener:
         self._evictable.pop(connection, None)
         connection.enter_handler()
         try:
-            response = await handler(request)
+            responding, route = handler(request), request.match_info.route.resource
+            if self._metrics is not None and route is not None:
+                responding = self._metrics.measure(route.canonical, responding)
+            response = await responding
         except web.HTTPException as refusal:
             response = web.Response(status=refusal.status, body=refusal.body, headers=refusal.headers)
         finally:

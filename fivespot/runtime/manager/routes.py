@@ -10,7 +10,7 @@ import msgspec
 from aiohttp import web
 
 from fivespot.runtime.clock import Offload
-from fivespot.runtime.telemetry.metrics import CONTENT_TYPE, Metrics
+from fivespot.runtime.telemetry.metrics import Metrics
 
 from .access_review import AccessReview
 from .health import Connectivity, Health, HealthReport
@@ -34,7 +34,8 @@ def metrics_routes(
             access = await reviews.check(request.headers.get("Authorization", ""), request.path)
             if access.status != 200:
                 return web.Response(status=access.status, text=f"{access.why}\n")
-        return web.Response(body=await metrics.render_with(offload), headers={"Content-Type": CONTENT_TYPE})
+        body, content_type = await metrics.negotiate(request.headers.get("Accept", ""), offload)
+        return web.Response(body=body, headers={"Content-Type": content_type})
 
     return [web.get("/metrics", scrape), _not_found("/metrics")]
 

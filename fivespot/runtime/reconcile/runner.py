@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Callable
-from typing import Protocol
+from collections.abc import Awaitable, Callable
+from typing import Protocol, runtime_checkable
 
 import structlog
 
@@ -54,6 +54,13 @@ class ControllerMetrics(Protocol):
         ...
 
 
+@runtime_checkable
+class _TimesRuns(Protocol):
+    """Metrics that time a run themselves, in place of ``active`` and ``result``."""
+
+    async def measure(self, run: Awaitable[str], /) -> None: ...
+
+
 class ReconcileRunner:
     """Calls the reconciler for the workers of a controller, whose parameters it shares."""
 
@@ -78,6 +85,7 @@ class ReconcileRunner:
         self._rng = rng
         self._timeout = timeout
         self._metrics = metrics
+        self._measure = metrics.measure if isinstance(metrics, _TimesRuns) else None
         self._tracer = tracer
 
     async def run(self, key: Key) -> None:
@@ -86,6 +94,9 @@ class ReconcileRunner:
         run_id = new_reconcile_id(self._rng)
         reconcile_id.set(run_id)
         structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name, reconcile_id=run_id)
+        if self._measure is not None:
+            await self._measure(self._attempt(key, run_id))
+            return
         metrics = self._metrics
         if metrics is None:
             await self._attempt(key, run_id)

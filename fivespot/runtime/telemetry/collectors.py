@@ -1,19 +1,21 @@
-"""Metric families in a registry of prometheus_client, for programs that have collectors of that library."""
+"""Metric families in a registry of prometheus_client, and the text of a scrape."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from itertools import accumulate
-from typing import Protocol
+from typing import Protocol, Self
 
 import prometheus_client
 from prometheus_client import CollectorRegistry, ProcessCollector
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, HistogramMetricFamily, Metric
+from prometheus_client.exposition import choose_encoder
 from prometheus_client.registry import Collector
 
 from .families import CounterFamily, HistogramFamily, MetricFamily, ReadingFamily, readings_of
 
-__all__ = ["registry_of", "text"]
+__all__ = ["Scrape", "registry_of"]
 
 
 class MetricSource(Protocol):
@@ -39,9 +41,29 @@ def registry_of(source: MetricSource, *, process: bool) -> CollectorRegistry:
     return registry
 
 
-def text(metrics: list[Metric]) -> bytes:
-    """Render collected metrics in the text format."""
-    return prometheus_client.generate_latest(_Frozen(metrics))
+@dataclass(frozen=True, slots=True)
+class Scrape:
+    """The samples of one instant, which any thread may format."""
+
+    collected: list[Metric]
+    encoder: Callable[[Collector], bytes]
+    content_type: str
+
+    @classmethod
+    def of(cls, registry: CollectorRegistry, accept: str) -> Self:
+        """Collect a registry for a scraper with that ``Accept`` header. Must be called on the event loop."""
+        return cls(list(registry.collect()), *choose_encoder(accept))
+
+    @property
+    def samples(self) -> int:
+        return sum(len(metric.samples) for metric in self.collected)
+
+    def collect(self) -> Iterable[Metric]:
+        return self.collected
+
+    def text(self) -> bytes:
+        """Format the samples."""
+        return self.encoder(self)
 
 
 def _metric(family: MetricFamily) -> Metric:
@@ -51,13 +73,18 @@ def _metric(family: MetricFamily) -> Metric:
         bounds = [*(str(float(bound)) for bound in family.bounds), "+Inf"]
         for values, child in family.children():
             buckets = list(zip(bounds, accumulate(child.counts), strict=True))
-            histogram.add_metric(list(map(str, values)), buckets, child.total)
+            histogram.add_metric(_texts(values), buckets, child.total)
         return histogram
     counts = family.counter if isinstance(family, ReadingFamily) else isinstance(family, CounterFamily)
     metric = (CounterMetricFamily if counts else GaugeMetricFamily)(name, documentation, labels=labels)
     for values, value in readings_of(family):
-        metric.add_metric(values, value)
+        metric.add_metric(_texts(values), value)
     return metric
+
+
+def _texts(values: Iterable[object]) -> list[str]:
+    """Label values that UTF-8 can hold: one lone surrogate would fail the whole scrape."""
+    return [text if text.isascii() else text.encode(errors="replace").decode() for text in map(str, values)]
 
 
 class _Families(Collector):
@@ -75,11 +102,3 @@ class _Families(Collector):
                 metric = _metric(family)
                 if metric.samples:
                     yield metric
-
-
-class _Frozen(Collector):
-    def __init__(self, metrics: list[Metric]) -> None:
-        self._collected = metrics
-
-    def collect(self) -> Iterable[Metric]:
-        return self._collected

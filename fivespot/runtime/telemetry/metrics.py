@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from functools import partial
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from fivespot.runtime.clock import Offload
 from fivespot.runtime.objects import Resource
 from fivespot.runtime.workqueue.queue import ObservableQueue
 
-from .exposition import samples_of, text
 from .families import CounterFamily, GaugeFamily, HistogramFamily, MetricFamily, Reading, ReadingFamily
-from .process_metrics import process_samples
 
 if TYPE_CHECKING:
     from prometheus_client import CollectorRegistry
     from prometheus_client.core import Metric
+
+    from .collectors import Scrape
 
 __all__ = ["CONTENT_TYPE", "InformerFacts", "Metrics", "PrometheusControllerMetrics", "PrometheusQueueMetrics"]
 
@@ -119,13 +118,16 @@ class PrometheusControllerMetrics:
         :param result: ``success``, ``error``, ``requeue_after``, ``requeue`` or ``terminal``. A terminal error is
             an error too, as controller-runtime counts it.
         """
+        self._count(result)
+        self._seconds.observe(seconds)
+
+    def _count(self, result: str) -> None:
         if result == "terminal":
             self._terminal.value += 1
             result = "error"
         if result == "error":
             self._errors.value += 1
         self._results[result].value += 1
-        self._seconds.observe(seconds)
 
     def active(self, change: int) -> None:
         """A worker became busy (+1) or idle (-1)."""
@@ -141,12 +143,14 @@ class Metrics:
 
     :ivar leading: whether this process is the leader. Families that are ``leader_only`` are exported only then, so that
         samples of two replicas are never summed. Always true without leader election.
+    :ivar controller_type: the class of what :meth:`controller` returns; a manager that serves endpoints sets it.
     """
 
     def __init__(self, *, process: bool = True) -> None:
         self._process = process
         self._registry: CollectorRegistry | None = None
         self.leading = True
+        self.controller_type = PrometheusControllerMetrics
         self._families: dict[str, MetricFamily] = {}
         self._queues: dict[str, PrometheusQueueMetrics] = {}
         self._controllers: dict[str, PrometheusControllerMetrics] = {}
@@ -200,12 +204,9 @@ class Metrics:
 
     @property
     def registry(self) -> CollectorRegistry:
-        """The registry, which accepts further collectors of ``prometheus_client``.
-
-        The first use imports that library, which renders all metrics from then on.
-        """
+        """The registry that is scraped, which accepts further collectors of ``prometheus_client``."""
         if self._registry is None:
-            from .collectors import registry_of  # noqa: PLC0415 - megabytes that other programs do not need
+            from .collectors import registry_of  # noqa: PLC0415 - prometheus_client takes 2 MiB
 
             self._registry = registry_of(self, process=self._process)
         return self._registry
@@ -262,7 +263,7 @@ class Metrics:
     def controller(self, name: str) -> PrometheusControllerMetrics:
         """The metrics of the controller of that name."""
         if name not in self._controllers:
-            self._controllers[name] = PrometheusControllerMetrics(self, name)
+            self._controllers[name] = self.controller_type(self, name)
         return self._controllers[name]
 
     def remove_controller(self, name: str) -> None:
@@ -329,25 +330,23 @@ class Metrics:
 
     def render(self) -> bytes:
         """Render the text format synchronously."""
-        _, render = self._scrape()
-        return render()
+        return self._scrape("").text()
 
     async def render_with(self, offload: Offload) -> bytes:
         """Render the text format: samples are collected on the loop at one instant; many are formatted off it."""
-        samples, render = self._scrape()
-        return render() if samples <= _FEW_SAMPLES else await offload.run(render)
+        body, _ = await self.negotiate("", offload)
+        return body
 
-    def _scrape(self) -> tuple[int, Callable[[], bytes]]:
-        """Collect all samples; return their number and a function that formats them."""
-        if self._registry is not None:
-            from . import collectors  # noqa: PLC0415 - see `registry`
+    async def negotiate(self, accept: str, offload: Offload) -> tuple[bytes, str]:
+        """Render as :meth:`render_with` does, in the format of an ``Accept`` header; the body and its type."""
+        scrape = self._scrape(accept)
+        body = scrape.text() if scrape.samples <= _FEW_SAMPLES else await offload.run(scrape.text)
+        return body, scrape.content_type
 
-            metrics = self.collect()
-            return sum(len(metric.samples) for metric in metrics), partial(collectors.text, metrics)
-        found = [samples_of(family) for family in self.families() if self.leading or not family.leader_only]
-        if self._process:
-            found += process_samples()
-        return sum(len(family.samples) for family in found), partial(text, found)
+    def _scrape(self, accept: str) -> Scrape:
+        from .collectors import Scrape  # noqa: PLC0415 - see `registry`
+
+        return Scrape.of(self.registry, accept)
 
     def _per_queue(self, field: str) -> Iterable[Reading]:
         return [((name, name), getattr(queue, field)) for name, queue in self._queues.items()]

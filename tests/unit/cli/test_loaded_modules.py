@@ -1,4 +1,4 @@
-"""The modules that a running process holds. Each megabyte of an idle controller is an import that nothing needs."""
+"""A running process holds no extra and no heavy library that it does not use."""
 
 from __future__ import annotations
 
@@ -14,12 +14,10 @@ from pathlib import Path
 from typing import Any
 
 import aiohttp
-import pytest
 import yaml
 
 from fivespot.apiserver import ApiRequest, ApiServer, HttpListener, kubeconfig, write_kubeconfig
 from fivespot.cli.crds.definitions import definitions
-from fivespot.providers.registry import REQUIRED, SHIPPED
 
 PATIENCE = 60.0
 MAPS = "/api/v1/namespaces/default/configmaps"
@@ -29,30 +27,20 @@ SCHEDULES = "/apis/spotschedules.5spot.finos.org/v1alpha1/namespaces/default"
 EXAMPLES = Path(__file__).parents[3] / "manifests" / "examples"
 
 NEVER = {
-    "aiohttp": "11 MB; only the renewal of OIDC tokens sends requests with it",
-    "anyio": "1.5 MB; for the threads of large scrapes, the web UI and users' own work",
     "cel_expr_python": "for the embedded API server",
-    "fivespot.ui": "only with --ui",
-    "http.server": "comes with prometheus_client",
-    "kubernetes_asyncio": "34 MB of API models; the loader of kubeconfigs is imported without them",
+    "icalendar": "6 MiB; for iCalendar feeds",
+    "kubernetes_asyncio": "38 MiB; for programs that use its models",
     "matplotlib": "for the timeline",
-    "multiprocessing": "nothing runs in processes",
     "opentelemetry": "only where OTEL_* variables ask for traces",
-    "prometheus_async": "imports aiohttp",
-    "prometheus_client": "2 MB; for collectors that a program adds",
-    "unittest": "for tests",
-    "urllib.request": "comes with prometheus_client",
-    "xml": "nothing is XML",
 }
-"""Modules that no manager loads, and why."""
+"""Libraries that no manager loads unasked, and why."""
 NEVER_IN_A_LIBRARY = {
-    "click": "for the command line",
-    "email.message": "comes with importlib.metadata",
-    "http.client": "the client has its own transport",
-    "importlib.metadata": "with it come zipfile and the mail parser",
-    "pydantic": "8 MB; only programs that use models need it",
+    "aiohttp": "11 MiB; for endpoints and the renewal of OIDC tokens",
+    "prometheus_async": "imports aiohttp",
+    "prometheus_client": "2 MiB; for scrapes",
+    "pydantic": "8 MiB; for programs that use models",
 }
-"""Modules that a program on fivespot.runtime does not load either."""
+"""Libraries that a program on fivespot.runtime without endpoints does not load either."""
 
 _LISTED_AT_EXIT = """
 import atexit, sys
@@ -201,7 +189,6 @@ async def test_a_manager_that_has_done_everything_once_loads_what_it_uses(tmp_pa
             program.terminate()
             modules = await program.modules()
     assert "pydantic" in modules
-    assert {kind for kind, module in SHIPPED.items() if module in modules} == set(REQUIRED), "others have no object"
     assert loaded(modules, NEVER) == {}
 
 
@@ -209,12 +196,3 @@ def test_the_names_of_refused_modules_are_those_of_modules() -> None:
     """A misspelt name would be loaded by nobody."""
     names = [*NEVER, *NEVER_IN_A_LIBRARY]
     assert [name for name in names if importlib.util.find_spec(name) is None] == []
-
-
-@pytest.mark.parametrize("name", ["prometheus_client", "prometheus_async", "pydantic", "aiohttp", "asyncio"])
-async def test_importing_the_runtime_alone_loads_no_library(name: str) -> None:
-    process = await asyncio.create_subprocess_exec(
-        *(sys.executable, "-c", f"import fivespot.runtime{_LISTED_AT_EXIT}"), stdout=asyncio.subprocess.PIPE
-    )
-    out, _ = await process.communicate()
-    assert name not in out.decode().split()

@@ -17,11 +17,9 @@ HEAVY = [
     "aiohttp",
     "pydantic",
     "kubernetes_asyncio",
-    "anyio",
     "opentelemetry",
     "prometheus_client",
     "prometheus_async",
-    "yaml",
 ]
 HOMES = ["cache", "client", "clock", "errors", "manager", "objects", "reconcile", "telemetry"]
 
@@ -60,11 +58,6 @@ for package in ["fivespot.runtime", *("fivespot.runtime." + home for home in {HO
     assert "NAME" in pydoc.plain(pydoc.render_doc(package))
 """
     subprocess.run([sys.executable, "-c", code], check=True)
-
-
-def test_only_the_registry_of_metrics_loads_their_library() -> None:
-    assert loaded_by("from fivespot.runtime import Metrics; Metrics().render()") == ""
-    assert loaded_by("from fivespot.runtime import Metrics; Metrics().registry") == "prometheus_client"
 
 
 def test_every_name_is_listed_once_and_shown_by_dir() -> None:

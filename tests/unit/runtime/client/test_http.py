@@ -5,8 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 import socket
-import subprocess
-import sys
 import threading
 import time
 from collections.abc import AsyncIterator, Callable
@@ -541,14 +539,3 @@ def test_the_kernel_looks_after_idle_connections() -> None:
         assert connection.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE) == 1
         assert 0 < connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE) <= 15
         assert 0 < connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT) <= 15_000
-
-
-def test_the_client_is_imported_without_http() -> None:
-    script = (
-        "import sys, fivespot.runtime.client as c; "
-        "assert not {'aiohttp', 'kubernetes_asyncio', 'pydantic', 'anyio', 'yaml'} & set(sys.modules), 'heavy'; "
-        "c.connect; assert not {'aiohttp', 'kubernetes_asyncio'} & set(sys.modules), 'heavy'; "
-        "assert all(hasattr(c, name) for name in c.__all__)"
-    )
-    done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=False)
-    assert (done.returncode, done.stderr) == (0, "")

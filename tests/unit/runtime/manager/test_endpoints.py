@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import socket
 from collections.abc import AsyncIterator
 from typing import Any
@@ -9,11 +10,13 @@ from typing import Any
 import aiohttp
 import pytest
 
-from fivespot.runtime.clock import InlineOffload
+from fivespot.runtime import Controller, Key, TerminalError
+from fivespot.runtime.clock import InlineOffload, SystemClock, system_random
 from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.manager import Connectivity, Health, Serving, ServingSettings
 from fivespot.runtime.manager.routes import is_loopback
 from fivespot.runtime.telemetry import Metrics
+from harness.wait import eventually_async
 
 
 class Bench:
@@ -95,6 +98,42 @@ async def test_metrics_are_served_in_the_text_format(bench: Bench) -> None:
     status, text, kind = await bench.get("/metrics", metrics=True)
     assert (status, kind) == (200, "text/plain; version=0.0.4; charset=utf-8")
     assert "fivespot_errors_total 1.0\n" in text
+
+
+async def test_a_scraper_gets_openmetrics_if_it_asks_and_sees_the_requests_before(bench: Bench) -> None:
+    await bench.get("/healthz")
+    await bench.get("/made-up")
+    url, accept = f"http://127.0.0.1:{bench.serving.metrics_port}/metrics", "application/openmetrics-text;version=1.0.0"
+    async with aiohttp.ClientSession() as session, session.get(url, headers={"Accept": accept}) as answer:
+        lines = (await answer.text()).splitlines()
+    assert (answer.content_type, lines[-1]) == ("application/openmetrics-text", "# EOF")
+    assert 'fivespot_http_request_duration_seconds_count{handler="/healthz"} 1.0' in lines
+    assert 'fivespot_http_requests_in_flight{handler="/metrics"} 1.0' in lines
+    assert "made-up" not in str(lines)
+
+
+@pytest.mark.parametrize("served", [True, False])
+async def test_runs_are_timed_and_counted_with_and_without_endpoints(bench: Bench, served: bool) -> None:
+    metrics = bench.metrics if served else Metrics()
+    seen = asyncio.Queue()
+
+    def sample(name: str, **labels: str) -> float | None:
+        return metrics.registry.get_sample_value(f"controller_runtime_{name}", {"controller": "c", **labels})
+
+    class Failing:
+        async def reconcile(self, key: Key) -> None:
+            seen.put_nowait(sample("active_workers"))
+            raise TerminalError("no")
+
+    controller = Controller("c", Failing(), clock=SystemClock(), rng=system_random(), metrics=metrics.controller("c"))
+    controller.queue.add(Key("", "a"))
+    async with asyncio.TaskGroup() as tasks:
+        running = tasks.create_task(controller.run())
+        assert await seen.get() == 1
+        await eventually_async(lambda: sample("reconcile_total", result="error") == 1, what="the run is counted")
+        running.cancel()
+    assert sample("active_workers") == 0
+    assert sample("reconcile_time_seconds_count") == sample("terminal_reconcile_errors_total") == 1
 
 
 async def test_probes_and_debug_views_are_not_on_the_metrics_port(bench: Bench) -> None:

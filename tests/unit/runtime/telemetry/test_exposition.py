@@ -1,14 +1,15 @@
-"""The text of a scrape, compared with that of prometheus_client."""
+"""The text of a scrape."""
 
 from __future__ import annotations
 
 import math
-from pathlib import Path
 
 import pytest
-from prometheus_client import Gauge, generate_latest
+from prometheus_client import Gauge
+from prometheus_client.openmetrics.parser import text_string_to_metric_families as parse_openmetrics
 from prometheus_client.parser import text_string_to_metric_families
 
+from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.telemetry import Metrics
 
 
@@ -18,19 +19,24 @@ def values(text: bytes) -> dict[str, float]:
     }
 
 
-@pytest.mark.parametrize("leading", [True, False])
-@pytest.mark.parametrize("text", ["", "plain", 'a"} 1\nforged{b="', "back\\slash\\n\\", "\r\t\x00 Zürich 東京"])
-def test_every_type_of_family_is_written_as_the_library_writes_it(text: str, leading: bool) -> None:
+@pytest.mark.parametrize(
+    ("accept", "kind", "parse"),
+    [
+        ("", "text/plain; version=0.0.4", text_string_to_metric_families),
+        ("application/openmetrics-text;version=1.0.0,*/*;q=0.1", "application/openmetrics-text", parse_openmetrics),
+    ],
+)
+@pytest.mark.parametrize("text", ["plain", 'a"} 1\nforged{b="', "back\\slash\\n\\", "Zürich 東京"])
+async def test_every_type_of_family_is_written_in_the_format_that_is_asked_for(accept, kind, parse, text) -> None:
     metrics = Metrics(process=False)
-    metrics.leading = leading
-    metrics.queue(text).picked(0.01)
-    metrics.counter("errors_total", text, ("z", "a")).child(text, "x").inc(3)
-    metrics.gauge("5spot.odd-name:x", text, ("1st:label",), leader_only=True).child(text).set(-0.5)
-    metrics.histogram("seconds", text, (), (1e-5, 1)).child().observe(7)
-    metrics.reading("relists", text, (), lambda: [((), True)], counter=True)
-    metrics.reading("extremes", text, ("n",), lambda: [((str(n),), n) for n in (math.inf, -math.inf, math.nan, 1e-300)])
-    ours = metrics.render()
-    assert ours == generate_latest(metrics.registry)
+    metrics.counter("errors_total", "Errors.", ("a",)).child(text).inc(3)
+    metrics.histogram("seconds", "Seconds.", ("a",), (1e-5, 1)).child(text).observe(7)
+    metrics.reading("extreme", "Extreme.", ("a",), lambda: [((text,), math.inf)])
+    body, content_type = await metrics.negotiate(accept, InlineOffload())
+    assert content_type.startswith(kind)
+    found = {(each.name, each.labels["a"]): each.value for family in parse(body.decode()) for each in family.samples}
+    expected = {"errors_total": 3, "seconds_bucket": 1, "seconds_count": 1, "seconds_sum": 7, "extreme": math.inf}
+    assert found == {(name, text): value for name, value in expected.items()}
 
 
 @pytest.mark.parametrize("value", [12_345_678, 1_798_170_000.25, 2**63, 1e300])
@@ -44,27 +50,6 @@ def test_a_label_that_cannot_be_encoded_does_not_fail_the_scrape() -> None:
     metrics = Metrics(process=False)
     metrics.info("build", "Build.", version="\ud800")
     assert b'build{version="?"} 1.0' in metrics.render()
-
-
-def test_the_process_is_described_as_the_library_describes_it() -> None:
-    library = Metrics().registry
-    ours, theirs = Metrics().render(), generate_latest(library)
-    for first in (0, 1):
-        assert ours.splitlines()[first::3] == theirs.splitlines()[first::3], "the lines HELP and TYPE"
-    # The process goes on running between the two readings.
-    assert values(ours) == pytest.approx(values(theirs), rel=0.5, abs=5)
-    start = "process_start_time_seconds"
-    assert values(ours)[start] == pytest.approx(values(theirs)[start], abs=60)
-
-
-def test_a_scrape_succeeds_without_proc(monkeypatch: pytest.MonkeyPatch) -> None:
-    def missing(path: Path) -> bytes:
-        raise FileNotFoundError(path)
-
-    metrics = Metrics()
-    metrics.info("build", "Build.")
-    monkeypatch.setattr(Path, "read_bytes", missing)
-    assert values(metrics.render()) == {"build": 1}
 
 
 def test_collectors_of_the_library_are_scraped_with_the_families() -> None:
