@@ -15,7 +15,6 @@ from importlib.resources import files
 from typing import Final, NamedTuple
 
 from ._places import ABBREVIATIONS, PLACES, SEVERAL_ZONES
-from ._windows_zones import WINDOWS_ZONES
 
 __all__ = ["ABBREVIATIONS", "OFFSET_HINT", "ZoneHint", "abbreviation_hint", "squeezed", "zone_hint", "zone_names"]
 
@@ -27,6 +26,16 @@ OFFSET_HINT: Final = (
 _LONGEST: Final = 64
 _SHORT: Final = 5
 _OFFSET: Final = re.compile(r"(?:etc/)?(?:utc|gmt|z)? *[+-] *[0-9]{1,2}(?::?[0-9]{2})?", re.ASCII)
+_WINDOWS_NAME: Final = re.compile("standard time|russia time zone")
+_RENAMED: Final = {
+    "America/Godthab": "America/Nuuk",
+    "America/Indianapolis": "America/Indiana/Indianapolis",
+    "Asia/Calcutta": "Asia/Kolkata",
+    "Asia/Katmandu": "Asia/Kathmandu",
+    "Asia/Rangoon": "Asia/Yangon",
+    "Europe/Kiev": "Europe/Kyiv",
+}
+"""Today's names of zones: the Unicode CLDR, whose table of Windows' names icalendar has, never changes one."""
 _MACHINE: Final = frozenset({"local", "localtime", "system", "default", "server", "host"})
 _COPIES: Final = ("posix/", "right/", "usrsharezoneinfo")
 _LANDMASSES: Final = {
@@ -67,8 +76,8 @@ def zone_hint(name: str) -> ZoneHint:
         return ZoneHint()
     written = " ".join(name.split())
     lower = written.lower()
-    if lower in WINDOWS_ZONES:
-        return ZoneHint(WINDOWS_ZONES[lower])
+    if _WINDOWS_NAME.search(lower) and lower in _by_windows_name():
+        return ZoneHint(_by_windows_name()[lower])
     if lower == "z":
         return ZoneHint("UTC")
     if _OFFSET.fullmatch(lower):
@@ -139,6 +148,14 @@ def _one_slip(a: str, b: str) -> bool:
 def _either(zones: Iterable[str]) -> str:
     *first, last = zones
     return f"{', '.join(first)} or {last}" if first else last
+
+
+@cache
+def _by_windows_name() -> dict[str, str]:
+    from icalendar.timezone.windows_to_olson import WINDOWS_TO_OLSON  # noqa: PLC0415 - icalendar takes 6 MB
+
+    places = {name.lower(): zone for name, zone in WINDOWS_TO_OLSON.items() if not zone.startswith("Etc/")}
+    return {name: _RENAMED.get(zone, zone) for name, zone in places.items()}
 
 
 @cache

@@ -14,10 +14,10 @@ from zoneinfo import ZoneInfo
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from icalendar.timezone.windows_to_olson import WINDOWS_TO_OLSON
 
 from fivespot.schedule import TZDATA_RELEASE, UnknownZone, Zone, load_zone, zone_hint, zone_names
 from fivespot.schedule._places import ABBREVIATIONS, PLACES, SEVERAL_ZONES
-from fivespot.schedule._windows_zones import WINDOWS_ZONES
 from fivespot.schedule.civil import CYCLE, FAR
 from fivespot.schedule.tzif import TailRule, ZoneFile, read_tail_rule, read_tzif
 
@@ -104,6 +104,7 @@ def test_a_zone_is_the_same_object_each_time() -> None:
     ("given_name", "nearest"),
     [
         ("W. Europe Standard Time", "Europe/Berlin"),
+        ("India Standard Time", "Asia/Kolkata"),
         ("eastern  standard time", "America/New_York"),
         ("europe/berlin", "Europe/Berlin"),
         ("EUROPE/BERLIN", "Europe/Berlin"),
@@ -210,8 +211,8 @@ def test_a_name_is_never_a_path(name: str) -> None:
 
 
 def test_every_hint_is_a_zone() -> None:
-    assert set(WINDOWS_ZONES.values()) <= zone_names()
-    assert all(zone_hint(name.title()).nearest == zone for name, zone in WINDOWS_ZONES.items())
+    places = [name for name, zone in WINDOWS_TO_OLSON.items() if not zone.startswith("Etc/")]
+    assert {zone_hint(name).nearest for name in places} <= zone_names()
     assert all(zone_hint(place.title()).nearest == zone for place, zone in PLACES.items())
     assert set(PLACES.values()) <= zone_names()
     assert {zone for zones in SEVERAL_ZONES.values() for zone in zones} <= zone_names()
