@@ -329,7 +329,7 @@ class Search:
         covered = self._covered(day, reading)
         # A gap that an exception opens includes the ordinary gaps on either side of it.
         margin = -(-self._gap // DAY)
-        pause = self.work + SLICE // 4
+        pause = self.work + SLICE
         while day * DAY < limit:
             if self._stays_open and self._is_ordinary(day - 2 - margin, day):
                 # Ordinary dates in a row stay open until an exception touches one.
