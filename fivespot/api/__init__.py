@@ -3,6 +3,7 @@
 `fivespot.api.names` holds every name that other people's manifests and dashboards rely on.
 """
 
+from fivespot._deprecated import keep_old_names
 from fivespot.api import names
 from fivespot.api.names import ConditionType, Phase, ProviderReason, Reason
 from fivespot.api.scheduledmachine import (
@@ -59,3 +60,6 @@ __all__ = [
     "validate_machine",
     "validate_spec",
 ]
+
+
+keep_old_names(__name__)

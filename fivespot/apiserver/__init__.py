@@ -5,6 +5,8 @@ against it and against the real kube-apiserver. ``ApiServer.handle`` answers req
 ``HttpListener`` serves them over HTTP.
 """
 
+from fivespot._deprecated import keep_old_names
+
 from .clock import ServerClock, WallClock
 from .http import HttpListener
 from .kubeconfig import kubeconfig, write_kubeconfig
@@ -28,3 +30,6 @@ __all__ = [
     "kubeconfig",
     "write_kubeconfig",
 ]
+
+
+keep_old_names(__name__)

@@ -1,5 +1,7 @@
 """The provider contract as pure code: parsing a provider, holding its last verdict, and awaiting a due change."""
 
+from fivespot._deprecated import keep_old_names
+
 from .calendar_end import CalendarEnd
 from .due import DUE_PATIENCE, due_wait
 from .hold import EffectiveVerdict, HeldVerdict, effective_verdict
@@ -64,3 +66,6 @@ __all__ = [
     "read_provider",
     "resolve_schedule",
 ]
+
+
+keep_old_names(__name__)

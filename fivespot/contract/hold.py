@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import msgspec
 
+from fivespot._deprecated import renamed
+
 from .resolution import Reference, Resolution, Resolved, Unreadable
 
 __all__ = ["EffectiveVerdict", "HeldVerdict", "effective_verdict"]
@@ -36,6 +38,7 @@ class EffectiveVerdict(msgspec.Struct, frozen=True):
     may_begin: bool
 
 
+@renamed(reading="resolution", memory="held")
 def effective_verdict(
     resolution: Resolution,
     held: HeldVerdict | None,

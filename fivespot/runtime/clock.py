@@ -17,6 +17,8 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING, ParamSpec, Protocol, TypeVar
 
+from fivespot._deprecated import keep_old_names
+
 if TYPE_CHECKING:
     from anyio import CapacityLimiter
 
@@ -47,7 +49,7 @@ class Clock(Protocol):
 
     def boottime(self) -> float:
         """Seconds on a monotonic clock that continues while the machine is suspended: for what a lease permits."""
-        ...
+        return self.monotonic()
 
     def now(self) -> datetime:
         """The wall clock as an aware UTC datetime, for people and the API; may step."""
@@ -77,6 +79,11 @@ else:
 
     def _boottime() -> float:
         return time.monotonic()
+
+
+def boottime_of(clock: Clock) -> Callable[[], float]:
+    """Return :meth:`Clock.boottime`, or the monotonic time of a clock that was written without it."""
+    return getattr(clock, "boottime", clock.monotonic)
 
 
 def block_thread(seconds: float) -> None:
@@ -186,3 +193,6 @@ class InlineOffload:
 
     async def run(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
         return fn(*args, **kwargs)
+
+
+keep_old_names(__name__)

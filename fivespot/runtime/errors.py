@@ -44,6 +44,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from fivespot._deprecated import keep_old_names
+
 __all__ = [
     "AlreadyExistsError",
     "ApiError",
@@ -287,3 +289,6 @@ def api_error(
     elif reason == "Expired":
         error_type = GoneError
     return error_type(status, reason, message, request=request, causes=causes, retry_after=retry_after)
+
+
+keep_old_names(__name__)

@@ -27,7 +27,12 @@ def build(
 
     :param holds: the administrator's holds, if any.
     """
-    timings, settings, holds = timings or Timings(), settings or MachineSettings(), holds or Holds()
+    timings, holds, common = timings or Timings(), holds or Holds(), context.settings
+    settings = settings or MachineSettings(
+        capi_version=common.capi_version,
+        force_finalizer_on_timeout=common.force_finalizer_on_timeout,
+        max_deletions_per_minute=common.max_deletions_per_minute,
+    )
 
     def enqueue(key: Key, after: float = 0.0) -> None:
         controller.enqueue(key, after=after)

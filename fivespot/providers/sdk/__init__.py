@@ -12,6 +12,7 @@ A provider reads its own objects and those it declares, and writes the ``status`
 definition, and :func:`run` makes it a program of its own.
 """
 
+from fivespot._deprecated import keep_old_names
 from fivespot.api import ApiModel
 from fivespot.contract import UNREADABLE_PATIENCE, CalendarEnd, Resolution, Resolved, Unreadable, Unresolved
 from fivespot.runtime.crd import Column
@@ -66,3 +67,6 @@ __all__ = [
     "rbac_rules",
     "run",
 ]
+
+
+keep_old_names(__name__)

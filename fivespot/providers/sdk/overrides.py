@@ -21,6 +21,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final, Literal, TypeAlias
 
+from fivespot._deprecated import renamed
 from fivespot.contract import clean
 from fivespot.runtime.objects import rfc3339
 
@@ -107,6 +108,7 @@ class OverrideRecord:
         return self.start <= at and (self.end is None or at < self.end)
 
 
+@renamed(memory="records")
 @dataclass(frozen=True, slots=True)
 class OverrideOutcome:
     """The result of one run.
@@ -125,6 +127,7 @@ class OverrideOutcome:
     again: datetime | None
 
 
+@renamed(memory="records")
 def apply_overrides(
     overrides: Sequence[Override],
     records: Mapping[str, OverrideRecord],

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Final, Literal
 
+from fivespot._deprecated import renamed
 from fivespot.api.names import ConditionType
 from fivespot.contract import clean
 from fivespot.runtime import Condition, find_condition, merge_diff, set_conditions
@@ -101,6 +102,7 @@ def override_patience(
     return math.inf if reported and tuple(records.values()) == outcome.records else _OVERRIDE_PATIENCE
 
 
+@renamed(memory="records")
 def decided_status(
     status: Mapping[str, Any],
     verdict: Verdict,
@@ -155,6 +157,7 @@ def advice_text(advice: Sequence[str]) -> str:
     return f"{'; '.join(advice[:_ADVICE_SHOWN])}{more}"[:_MESSAGE_LIMIT]
 
 
+@renamed(memory="records")
 def broken_status(
     status: Mapping[str, Any],
     reason: str,

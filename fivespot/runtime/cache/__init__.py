@@ -1,5 +1,7 @@
 """Shared caches of API objects: listed, watched, indexed, and in step with this process's own writes."""
 
+from fivespot._deprecated import keep_old_names
+
 from .cache import Cache
 from .index import IndexFunction
 from .informer import Informer, Subscription
@@ -18,3 +20,6 @@ __all__ = [
     "ReflectorSettings",
     "Subscription",
 ]
+
+
+keep_old_names(__name__)

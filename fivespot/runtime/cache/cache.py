@@ -10,6 +10,7 @@ from typing import Any, Self
 
 import structlog
 
+from fivespot._deprecated import renamed
 from fivespot.runtime.client import Client
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.objects import EVERYTHING, FULL, Key, Object, Projection, Resource, Selector, Write
@@ -25,7 +26,10 @@ __all__ = ["Cache", "namespace_names"]
 
 _log = structlog.get_logger(__name__)
 
+_ANONYMOUS = Write()
 
+
+@renamed(chance="rng", nudge="kind_changed")
 class Cache:
     """Shared informers: one for all who want the same objects, started when first asked for, stopped when released.
 
@@ -45,6 +49,8 @@ class Cache:
     :ivar kinds: the kinds that CustomResourceDefinitions define; nothing is read until it is asked.
     :raises ValueError: ``namespaces`` is empty, or a string.
     """
+
+    kinds: Kinds
 
     def __init__(
         self,
@@ -161,12 +167,12 @@ class Cache:
                 known = max(known, obj.head.version)
         return known
 
-    def wrote(self, resource: Resource, obj: Object, write: Write) -> None:
+    def wrote(self, resource: Resource, obj: Object, write: Write = _ANONYMOUS) -> None:
         """Take in the answer to a write."""
         for shared in self._of(resource):
             shared.wrote(resource, obj, write)
 
-    def removed(self, resource: Resource, key: Key, uid: str, write: Write) -> None:
+    def removed(self, resource: Resource, key: Key, uid: str, write: Write = _ANONYMOUS) -> None:
         """Take in that the object with that uid is deleted."""
         for shared in self._of(resource):
             shared.removed(_normal(resource, key), uid, write)

@@ -10,6 +10,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 import msgspec
 
+from fivespot._deprecated import renamed
 from fivespot.runtime.clock import Clock, Random, SystemClock, system_random
 from fivespot.runtime.errors import NotFoundError
 from fivespot.runtime.objects import Head, Key, Object, Patch, Resource, Write, current_writer, merge_diff, merge_patch
@@ -17,7 +18,7 @@ from fivespot.runtime.telemetry import NULL_TRACER, Tracer
 
 from .reader import REQUEST_LIMITS, WATCH_LIMITS, Reader
 from .requests import create_request, delete_request, demanded_version, encode_body, json_headers, update_request
-from .responses import Propagation, WriteObserver, decode_object, decode_status, is_kind, is_removed
+from .responses import Propagation, WriteObserver, as_observer, decode_object, decode_status, is_kind, is_removed
 from .retry import Repeat, RetryPolicy
 from .sender import Sender
 from .transport import Limits, Request, Transport
@@ -46,6 +47,7 @@ class Getter(Protocol):
     def get(self, key: Key) -> Object | None: ...
 
 
+@renamed(chance="rng")
 class Client(Reader):
     """A client for any resource; safe to share between all tasks of an event loop.
 
@@ -69,6 +71,8 @@ class Client(Reader):
     :param tracer: records a span for every request, and for the opening of every watch.
     :param server: the URL of the server, for spans only.
     """
+
+    clock: Clock
 
     def __init__(
         self,
@@ -100,12 +104,12 @@ class Client(Reader):
 
     def add_observer(self, observer: WriteObserver) -> None:
         """Call an observer for every write from now on; adding it twice has no effect."""
-        if observer not in self._observers:
+        if (observer := as_observer(observer)) not in self._observers:
             self._observers.append(observer)
 
     def remove_observer(self, observer: WriteObserver) -> None:
         """Stop calling an observer; unknown ones are ignored."""
-        if observer in self._observers:
+        if (observer := as_observer(observer)) in self._observers:
             self._observers.remove(observer)
 
     async def close(self) -> None:

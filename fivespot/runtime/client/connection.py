@@ -18,6 +18,7 @@ from urllib.parse import urlsplit
 
 import structlog
 
+from fivespot._deprecated import renamed
 from fivespot.runtime.clock import Clock, DedicatedOffload, InlineOffload, Offload, Random, SystemClock
 from fivespot.runtime.errors import ConfigError, TransportError, UnauthorizedError
 
@@ -95,6 +96,7 @@ class Connection:
         await self.close()
 
 
+@renamed(chance="rng")
 async def connect(
     *,
     kubeconfig: str | None = None,

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Final, Protocol
+from typing import Any, Final, Protocol
 
 import msgspec
+
+from fivespot._deprecated import deprecated, renamed, was_dataclass
 
 __all__ = ["ByteStream", "Limits", "Request", "Response", "SendPermit", "Transport"]
 
@@ -47,7 +49,19 @@ class SendPermit(Protocol):
         ...
 
 
-class Request(msgspec.Struct, frozen=True):
+class _TakesWhat(msgspec.StructMeta):
+    """A Struct has no ``__init__`` in which an argument could be renamed."""
+
+    def __call__(self, *arguments: Any, **keywords: Any) -> Any:
+        if "what" in keywords:
+            deprecated("Request(what=)", "description=")
+            keywords["description"] = keywords.pop("what")
+        return super().__call__(*arguments, **keywords)
+
+
+@was_dataclass
+@renamed(what="description")
+class Request(msgspec.Struct, frozen=True, metaclass=_TakesWhat):
     """An HTTP request without host and credentials, which the transport adds.
 
     :param description: the request in errors and logs, such as ``list deployments.apps``.
@@ -66,6 +80,7 @@ class Request(msgspec.Struct, frozen=True):
     permit: SendPermit | None = None
 
 
+@was_dataclass
 class Response(msgspec.Struct, frozen=True):
     """A complete response. Header names are in lower case."""
 

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
 
+from fivespot._deprecated import deprecated, renamed
 from fivespot.runtime.clock import Clock, Offload, Random
 from fivespot.runtime.telemetry import NULL_TRACER, Tracer
 
@@ -35,12 +36,19 @@ class ControllerSettings:
     namespaces: tuple[str, ...] | None = None
     dry_run: bool = False
     instance: str = ""
+    # Deprecated: the machine controller reads them where it is given no settings of its own.
+    force_finalizer_on_timeout: bool = field(default=False, kw_only=True)
+    capi_version: str | None = field(default=None, kw_only=True)
+    max_deletions_per_minute: int | None = field(default=None, kw_only=True)
 
     def __post_init__(self) -> None:
+        if self.force_finalizer_on_timeout or self.capi_version or self.max_deletions_per_minute:
+            deprecated("a setting of machines in ControllerSettings", "MachineSettings", depth=2)
         if self.namespaces is not None and not self.namespaces:
             raise ValueError("namespaces is empty; name at least one, or None for all")
 
 
+@renamed(chance="rng")
 @dataclass(frozen=True, slots=True)
 class ManagerContext:
     """Everything a controller may use. The cache is running when a factory is called.

@@ -12,7 +12,8 @@ from typing import Any, Protocol
 import msgspec
 import structlog
 
-from fivespot.runtime.clock import Clock, Random
+from fivespot._deprecated import renamed
+from fivespot.runtime.clock import Clock, Random, boottime_of
 from fivespot.runtime.errors import (
     AlreadyExistsError,
     ApiError,
@@ -98,6 +99,7 @@ class LeaseClient(Protocol):
     async def replace(self, resource: Resource, body: dict[str, Any]) -> Object: ...
 
 
+@renamed(chance="rng", problem="not_ready_reason")
 class Election:
     """Stands for election until cancelled, and runs work while this process leads.
 
@@ -136,7 +138,7 @@ class Election:
         self._client = client
         self._settings = settings
         self._timings = settings.timings
-        self._clock = clock
+        self._clock, self._boottime = clock, boottime_of(clock)
         self._rng = rng
         self._gate = gate
         self._grace = grace
@@ -225,7 +227,7 @@ class Election:
                         await self._claim()
                     self._refused = None
                     # Not on an earlier claim that turned out to have arrived: its time may be almost over.
-                    if self._candidate.leads(self._clock.boottime()):
+                    if self._candidate.leads(self._boottime()):
                         return
             except (ConflictError, NotFoundError) as error:
                 # Another process was faster, or the namespace is missing; the next read shows which.
@@ -264,7 +266,7 @@ class Election:
             duration=self._timings.lease_duration,
             now=now,
         )
-        self._candidate.sent(rfc3339_micro(now), self._clock.boottime())
+        self._candidate.sent(rfc3339_micro(now), self._boottime())
         if lease is None:
             obj = await self._client.create(LEASES, body, namespace=settings.namespace)
         else:
@@ -346,7 +348,7 @@ class Election:
         due = self._clock.monotonic() + self._timings.retry_period
         try:
             while True:
-                left = self._candidate.lead_until - self._clock.boottime()
+                left = self._candidate.lead_until - self._boottime()
                 if left <= _NO_TIME or not self._candidate.ours:
                     break
                 if deadline is not None:
@@ -356,10 +358,10 @@ class Election:
                 wait = min(max(0.0, due - self._clock.monotonic()), left)
                 await _wait_for(renew_now, wait)
                 renew_now.clear()
-                if self._clock.boottime() >= self._candidate.lead_until:
+                if self._boottime() >= self._candidate.lead_until:
                     break
                 due = self._clock.monotonic() + self._timings.retry_period
-                sent_at = self._clock.boottime()
+                sent_at = self._boottime()
                 renewed = await self._try_renewal()
                 if self._candidate.ours:
                     # Of an attempt that failed, an earlier one may turn out to have arrived; it was sent before a gap.

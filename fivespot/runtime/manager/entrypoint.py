@@ -15,6 +15,7 @@ from typing import Any, Literal, TypeAlias, TypeVar
 
 import structlog
 
+from fivespot._deprecated import renamed
 from fivespot.runtime.cache import Cache, ReflectorSettings
 from fivespot.runtime.cache.cache import namespace_names
 from fivespot.runtime.cancellation import run_unless
@@ -52,6 +53,7 @@ _EXIT_CONFIG = 2
 _log = structlog.get_logger(__name__)
 
 
+@renamed(chance="rng")
 def assemble(
     connection: Connection,
     *,

@@ -7,6 +7,7 @@ from typing import TypeAlias
 
 import msgspec
 
+from fivespot._deprecated import renamed
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.telemetry.logs import error_text
 
@@ -97,6 +98,7 @@ def _result_of(check: Check) -> str:
         return f"the check failed: {type(error).__name__}: {error_text(error)}"
 
 
+@renamed(problem="not_ready_reason")
 class Connectivity:
     """Whether the API server answered the last request; fed with the outcome of every request.
 

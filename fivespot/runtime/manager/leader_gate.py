@@ -18,7 +18,7 @@ from typing import Final
 import structlog
 
 from fivespot.runtime.client.transport import ByteStream, Request, Response, Transport
-from fivespot.runtime.clock import Clock
+from fivespot.runtime.clock import Clock, boottime_of
 from fivespot.runtime.errors import NotLeaderError
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry.logs import LogLimiter
@@ -43,12 +43,12 @@ class Term:
     def __init__(
         self, clock: Clock, *, held_until: float, gap: float = 1.0, on_gap: Callable[[], None] = lambda: None
     ) -> None:
-        self._clock = clock
+        self._boottime = boottime_of(clock)
         self._held_until = held_until
         self._gap = gap
         self.heartbeat = gap / 4
         self._on_gap = on_gap
-        self._last_beat = clock.boottime()
+        self._last_beat = self._boottime()
         self._gap_seen_at: float | None = None
         self._ended = False
         self._end_callbacks: list[Callable[[], None]] = []
@@ -62,7 +62,7 @@ class Term:
 
         :raises NotLeaderError: the Lease is not provably held, or the loop was paused and the Lease not renewed since.
         """
-        now = self._clock.boottime()
+        now = self._boottime()
         if self._ended:
             raise NotLeaderError("the term of this leader has ended")
         if now >= self._held_until:
@@ -75,7 +75,7 @@ class Term:
 
     def beat(self) -> bool:
         """Note that the loop runs; return whether the Lease is still held."""
-        now = self._clock.boottime()
+        now = self._boottime()
         self._look_for_gap(now)
         self._last_beat = now
         return not self._ended and now < self._held_until

@@ -8,6 +8,8 @@ from typing import Any, Literal
 
 import msgspec
 
+from fivespot._deprecated import was_dataclass
+
 from .timestamps import rfc3339
 
 __all__ = ["Condition", "ConditionStatus", "find_condition", "set_conditions"]
@@ -15,6 +17,7 @@ __all__ = ["Condition", "ConditionStatus", "find_condition", "set_conditions"]
 ConditionStatus = Literal["True", "False", "Unknown"]
 
 
+@was_dataclass
 class Condition(msgspec.Struct, frozen=True):
     """A statement of a controller about one aspect of an object (API conventions, "Typical status properties").
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 import msgspec
 
+from fivespot._deprecated import renamed
 from fivespot.runtime.errors import KindNotServedError
 
 from .resource import Resource
@@ -14,6 +15,7 @@ from .resource import Resource
 __all__ = ["KindAbsent", "KindState", "KindUnknown"]
 
 
+@renamed(problem="unusable_reason")
 @dataclass(frozen=True, slots=True)
 class KindState:
     """A kind as its CustomResourceDefinition defines it.

@@ -7,6 +7,8 @@ from typing import Any
 
 import msgspec
 
+from fivespot._deprecated import was_dataclass
+
 from .object import Head
 
 __all__ = ["Patch", "finalizer_patch", "json_patch", "merge_diff", "merge_patch"]
@@ -15,6 +17,7 @@ JSON_PATCH = "application/json-patch+json"
 MERGE_PATCH = "application/merge-patch+json"
 
 
+@was_dataclass
 class Patch(msgspec.Struct, frozen=True):
     """A patch body with its content type (RFC 6902 or RFC 7386)."""
 

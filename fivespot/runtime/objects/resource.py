@@ -9,6 +9,8 @@ from urllib.parse import quote
 
 import msgspec
 
+from fivespot._deprecated import was_dataclass
+
 __all__ = ["CRDS", "GroupKind", "Key", "Resource", "group_of", "version_of"]
 
 _PLAIN = re.compile("[a-z0-9.-]+").fullmatch
@@ -34,6 +36,7 @@ class GroupKind(NamedTuple):
         return f"{self.kind}.{self.group}" if self.group else self.kind
 
 
+@was_dataclass
 class Resource(msgspec.Struct, frozen=True):
     """A served resource: the path under which objects of one kind are found at one version.
 

@@ -1,5 +1,7 @@
 """Controllers: sources, work queue, and runs of a reconciler."""
 
+from fivespot._deprecated import keep_old_names
+
 from .controller import Controller
 from .finalizers import ensure_finalizer, remove_finalizer
 from .reconciler import DONE, Reconciler, Result, reconcile_id
@@ -39,3 +41,6 @@ __all__ = [
     "reconcile_id",
     "remove_finalizer",
 ]
+
+
+keep_old_names(__name__)

@@ -10,6 +10,7 @@ from typing import Final
 
 import structlog
 
+from fivespot._deprecated import renamed
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.client.client import status_writes
 from fivespot.runtime.clock import Clock, Random
@@ -39,6 +40,7 @@ INITIAL_PRIORITY: Final = -100
 object does not wait behind thousands of old ones. A priority from the controller's own function takes its place."""
 
 
+@renamed(chance="rng", not_ready="not_ready_reason", stale="stale_reason")
 class Controller:
     """Runs a reconciler for every key from its sources: one run per key at a time, up to ``workers`` runs at once.
 
@@ -71,6 +73,11 @@ class Controller:
     :param tracer: opens a span for every run.
     """
 
+    name: str
+    workers: int
+    order: int
+    queue: WorkQueue[Key]
+
     def __init__(
         self,
         name: str,
@@ -93,7 +100,7 @@ class Controller:
         self.name = name
         self.workers = workers
         self.order = order
-        self.queue: WorkQueue[Key] = WorkQueue(name, clock=clock, rng=rng, backoff=backoff, metrics=queue_metrics)
+        self.queue = WorkQueue(name, clock=clock, rng=rng, backoff=backoff, metrics=queue_metrics)
         self._runner = ReconcileRunner(
             name,
             reconciler,

@@ -8,6 +8,7 @@ from typing import Protocol
 
 import msgspec
 
+from fivespot._deprecated import was_dataclass
 from fivespot.runtime.clock import Random
 from fivespot.runtime.objects import Key
 
@@ -18,6 +19,7 @@ reconcile_id: ContextVar[str] = ContextVar("reconcile_id", default="")
 inherit it."""
 
 
+@was_dataclass
 class Result(msgspec.Struct, frozen=True):
     """The outcome of one successful run.
 

@@ -12,6 +12,7 @@ from typing import Protocol
 
 import structlog
 
+from fivespot._deprecated import renamed
 from fivespot.runtime.cache import InformerStatus
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, KindAbsent, KindState, KindUnknown, Object, Resource
@@ -143,6 +144,7 @@ class _Feed:
         self._on_delivered()
 
 
+@renamed(poke="on_state_change", problem="not_ready_reason", told="delivered")
 class InformerSource:
     """A source over an informer that its caller owns and releases.
 
@@ -150,6 +152,8 @@ class InformerSource:
     :param on_state_change: called when :attr:`delivered` or :attr:`not_ready_reason` may have changed.
     :param on_close: called by :meth:`close`.
     """
+
+    gate: bool
 
     def __init__(
         self,
@@ -193,6 +197,7 @@ class InformerSource:
         self._on_close(self)
 
 
+@renamed(poke="on_state_change", problem="not_ready_reason", told="delivered")
 class KindSource:
     """A source of a kind whose CustomResourceDefinition may come and go.
 
@@ -207,6 +212,8 @@ class KindSource:
     :param on_change: called after the informer is opened, has delivered every object, or is released.
     :param version: the served version to read, or "" for the stored one; asked again whenever the definition changes.
     """
+
+    gate: bool
 
     def __init__(
         self,

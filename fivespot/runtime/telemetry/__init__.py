@@ -3,6 +3,8 @@
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+from fivespot._deprecated import keep_old_names
+
 from .logs import LogFormat, LogLimiter, configure_logging
 from .tracing import NULL_TRACER, Span, Tracer, tracer_from
 
@@ -61,3 +63,6 @@ if not TYPE_CHECKING:  # or type checkers would take every misspelt name for Any
         if name not in _HOME:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         return getattr(import_module(f".{_HOME[name]}", __name__), name)
+
+
+keep_old_names(__name__)

@@ -8,6 +8,7 @@ from typing import Any, Final, Protocol
 
 import structlog
 
+from fivespot._deprecated import renamed
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import (
@@ -54,6 +55,7 @@ class EventWriter(Protocol):
     async def patch(self, resource: Resource, key: Key, patch: Patch) -> Object: ...
 
 
+@renamed(chance="rng")
 class EventRecorder:
     """Accepts events immediately and writes them in the background.
 

@@ -9,6 +9,7 @@ from collections import deque
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Generic, Protocol, TypeVar
 
+from fivespot._deprecated import renamed
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import QueueShutDownError
@@ -75,6 +76,7 @@ def by_namespace(key: Any) -> Hashable:
     return namespace
 
 
+@renamed(chance="rng")
 class WorkQueue(Generic[K]):
     """Keys, not events: a key is in it once however often it is added, and is worked on by one worker at a time.
 
@@ -95,6 +97,8 @@ class WorkQueue(Generic[K]):
     :param rng: for the jitter of the back-off.
     :param turn: groups keys that share one place in the rotation.
     """
+
+    name: str
 
     def __init__(
         self,

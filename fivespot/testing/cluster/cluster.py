@@ -11,6 +11,7 @@ from datetime import UTC, datetime
 from types import TracebackType
 from typing import Any, Final, Self
 
+from fivespot._deprecated import renamed
 from fivespot.apiserver import ApiRequest, ApiResponse, ApiServer
 from fivespot.runtime import (
     CRDS,
@@ -84,6 +85,7 @@ class RunningManager:
             await task
 
 
+@renamed(chance="rng")
 class EmbeddedCluster:
     """An API server in memory with a client for it; an async context manager.
 

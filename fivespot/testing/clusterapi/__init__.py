@@ -20,6 +20,8 @@ A Cluster needs a few objects in the right order: :func:`cluster_bodies` builds 
 the Cluster is ready. All waiting is on the manager's clock, which may be virtual.
 """
 
+from fivespot._deprecated import keep_old_names
+
 from .kinds import (
     SIMULATED,
     SIMULATED_EARLIER,
@@ -61,3 +63,6 @@ __all__ = [
     "install_definitions",
     "is_usable",
 ]
+
+
+keep_old_names(__name__)

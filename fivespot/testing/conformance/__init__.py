@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from fivespot._deprecated import keep_old_names
+
 from .history import MANAGER
 from .recorder import RecordingLostError
 from .report import ConformanceReport, RuleOutcome, RuleResult
@@ -69,3 +71,6 @@ if not TYPE_CHECKING:  # otherwise type checkers would accept every misspelt nam
 
             return with_provider
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+
+keep_old_names(__name__)

@@ -8,6 +8,7 @@ from typing import Any, TypeAlias
 
 import structlog
 
+from fivespot._deprecated import renamed
 from fivespot.runtime import (
     CRDS,
     AlreadyExistsError,
@@ -46,6 +47,7 @@ _SHOWN = 200
 _log = structlog.get_logger(__name__)
 
 
+@renamed(chance="rng")
 async def check_provider(
     subject: Subject,
     client: Client,

@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from types import MappingProxyType
 from typing import Any, Final, TypeAlias
 
+from fivespot._deprecated import renamed
 from fivespot.api.names import PROVIDER_API_VERSION, PROVIDER_GROUP
 from fivespot.api.yaml_documents import load_documents
 from fivespot.runtime import ConfigError
@@ -50,6 +51,7 @@ _NO_SESSIONS = {"timezone": "UTC", "sessions": []}
 _OFF = {"enabled": False}
 
 
+@renamed(soon="boundary")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Subject:
     """A provider under test: its kind, and specs that put it into each state.

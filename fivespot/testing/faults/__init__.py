@@ -12,6 +12,8 @@ A script is a middleware of :class:`fivespot.apiserver.ApiServer`, so it works i
 seed the same requests get the same faults.
 """
 
+from fivespot._deprecated import keep_old_names
+
 from .answers import Fail, Gone, Refuse, Reset, StaleList, Throttle
 from .events import Duplicate, EndMarker, LoseEvents, NoBookmarks, Stale
 from .script import Fault, Faults, InjectedFault, RequestInfo, Rule
@@ -39,3 +41,6 @@ __all__ = [
     "StaleList",
     "Throttle",
 ]
+
+
+keep_old_names(__name__)
