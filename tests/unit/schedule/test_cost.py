@@ -193,7 +193,7 @@ def test_a_search_in_slices_finds_the_same_change(
     schedule = read_schedule({"timezone": zone, "windows": windows, "leadTime": lead})
     whole = Timeline(schedule).evaluate(START)
     for module in ("work", "search"):
-        monkeypatch.setattr(f"fivespot.schedule.{module}.SLICE", 100)
+        monkeypatch.setattr(f"fivespot.schedule.{module}.SLICE", 25)
     timeline, found, slices = Timeline(schedule, resumable=True), None, 0
     while found is None and (slices := slices + 1) < 1_000:
         with suppress(SliceOver), work_slice():
