@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
+from datetime import date, timedelta
 from typing import NamedTuple
 
 FAR = 10**15
@@ -20,6 +21,23 @@ FAR = 10**15
 
 CYCLE = 146_097 * 86_400
 """Seconds in 400 years, after which dates and weekdays, and with them the rules for summer time, repeat."""
+
+_EPOCH = date(1970, 1, 1)
+
+
+def day_of(day: date) -> int:
+    """Days from 1 January 1970."""
+    return (day - _EPOCH).days
+
+
+def date_of(day: int) -> date:
+    """The date so many days from 1 January 1970. Raises OverflowError outside of the years 1 to 9999."""
+    return _EPOCH + timedelta(days=day)
+
+
+def weekday_of(day: int) -> int:
+    """The weekday, Monday 0, of the date so many days from 1 January 1970, which was a Thursday."""
+    return (day + 3) % 7
 
 
 class Era(NamedTuple):

@@ -9,9 +9,10 @@ from enum import StrEnum
 from functools import lru_cache
 from typing import Protocol
 
+from .civil import date_of
 from .grammar import DAY
 from .intervals import LAST, instant_at, seconds_after, seconds_of
-from .pattern import Pattern, date_of
+from .pattern import Pattern
 from .rules import WeeklySchedule
 from .search import Occurrence, Search, Segment
 

@@ -4,33 +4,17 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import date, timedelta
 
+from .civil import day_of, weekday_of
 from .grammar import DAY, HOUR
 from .intervals import Interval, merge
 from .recurrence import Recurrence
 from .rules import DailyWindow, SpanWindow, WeeklySchedule, window_length
 from .search import WEEK, Occurrence
 
-_EPOCH = date(1970, 1, 1)
 _BLOCK = 64
 """Dates for which recurrence rules are expanded at once."""
 _KEPT = 16
-
-
-def day_of(day: date) -> int:
-    """Days from 1 January 1970."""
-    return (day - _EPOCH).days
-
-
-def date_of(day: int) -> date:
-    """The date so many days from 1 January 1970. Raises OverflowError outside of the years 1 to 9999."""
-    return _EPOCH + timedelta(days=day)
-
-
-def weekday_of(day: int) -> int:
-    """The weekday, Monday 0, of the date so many days from 1 January 1970, which was a Thursday."""
-    return (day + 3) % 7
 
 
 def leaves_nothing_out(windows: Iterable[Interval], hours: Sequence[Sequence[Interval]]) -> bool:

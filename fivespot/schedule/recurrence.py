@@ -1,47 +1,29 @@
-"""Recurring dates: the parts of an iCalendar RRULE (RFC 5545, 3.3.10) that make sense for days.
-
-A rule is never expanded. Its dates are computed period by period (day, week, month or year), from the period that is
-asked about, so that the cost does not depend on when the rule began or how long it goes on.
-"""
+"""The recurrence of a window: the parts of an iCalendar RRULE that make sense for days, checked with clear errors."""
 
 from __future__ import annotations
 
 import re
-from calendar import monthrange
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from datetime import date, timedelta
-from enum import StrEnum
-from functools import lru_cache
+from datetime import date
 from typing import Final, TypeVar
 
+from .civil import day_of
+from .date_rule import WEEKDAY_CODES, DateRule, Frequency
 from .errors import GrammarError
 
-__all__ = ["MAX_INTERVALS", "Frequency", "Recurrence"]
+__all__ = ["MAX_INTERVALS", "Recurrence"]
 
 T = TypeVar("T")
 
-_EPOCH: Final = date(1970, 1, 1)
-_FIRST: Final = (date.min - _EPOCH).days
-_LAST: Final = (date.max - _EPOCH).days
 _HORIZON_YEARS: Final = 400
 """The calendar repeats itself after so many years: a rule without a date in them has none."""
 _KEPT: Final = 64
-_CODES: Final = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
 _DAY: Final = re.compile(r"([+-]?[1-5])?(MO|TU|WE|TH|FR|SA|SU)", re.ASCII)
 _NUMBER: Final = re.compile(r"[+-]?[0-9]{1,3}", re.ASCII)
 _UNTIL: Final = re.compile(r"([0-9]{4})([0-9]{2})([0-9]{2})", re.ASCII)
 _MOST_PARTS: Final = 32
 _TIME_PARTS: Final = frozenset({"BYHOUR", "BYMINUTE", "BYSECOND"})
-
-
-class Frequency(StrEnum):
-    """The period that a rule counts in."""
-
-    DAILY = "DAILY"
-    WEEKLY = "WEEKLY"
-    MONTHLY = "MONTHLY"
-    YEARLY = "YEARLY"
 
 
 MAX_INTERVALS: Final[Mapping[Frequency, int]] = {
@@ -61,24 +43,13 @@ _PARTS: Final[Mapping[Frequency, frozenset[str]]] = {
 
 
 @dataclass(frozen=True)
-class Recurrence:
-    """Dates that recur.
+class Recurrence(DateRule):
+    """Dates that recur. No date before ``first`` does.
 
-    Days of the week are pairs of an ordinal within the month (0: each) and a number, Monday 0.
-
-    :param first: the date from which intervals count; no date before it recurs. None if nothing depends on it.
     :param until: the last date that may recur.
     """
 
-    frequency: Frequency
-    interval: int = 1
-    first: date | None = None
     until: date | None = None
-    days: tuple[tuple[int, int], ...] = ()
-    month_days: tuple[int, ...] = ()
-    months: tuple[int, ...] = ()
-    positions: tuple[int, ...] = ()
-    week_start: int = 0
     _known: dict[int, list[int]] = field(default_factory=dict, repr=False, compare=False, hash=False)
 
     @classmethod
@@ -100,14 +71,16 @@ class Recurrence:
             frequency,
             interval,
             first,
-            until,
             tuple(sorted(_listed(parts, "BYDAY", _weekday))),
             tuple(sorted(_listed(parts, "BYMONTHDAY", lambda text: _signed(text, "BYMONTHDAY", 31)))),
             tuple(sorted(_listed(parts, "BYMONTH", lambda text: _one(text, "BYMONTH", 1, 12)))),
             tuple(sorted(_listed(parts, "BYSETPOS", lambda text: _signed(text, "BYSETPOS", 366)))),
             _weekday(parts.get("WKST", "MO"))[1],
-        )._completed()
-        if found.next(0 if first is None else _day_of(first)) is None:
+            until=until,
+        )
+        found._check_first()
+        found = found.completed()
+        if found.next(0 if first is None else day_of(first)) is None:
             raise GrammarError(f'"{rule}" names no date: nothing would ever open', field="rule")
         return found
 
@@ -120,34 +93,20 @@ class Recurrence:
 
         :param within: the number of days to look ahead.
         """
-        day = max(day, _day_of(self.first or date.min))
+        day = max(day, day_of(self.first or date.min))
         return next(self.between(day, day + within), None)
 
     def between(self, day: int, last: int) -> Iterator[int]:
         """Yield the recurring dates from ``day`` to ``last`` in order, all in days from 1 January 1970."""
-        first = _day_of(self.first) if self.first is not None else None
-        day = max(day, _FIRST if first is None else first)
-        limit = min(_day_of(self.until) if self.until is not None else _LAST, last, _LAST)
-        if day > limit:
-            return
-        base = self._period_of(first) if first is not None else 0
-        period = self._period_of(day)
-        period += (base - period) % self.interval
-        final = self._period_of(limit)
-        while period <= final:
-            for found in self._dates(period):
-                if day <= found <= limit:
-                    yield found
-            period += self.interval
+        day = max(day, day_of(self.first or date.min))
+        last = min(last, day_of(self.until or date.max))
+        for period in self.periods(day, last) if day <= last else ():
+            yield from (found for found in self._dates(period) if day <= found <= last)
 
     @property
     def is_weekly(self) -> bool:
         """Whether the rule is the same in every week, without beginning or end."""
-        return self.interval == 1 and self.first is None and self.until is None and not self._by_month
-
-    @property
-    def _by_month(self) -> bool:
-        return self.frequency in (Frequency.MONTHLY, Frequency.YEARLY)
+        return self.interval == 1 and self.first is None and self.until is None and not self.by_month
 
     @property
     def weekdays(self) -> frozenset[int]:
@@ -156,8 +115,8 @@ class Recurrence:
             return frozenset(range(7))
         return frozenset(weekday for _, weekday in self.days)
 
-    def _completed(self) -> Recurrence:
-        """Return the rule with what it leaves out taken from its first date, as RFC 5545 has it."""
+    def _check_first(self) -> None:
+        """Refuse a rule that is ambiguous, or leaves out what no first date tells."""
         first, days, month_days, months = self.first, self.days, self.month_days, self.months
         if self.frequency is Frequency.WEEKLY and any(ordinal for ordinal, _ in days):
             raise GrammarError("a number before a day needs FREQ=MONTHLY or YEARLY", field="rule")
@@ -170,34 +129,6 @@ class Recurrence:
         if first is None and (self.interval > 1 or wants_day or wants_month):
             what = f"INTERVAL={self.interval}" if self.interval > 1 else "the day" if wants_day else "the month"
             raise GrammarError(f"is required: it says from when {what} counts", field="startDate")
-        if first is not None and wants_day and self.frequency is Frequency.WEEKLY:
-            days = ((0, first.weekday()),)
-        elif first is not None and wants_day:
-            month_days = (first.day,)
-        if first is not None and wants_month:
-            months = (first.month,)
-        return Recurrence(
-            self.frequency,
-            self.interval,
-            first,
-            self.until,
-            days,
-            month_days,
-            months,
-            self.positions,
-            self.week_start,
-        )
-
-    # -- periods -----------------------------------------------------------------------------------------------------
-
-    def _period_of(self, day: int) -> int:
-        if self.frequency is Frequency.DAILY:
-            return day
-        if self.frequency is Frequency.WEEKLY:
-            # 1 January 1970 was a Thursday.
-            return (day + 3 - self.week_start) // 7
-        at = _EPOCH + timedelta(days=day)
-        return at.year * 12 + at.month - 1 if self.frequency is Frequency.MONTHLY else at.year
 
     def _dates(self, period: int) -> list[int]:
         """The recurring dates of a period, sorted, without regard to the first and the last."""
@@ -207,54 +138,11 @@ class Recurrence:
         if found is None:
             if len(self._known) >= _KEPT:
                 self._known.clear()
-            found = self._known[period] = self._compute(period)
+            found = self.matching(self.spans(period))
+            if self.positions:
+                found = [found[index] for index in self.chosen(len(found))]
+            self._known[period] = found
         return found
-
-    def _compute(self, period: int) -> list[int]:
-        if self.frequency is Frequency.WEEKLY:
-            monday = period * 7 - 3
-            starts = self.week_start
-            return sorted(monday + starts + (weekday - starts) % 7 for _, weekday in self.days)
-        if self.frequency is Frequency.MONTHLY:
-            year, month = divmod(period, 12)
-            found = self._in_month(year, month + 1)
-        else:
-            found = [day for month in self.months for day in self._in_month(period, month)]
-        if not self.positions:
-            return found
-        chosen = {position - 1 if position > 0 else len(found) + position for position in self.positions}
-        return [day for index, day in enumerate(found) if index in chosen]
-
-    def _in_month(self, year: int, month: int) -> list[int]:
-        if (self.months and month not in self.months) or not date.min.year <= year <= date.max.year:
-            return []
-        weekday_of_first, length = monthrange(year, month)
-        before = _day_of(date(year, month, 1)) - 1
-        return [before + number for number in _numbers(self.days, self.month_days, weekday_of_first, length)]
-
-
-@lru_cache(maxsize=256)
-def _numbers(
-    days: tuple[tuple[int, int], ...], month_days: tuple[int, ...], weekday_of_first: int, length: int
-) -> tuple[int, ...]:
-    """Return the days that BYDAY and BYMONTHDAY select in a month, of which there are only 28 shapes."""
-    numbers = set(range(1, length + 1))
-    if month_days:
-        numbers &= {number if number > 0 else length + 1 + number for number in month_days}
-    if days:
-        chosen: set[int] = set()
-        for ordinal, weekday in days:
-            each = list(range(1 + (weekday - weekday_of_first) % 7, length + 1, 7))
-            if ordinal == 0:
-                chosen.update(each)
-            elif abs(ordinal) <= len(each):
-                chosen.add(each[ordinal - 1 if ordinal > 0 else ordinal])
-        numbers &= chosen
-    return tuple(sorted(numbers))
-
-
-def _day_of(day: date) -> int:
-    return (day - _EPOCH).days
 
 
 def _split(rule: str) -> dict[str, str]:
@@ -307,7 +195,7 @@ def _weekday(text: str) -> tuple[int, int]:
             "as 1SA or -1FR",
             field="rule",
         )
-    return int(found[1] or 0), _CODES.index(found[2])
+    return int(found[1] or 0), WEEKDAY_CODES.index(found[2])
 
 
 def _until(text: str) -> date:

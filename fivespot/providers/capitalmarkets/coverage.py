@@ -11,6 +11,7 @@ from fivespot.api.names import ProviderReason
 from fivespot.providers.sdk import CalendarEnd, Context, NoVerdict, Verdict
 from fivespot.runtime import Condition
 from fivespot.schedule import Cause, Evaluation, GrammarError, parse_date
+from fivespot.schedule.civil import day_of
 from fivespot.schedule.fields import within
 from fivespot.schedule.grammar import DAY, DAYS
 from fivespot.schedule.market import MarketCalendar, MarketTimeline
@@ -19,7 +20,6 @@ from fivespot.schedule.market.catalog import Catalog
 from fivespot.schedule.market.exchange import Exchange
 from fivespot.schedule.market.overlay import OverlayPattern
 from fivespot.schedule.market.provisional import provisional_holidays, with_provisional
-from fivespot.schedule.pattern import day_of
 
 from .remarks import remark_on
 from .spec import CALENDAR_PROVISIONAL

@@ -30,14 +30,13 @@ from fivespot.schedule import (
     read_schedule,
 )
 from fivespot.schedule.advice import gap_advice, unused_date, week_of, zone_advice
-from fivespot.schedule.civil import FAR
+from fivespot.schedule.civil import FAR, day_of
 from fivespot.schedule.evaluate import widening
 from fivespot.schedule.fields import within
 from fivespot.schedule.freeze.events import FeedError, Freeze
 from fivespot.schedule.freeze.sweep import KnownFreezes, Margins, closed_source, sweep, window_source
 from fivespot.schedule.grammar import DAY
 from fivespot.schedule.intervals import instant_at, seconds_of
-from fivespot.schedule.pattern import day_of
 from fivespot.schedule.work import Steps, Work
 
 from .feeds import CONFIG_MAPS, feed_texts, select_events, unreadable

@@ -9,10 +9,10 @@ from typing import Final, NamedTuple
 
 from icalendar import vDate, vDatetime, vDuration
 
-from fivespot.schedule.civil import FAR, Zone
+from fivespot.schedule.civil import FAR, Zone, date_of, day_of
+from fivespot.schedule.date_rule import WEEKDAY_CODES, DateRule, Frequency
 from fivespot.schedule.grammar import DAY, HOUR, MINUTE
 from fivespot.schedule.intervals import seconds_of
-from fivespot.schedule.pattern import date_of, day_of
 from fivespot.schedule.work import Steps, Work
 from fivespot.schedule.zones import load_zone
 
@@ -26,7 +26,6 @@ MAX_WORK: Final = 2_000_000
 """Units of work after which no further rule of a feed is counted out."""
 
 _TIME: Final = re.compile(r"[0-9]{8}(T[0-9]{6}Z?)?")
-_WEEKDAYS: Final = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
 _FREQUENCIES: Final = ("HOURLY", "DAILY", "WEEKLY", "MONTHLY", "YEARLY")
 _RANGES: Final = {
     "BYSECOND": (0, 59),
@@ -169,28 +168,21 @@ def _rule(source: Property, parts: Mapping[str, str], start: Time) -> Recurrence
     if frequency == "HOURLY" and (start.is_date or by["BYSETPOS"]):
         raise source.error("FREQ=HOURLY needs a DTSTART with a time, and cannot have BYSETPOS")
 
-    # Whatever the rule leaves open is taken from DTSTART.
-    first = date_of(start.reading // DAY)
-    if not (days or by["BYMONTHDAY"] or by["BYYEARDAY"]):
-        if frequency == "WEEKLY" or by["BYWEEKNO"]:
-            days = ((0, first.weekday()),)
-        elif frequency in {"MONTHLY", "YEARLY"}:
-            by["BYMONTHDAY"] = (first.day,)
-            if frequency == "YEARLY" and not by["BYMONTH"]:
-                by["BYMONTH"] = (first.month,)
-    return RecurrenceRule(
-        frequency=frequency,
-        interval=_positive(source, parts, "INTERVAL"),
-        start=start.reading,
-        times=(0,) if start.is_date else _times(source, by, start.reading, hourly=frequency == "HOURLY"),
-        week_start=_WEEKDAYS.index(parts.get("WKST", "MO")),
+    hourly, interval = frequency == "HOURLY", _positive(source, parts, "INTERVAL")
+    times = (0,) if start.is_date else _times(source, by, start.reading, hourly=hourly)
+    dates = DateRule(
+        Frequency.DAILY if hourly else Frequency(frequency),
+        interval=1 if hourly else interval,
+        first=date_of(start.reading // DAY),
         days=days,
         month_days=by["BYMONTHDAY"],
-        year_days=by["BYYEARDAY"],
-        weeks=by["BYWEEKNO"],
         months=by["BYMONTH"],
         positions=by["BYSETPOS"],
+        week_start=WEEKDAY_CODES.index(parts.get("WKST", "MO")),
+        year_days=by["BYYEARDAY"],
+        weeks=by["BYWEEKNO"],
     )
+    return RecurrenceRule(dates.completed(), start.reading, times, interval if hourly else 1)
 
 
 def _times(source: Property, by: Mapping[str, tuple[int, ...]], start: int, *, hourly: bool) -> tuple[int, ...]:
@@ -221,4 +213,4 @@ def _weekday(value: str) -> tuple[int, int]:
     ordinal = int(value[:-2] or 0)
     if abs(ordinal) > 53:
         raise ValueError(value)
-    return ordinal, _WEEKDAYS.index(value[-2:])
+    return ordinal, WEEKDAY_CODES.index(value[-2:])

@@ -14,12 +14,11 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Any, Final
 
-from fivespot.schedule.civil import Zone
+from fivespot.schedule.civil import Zone, date_of, day_of
 from fivespot.schedule.errors import GrammarError
 from fivespot.schedule.fields import Fields, text, text_of, within
 from fivespot.schedule.grammar import DAY, DAYS, format_time, parse_date, parse_days, parse_time
 from fivespot.schedule.intervals import Interval, clip, seconds_of, subtract
-from fivespot.schedule.pattern import date_of, day_of
 from fivespot.schedule.zones import load_zone
 
 Hours = tuple[Interval, ...]

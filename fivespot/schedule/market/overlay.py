@@ -6,9 +6,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import date
 
+from fivespot.schedule.civil import date_of, day_of, weekday_of
 from fivespot.schedule.grammar import DAY
 from fivespot.schedule.intervals import Interval, clip, merge, subtract
-from fivespot.schedule.pattern import date_of, day_of, leaves_nothing_out, weekday_of
+from fivespot.schedule.pattern import leaves_nothing_out
 
 from .exchange import Exchange, Hours
 from .rules import Breaks, EarlyClose, LateOpen, MarketCalendar

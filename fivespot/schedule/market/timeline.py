@@ -6,6 +6,7 @@ from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date, datetime
 
+from fivespot.schedule.civil import day_of, weekday_of
 from fivespot.schedule.evaluate import (
     Evaluation,
     SkippedWindow,
@@ -16,7 +17,7 @@ from fivespot.schedule.evaluate import (
 )
 from fivespot.schedule.grammar import DAY, HOUR
 from fivespot.schedule.intervals import Interval, merge, subtract
-from fivespot.schedule.pattern import day_of, leaves_nothing_out, weekday_of
+from fivespot.schedule.pattern import leaves_nothing_out
 from fivespot.schedule.rules import HourRule, SpanWindow
 from fivespot.schedule.search import Occurrence, Search
 
