@@ -113,7 +113,8 @@ def _page(table: dict[str, Any], expected: dict[str, Any]) -> str:
         lines.append(f"| {' | '.join(map(str, cells))} | {entry.get('note', '')} |")
     lines += [
         "\n## Provisional holidays\n",
-        f"From {sources.release('holidays')}, for [`afterHorizon: Sessions`](exchanges.md#continuing-after-the-horizon).",
+        f"From {sources.release('holidays')},",
+        "for [`afterHorizon: Sessions`](exchanges.md#continuing-after-the-horizon).",
         "They were not checked against the exchanges' announcements.",
         "Dates that the source marks as estimated stay open.\n",
         "| Code | Until | Holidays on trading days | Estimated, and left open |",

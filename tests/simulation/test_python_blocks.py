@@ -1,0 +1,104 @@
+"""The Python blocks of all pages run as they are written, on the embedded API server or in virtual time.
+
+Each block names its file in its first line. The files of all pages share one folder, so they may import each other.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from urllib.error import HTTPError
+from urllib.request import Request, urlopen
+
+import pytest
+import yaml
+
+from support import eventually
+from support.doc_commands import PAGES
+from support.doc_pages import python_files
+from support.programs import STOP_SECONDS, Program
+
+BLOCKS = [(name, text) for page in PAGES for name, text in python_files(page).items()]
+FILES = dict(BLOCKS)
+TESTS = sorted(name for name in FILES if name.startswith("test_"))
+CONTROLLERS = {"main.py", "notes.py", "roster.py"}
+"""Programs that run until they are stopped. The last two are driven by ``tests/server/test_examples.py``."""
+SETTINGS = """\
+[pytest]
+# Only the plugins that a reader has.
+addopts = --disable-plugin-autoload -p asyncio -p fivespot
+asyncio_mode = auto
+asyncio_default_fixture_loop_scope = function
+filterwarnings = error
+"""
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory) -> Iterator[Path]:
+    """A folder with all files, and the kubeconfig of a running server."""
+    assert len(FILES) == len(BLOCKS), "two pages have a file of the same name"
+    folder = tmp_path_factory.mktemp("pages")
+    for name, text in {**FILES, "pytest.ini": SETTINGS}.items():
+        (folder / name).write_text(text)
+    command = [sys.executable, "-m", "fivespot.cli", "apiserver", "--kubeconfig", str(folder / "kubeconfig")]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
+        try:
+            assert server.stdout.readline().startswith("export KUBECONFIG=")
+            yield folder
+        finally:
+            server.terminate()
+
+
+def python(folder: Path, *arguments: str) -> str:
+    environment = {**os.environ, "KUBECONFIG": str(folder / "kubeconfig")}
+    command = [sys.executable, *arguments]
+    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def request(folder: Path, path: str, body: dict | None = None) -> dict:
+    """GET a path, or POST a body to it. The result is empty while the path is not served."""
+    server = yaml.safe_load((folder / "kubeconfig").read_text())["clusters"][0]["cluster"]["server"]
+    data = None if body is None else json.dumps(body).encode()
+    try:
+        with urlopen(Request(server + path, data, {"Content-Type": "application/json"}), timeout=30) as response:
+            return json.load(response)
+    except HTTPError as error:
+        error.close()
+        if error.code not in {404, 409}:
+            raise
+        return {}
+
+
+@pytest.mark.parametrize("name", sorted(FILES.keys() - {*TESTS, *CONTROLLERS}))
+def test_a_script_runs_to_its_end(folder, name):
+    program = Program(folder / name, folder / f"{name}.log", kubeconfig=folder / "kubeconfig")
+    try:
+        eventually(lambda: not program.running, 2 * STOP_SECONDS, what=f"{name} ends")
+    finally:
+        program.stop()
+
+
+@pytest.mark.timeout(300)
+def test_the_tests_on_the_pages_pass(folder):
+    report = python(folder, "-m", "pytest", "-v", *TESTS)
+    assert {line.partition("::")[0] for line in report.splitlines() if " PASSED" in line} == set(TESTS)
+
+
+def test_the_program_of_a_provider_writes_verdicts(folder):
+    group = "spotschedules.5spot.finos.org"
+    toggles = f"/apis/{group}/v1alpha1/namespaces/default/toggles"
+    toggle = {"apiVersion": f"{group}/v1alpha1", "kind": "Toggle", "metadata": {"name": "on"}, "spec": {"up": True}}
+    definition = yaml.safe_load(python(folder, "-m", "fivespot.cli", "crds", "--provider", "toggles:TOGGLE"))
+    request(folder, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", definition)
+    eventually(lambda: request(folder, toggles, toggle), 30, what="the kind is served")
+    program = Program(folder / "main.py", folder / "main.log", kubeconfig=folder / "kubeconfig")
+    try:
+        eventually(lambda: request(folder, f"{toggles}/on").get("status", {}).get("active"), 60, what="a verdict")
+    finally:
+        program.stop()
