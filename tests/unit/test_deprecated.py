@@ -136,7 +136,9 @@ async def test_a_leader_writes_with_a_clock_that_has_no_boottime(fivespot_cluste
         monotonic, now = inner.monotonic, inner.now
 
     def setup(manager) -> None:
-        manager.add_runnable("write", partial(manager.context.client.create, CONFIG_MAPS, PAGE), may_end=True)
+        manager.add_runnable(
+            "write", partial(manager.context.client.create, CONFIG_MAPS, PAGE), may_end=True, leader_only=True
+        )
 
     settings = ManagerSettings(election=ElectionSettings("default", "lease", "one", "example.com/leader"))
     async with EmbeddedCluster(clock=Clock()) as cluster, cluster.manager(settings=settings, setup=setup):
