@@ -203,7 +203,7 @@ def definition(group: str, *versions: str) -> dict[str, Any]:
 
 
 async def test_a_kind_comes_goes_and_comes_back_with_other_versions(client: Client, api: Api, namespace: str) -> None:
-    """kubernetes#79610: without restart, and noticed at once."""
+    """Without restart, and noticed at once."""
     group = f"{unique_name('cache')}.example.com"
     gadget = GroupKind(group, "Gadget")
     told: list[str] = []

@@ -136,7 +136,7 @@ async def test_a_start_costs_one_run_per_object_and_a_change_of_what_it_owns_ano
 
 
 async def test_a_kind_that_is_installed_later_and_removed_again(client: Client, api: Api, namespace: str) -> None:
-    """kubernetes#79610, controller-runtime#2589: a controller could not recover from a definition installed late."""
+    """A controller has to recover when its definition is installed late."""
     group_name = f"{unique_name('late')}.example.com"
     kind = GroupKind(group_name, "Gadget")
     definition = {

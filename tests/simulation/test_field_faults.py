@@ -35,7 +35,7 @@ PART = Projection("part", bytes, frozenset())
 
 
 async def test_a_machine_deleted_during_downtime_is_not_waited_for(fivespot_cluster: EmbeddedCluster) -> None:
-    """kube-rs#1576, #1577: a waiter was never told that the object was gone before its first list."""
+    """A waiter has to learn that the object was gone before the first list."""
     async with EmbeddedSystem(fivespot_cluster) as system:
         await system.add_cluster("default")
         await add_switch(system, "web", enabled=True)
@@ -83,7 +83,7 @@ class Forms:
 async def test_watches_of_every_projection_resume_and_deliver_no_change_twice(
     fivespot_cluster: EmbeddedCluster, fault: Fault
 ) -> None:
-    """kubernetes_asyncio#136, #134, #320: watches of some kinds lost their version and delivered everything again."""
+    """A watch that loses its version would deliver everything again."""
     forms: list[Forms] = []
 
     def build(context: ManagerContext) -> Controller:
@@ -113,7 +113,7 @@ async def test_watches_of_every_projection_resume_and_deliver_no_change_twice(
 async def test_a_manager_of_one_namespace_works_until_the_namespace_is_deleted(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    """nolar/kopf#1088: the end of a namespace ended the watch on it before finalizers could be taken off."""
+    """The watch has to outlast a terminating namespace, or its finalizers could not be removed."""
     async with EmbeddedSystem(fivespot_cluster) as system:
         client = system.cluster.client
         await system.cluster.namespace("team")
@@ -161,7 +161,7 @@ class EventsAtStop:
 async def test_a_thousand_events_recorded_while_stopping_do_not_delay_the_stop(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    """nolar/kopf#1212: an event posted while the operator stopped waited for the loop that waited for it."""
+    """An event that is posted during the shutdown must not deadlock it."""
     controllers: list[EventsAtStop] = []
 
     def build(context: ManagerContext) -> Controller:

@@ -33,7 +33,7 @@ pytestmark = pytest.mark.server
 def test_an_event_that_a_dead_connection_swallowed_is_delivered_within_the_idle_limit(
     plane: ControlPlane, played: ProviderKind, tmp_path: Path
 ) -> None:
-    """Nothing is closed and nothing fails; only the silence tells (kopf#585, kubernetes-client/python#2462)."""
+    """Nothing is closed and nothing fails; only the silence tells."""
     namespace = make_namespace(plane.api, "half-open")
     played.create(namespace, active=False)
     scenario = Scenario(plane.api, namespace, played)

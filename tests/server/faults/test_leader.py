@@ -96,7 +96,7 @@ def test_a_leader_cut_off_stops_before_its_lease_can_be_taken_and_leads_again_wh
     scenario: Scenario,
     fault: str,
 ) -> None:
-    """Cut off from the lease alone, it sees all changes and could act on them, and must not (kubernetes#65090)."""
+    """Cut off from the lease alone, it sees all changes and could act on them, and must not."""
     first, second = pair
     pid = first.pid
     scenario.create()

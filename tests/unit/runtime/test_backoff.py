@@ -27,7 +27,7 @@ def test_a_wait_is_positive_and_never_above_the_cap(
 
 
 def test_waits_double_up_to_the_cap_like_client_go() -> None:
-    """The default cap is reached after 18 doublings, not "15 rounds" (operator-framework/operator-sdk#4209)."""
+    """The default cap is reached after 18 doublings, not "15 rounds"."""
     backoff = Backoff(jitter=0)
     waits = [backoff.delay(failures, random.Random(0)) for failures in range(1, 25)]
     assert waits[:4] == pytest.approx([0.005, 0.01, 0.02, 0.04])
@@ -36,7 +36,7 @@ def test_waits_double_up_to_the_cap_like_client_go() -> None:
 
 
 def test_jitter_spreads_waits_over_its_whole_range() -> None:
-    """kube-rs/kube#1897: a jitter option without effect went unnoticed for years."""
+    """Jitter without effect is easy to miss, so check its distribution."""
     rng = random.Random(7)
     waits = [Backoff(base=1, jitter=0.4).delay(3, rng) for _ in range(4000)]
     assert min(waits) == pytest.approx(4 * 0.6, rel=0.01)

@@ -1,4 +1,4 @@
-"""Combinations of sessions, holidays, early closes, late opens and special sessions, by hand."""
+"""Combinations of sessions, holidays, early closes, late opens and special sessions, as explicit cases."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Combinations of rules, exceptions, lead time and validity, by hand."""
+"""Combinations of rules, exceptions, lead time and validity, as explicit cases."""
 
 from __future__ import annotations
 

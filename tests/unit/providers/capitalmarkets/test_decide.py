@@ -171,13 +171,13 @@ REPORTS = [
         {**HONG_KONG, "holidays": ["2023-09-01"]},
         ("2023-08-31T12:00", "2023-09-04T12:00"),
         ["09-04T01:30/09-04T08:00"],
-        id="exchange_calendars#600-a-storm-day-is-laid-over-the-calendar",
+        id="a-storm-day-is-laid-over-the-calendar",
     ),
     pytest.param(
         {**NEW_YORK, "holidays": ["2025-01-09"]},
         ("2025-01-08T12:00", "2025-01-10T22:00"),
         ["01-08T14:30/01-08T21:00", "01-10T14:30/01-10T21:00"],
-        id="exchange_calendars#464-a-day-of-mourning",
+        id="a-day-of-mourning",
     ),
     pytest.param(
         {
@@ -195,19 +195,19 @@ REPORTS = [
             "11-05T00:00/11-05T02:30",
             "11-05T03:30/11-05T06:30",
         ],
-        id="exchange_calendars#432-a-close-that-moved-on-a-date",
+        id="a-close-that-moved-on-a-date",
     ),
     pytest.param(
         NEW_YORK,
         ("2026-11-26T22:00", "2026-11-28T00:00"),
         ["11-27T14:30/11-27T18:00"],
-        id="pandas_market_calendars#390-a-half-day-closes-early",
+        id="a-half-day-closes-early",
     ),
     pytest.param(
         NEW_YORK,
         ("2026-12-22T22:00", "2026-12-25T00:00"),
         ["12-23T14:30/12-23T21:00", "12-24T14:30/12-24T18:00"],
-        id="pandas_market_calendars#390-an-ordinary-day-and-a-half-day",
+        id="an-ordinary-day-and-a-half-day",
     ),
     pytest.param(
         {
@@ -223,7 +223,7 @@ REPORTS = [
             "12-29T23:00/12-30T05:00",
             "12-30T23:00/12-31T03:10",
         ],
-        id="pandas_market_calendars#399-half-days-to-the-minute",
+        id="half-days-to-the-minute",
     ),
     pytest.param(
         {
@@ -233,13 +233,13 @@ REPORTS = [
         },
         ("2026-12-30T12:00", "2026-12-31T12:00"),
         ["12-31T01:30/12-31T03:30", "12-31T05:00/12-31T07:00"],
-        id="trading_calendars#150-lunch-given-back",
+        id="lunch-given-back",
     ),
     pytest.param(
         {"timezone": "Asia/Shanghai", "sessions": weekdays("09:30", "15:00", ("11:30", "13:00"))},
         ("2026-12-30T12:00", "2026-12-31T12:00"),
         ["12-31T01:30/12-31T07:00"],
-        id="trading_calendars#150-lunch-kept",
+        id="lunch-kept",
     ),
     pytest.param(
         {
@@ -249,7 +249,7 @@ REPORTS = [
         },
         ("2026-12-24T00:00", "2026-12-30T00:00"),
         ["12-24T09:00/12-24T17:00", "12-29T09:00/12-29T17:00"],
-        id="kube-green#343-holidays-are-a-list",
+        id="holidays-are-a-list",
     ),
     pytest.param(
         {
@@ -259,7 +259,7 @@ REPORTS = [
         },
         ("2026-12-20T00:00", "2026-12-30T00:00"),
         ["12-27T05:00"],
-        id="calendar-link#678-all-day-is-the-zones-day",
+        id="all-day-is-the-zones-day",
     ),
 ]
 
@@ -270,7 +270,7 @@ def test_reported_case_is_right(spec: Json, period: tuple[str, str], expected: l
 
 
 def test_a_holiday_that_cannot_be_read_leaves_others_alone() -> None:
-    """kubernetes-cronhpa-controller#35: a malformed date stopped the whole program."""
+    """A malformed date must not stop the whole program."""
     with pytest.raises(SpecError, match=r"^spec\.timezone"):
         prepare(validate(CapitalMarketsScheduleSpec, {"timezone": "Europe/Nowhere", "holidays": ["2026-12-25"]}))
     assert decide(prepare(validate(CapitalMarketsScheduleSpec, LONDON)), z("2026-12-23T09:00")).active

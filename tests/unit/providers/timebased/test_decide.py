@@ -23,9 +23,9 @@ def verdict(spec: dict[str, Any], at: str) -> Verdict:
 @pytest.mark.parametrize(
     ("spec", "active", "reason", "message"),
     [
-        # karpenter#1939: whether a window is what is allowed or what is blocked must not be left to the reader.
+        # Whether a window is what is allowed or what is blocked must not be left to the reader.
         (WEEKDAYS, False, "WindowClosed", "opens Tue 2027-01-05 08:00 UTC = 2027-01-05T08:00:00Z"),
-        # azure-docs#9842: both times, so that nobody takes one for the other.
+        # Both times, so that nobody takes one for the other.
         (
             {**WEEKDAYS, "timezone": "America/Los_Angeles"},
             True,
@@ -57,7 +57,7 @@ def test_the_verdict_and_when_it_changes_in_words(
 
 
 def test_a_window_wholly_inside_a_jump_of_the_clock_is_told_from_the_jump_on() -> None:
-    """librefang#3831: a rule was dropped on the day of the change, and nothing said so."""
+    """A window must not be dropped silently on the day of a clock change."""
     spec = {"timezone": "America/New_York", "windows": [{"days": ["mon-sun"], "start": "02:10", "end": "02:40"}]}
     before, at_the_jump = verdict(spec, "2027-03-13T20:00"), verdict(spec, "2027-03-14T07:00")
     assert (before.notes, before.again) == ((), datetime(2027, 3, 14, 7, tzinfo=UTC))

@@ -137,7 +137,7 @@ async def test_a_projection_keeps_what_it_names_and_managed_fields_are_never_kep
 
 
 async def test_our_own_writes_are_read_at_once_and_reported_once(server: Server, client: Client, cache: Cache) -> None:
-    """controller-runtime#403: no stale read after a write, however far the watch is behind."""
+    """No stale read after a write, however far the watch is behind."""
     informer, seen = cache.informer(WIDGETS), Recorder()
     informer.subscribe(seen)
     await informer.wait_synced()
@@ -339,7 +339,7 @@ async def test_an_index_added_late_is_filled_in_slices_and_complete_for_whoever_
 
 
 async def test_a_cache_bound_to_namespaces_watches_only_them(server: Server, client: Client) -> None:
-    """controller-runtime#3195: and lists of several namespaces do not run into one another."""
+    """Lists of several namespaces do not run into one another."""
     server.put(WIDGETS, "b", "other")
     server.put(WIDGETS, "c", "third")
     async with make_cache(client, namespaces=["ns", "other", "ns"]) as cache:
@@ -368,7 +368,7 @@ async def test_a_cache_bound_to_namespaces_watches_only_them(server: Server, cli
 
 
 async def test_leaving_the_cache_closes_every_watch(server: Server, client: Client) -> None:
-    """kubernetes_asyncio#103: nothing is left open behind a cache."""
+    """Nothing is left open behind a cache."""
     async with make_cache(client, ReflectorSettings()) as cache:
         for number in range(20):
             cache.informer(WIDGETS, selector=Selector.labels({"n": str(number)}))

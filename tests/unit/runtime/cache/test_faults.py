@@ -50,7 +50,7 @@ def now() -> float:
 
 
 async def test_a_half_open_connection_is_noticed_within_the_idle_limit(server: Server) -> None:
-    """nolar/kopf#585, kubernetes-client/python#2462: TCP dead, no error, operators deaf for days."""
+    """A dead TCP connection raises no error, and would leave the informer without events for days."""
     async with make_cache(make_client(server, idle=90)) as cache:
         informer, seen = cache.informer(WIDGETS), Recorder()
         informer.subscribe(seen)
@@ -69,7 +69,7 @@ async def test_a_half_open_connection_is_noticed_within_the_idle_limit(server: S
 
 @pytest.mark.parametrize("shape", ["event", "http", "body"])
 async def test_an_expired_version_leads_to_one_list_whatever_the_shape(server: Server, shape: str) -> None:
-    """kube-rs#1615, python-base#231: 410 as event, as HTTP status, as a lone Status in a 200."""
+    """410 as event, as HTTP status, as a lone Status in a 200."""
     async with make_cache(make_client(server)) as cache:
         informer, seen = cache.informer(WIDGETS), Recorder()
         informer.subscribe(seen)
@@ -124,7 +124,6 @@ async def test_bookmarks_move_the_version_on(server: Server) -> None:
 
 
 async def test_lists_come_in_pages_and_restart_when_a_token_expires(server: Server) -> None:
-    """kube-rs#1524, #1525."""
     for number in range(6):
         server.put(WIDGETS, f"w{number}")
     server.next_fault("continue", failing(410, "Expired"))
@@ -179,7 +178,7 @@ async def test_a_list_without_a_usable_version_is_refused(server: Server, versio
     ],
 )
 async def test_what_cannot_be_read_leads_to_a_list_and_never_into_the_store(server: Server, line: object) -> None:
-    """kubernetes#76624, kr8s#476: a skipped DELETED would leave its object for ever."""
+    """A skipped DELETED would leave its object for ever."""
     async with make_cache(make_client(server)) as cache:
         informer, seen = cache.informer(WIDGETS), Recorder()
         informer.subscribe(seen)
@@ -197,7 +196,6 @@ async def test_what_cannot_be_read_leads_to_a_list_and_never_into_the_store(serv
 
 
 async def test_a_connection_cut_in_the_middle_of_a_line_loses_nothing(server: Server) -> None:
-    """kubernetes-client/python#972."""
     async with make_cache(make_client(server)) as cache:
         informer, seen = cache.informer(WIDGETS), Recorder()
         informer.subscribe(seen)
@@ -210,7 +208,7 @@ async def test_a_connection_cut_in_the_middle_of_a_line_loses_nothing(server: Se
 
 
 async def test_a_throttled_watch_waits_as_long_as_asked(server: Server) -> None:
-    """kube-rs#717: Retry-After 7 means no request earlier, for 60 informers not all at one time."""
+    """Retry-After 7 means no request earlier, for 60 informers not all at one time."""
     server.fault_while(lambda request: "watch" in request.query and now() < 6, failing(429, **{"retry-after": "7"}))
     client = make_client(server)
     async with make_cache(client) as cache:
@@ -318,7 +316,7 @@ async def test_a_cache_told_to_reconnect_resumes_every_watch_where_it_was(server
 async def test_a_resource_that_is_not_served_is_awaited_quietly_and_tried_when_its_definition_changes(
     server: Server,
 ) -> None:
-    """kubernetes#79610: absent, present, absent, present."""
+    """Absent, present, absent, present."""
     stored = server.objects.pop(WIDGETS.collection_path())
     async with make_cache(make_client(server)) as cache:
         informer, seen = cache.informer(WIDGETS), Recorder()
@@ -347,7 +345,7 @@ async def test_a_resource_that_is_not_served_is_awaited_quietly_and_tried_when_i
 
 @pytest.mark.parametrize("how", ["refused", "no bookmark", "no annotation"])
 async def test_without_streaming_lists_pages_are_used_and_the_resource_is_remembered(server: Server, how: str) -> None:
-    """kubernetes#129408: a server or proxy that never ends the initial events."""
+    """A server or proxy that never ends the initial events."""
     if how == "refused":
         server.streaming = False
     else:
@@ -429,7 +427,7 @@ async def test_a_streaming_list_that_trickles_for_ever_is_bounded(server: Server
 
 
 async def test_a_watch_outlives_a_day_of_hourly_events(server: Server) -> None:
-    """tomplus/kubernetes_asyncio#325: no total limit on a stream."""
+    """No total limit on a stream."""
     async with make_cache(make_client(server, idle=4000)) as cache:
         informer, seen = cache.informer(WIDGETS), Recorder()
         informer.subscribe(seen)

@@ -60,7 +60,7 @@ def test_an_object_costs_its_kept_bytes_and_about_a_kilobyte(projection: Project
 
 
 def test_words_that_are_made_up_without_end_are_not_kept_for_ever() -> None:
-    """kube-rs#1836: a memory keyed by generated names grew with each of them."""
+    """A table that is keyed by generated names must not grow with each of them."""
     first, again = (msgspec.json.decode(b'"a-name-that-lasts"') for _ in range(2))
     assert first is not again
     assert share(first) is share(again)

@@ -53,7 +53,7 @@ WATCHING = State(phase=Watching(), version=50, streaming=False)
 
 
 def test_a_paged_list_goes_through_all_pages_an_empty_one_in_the_middle_included() -> None:
-    """kube-rs#1524: an empty page is no last page; only the missing token ends a list."""
+    """An empty page is no last page; only the missing token ends a list."""
     state, effects = take_step(State(streaming=False), Begin())
     assert effects == (FetchPage(""),)
     state, effects = take_step(state, PageRead(30, "t1"))
@@ -92,7 +92,7 @@ def test_a_streaming_list_continues_as_the_watch() -> None:
 
 
 def test_a_reconnect_never_asks_for_initial_events() -> None:
-    """kube-rs#1844: the second watch starts from the version reached."""
+    """The second watch starts from the version reached."""
     state, _ = take_step(State(), Begin())
     state, _ = take_step(state, InitialEnd(40))
     assert take_step(state, over(WatchEnd.CLEAN))[1] == (OpenWatch(70),)
@@ -107,7 +107,7 @@ def test_a_server_without_streaming_lists_is_listed_in_pages_from_then_on(code: 
 
 
 def test_a_streaming_list_that_never_ends_is_given_up() -> None:
-    """kubernetes#129408: the end bookmark may never come, without any error."""
+    """The end bookmark may never come, without any error."""
     state, _ = take_step(State(), Begin())
     state, effects = take_step(state, StreamStalled())
     assert effects == (FetchPage(""),)
@@ -354,7 +354,7 @@ def test_back_off_stays_between_half_and_all_of_its_ceiling(count: int, rng: flo
 
 @given(st.floats(0.001, 10_000), st.floats(0, 1, exclude_max=True))
 def test_no_request_comes_before_the_server_wants_it(asked: float, rng: float) -> None:
-    """kube-rs#717: Retry-After is a floor; but a hostile one does not stop us for ever."""
+    """Retry-After is a floor; but a hostile one does not stop us for ever."""
     wait = backoff(1, SETTINGS, rng, cap=SETTINGS.backoff_cap, retry_after=asked)
     assert min(asked, SETTINGS.retry_after_cap) <= wait <= SETTINGS.retry_after_cap * 1.5
 
@@ -368,7 +368,7 @@ def test_a_server_that_says_when_to_come_back_is_taken_at_its_word(count: int, a
 @pytest.mark.parametrize("cap", [SETTINGS.backoff_cap, SETTINGS.connect_cap])
 @pytest.mark.parametrize("retry_after", [None, 7.0])
 def test_a_crowd_of_informers_does_not_come_back_together(retry_after: float | None, cap: float) -> None:
-    """kube-rs#1897: jitter that is really used, shown by its distribution."""
+    """Jitter that is really used, shown by its distribution."""
     rng = random.Random(3)
     waits = sorted(backoff(6, SETTINGS, rng.random(), cap=cap, retry_after=retry_after) for _ in range(600))
     spread = waits[-1] - waits[0]

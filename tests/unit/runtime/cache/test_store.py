@@ -72,7 +72,7 @@ def test_events_add_modify_and_delete(f: Fixture) -> None:
 
 
 def test_versions_are_compared_as_numbers(f: Fixture) -> None:
-    """fabric8io/kubernetes-client#1214: "9" is not newer than "10"."""
+    """Version 9 is not newer than version 10."""
     assert f.event(obj("a", 9)) == ["MODIFIED a"]
     assert f.event(obj("a", 10)) == ["MODIFIED a"]
     assert f.event(obj("a", 100)) == ["MODIFIED a"]
@@ -80,7 +80,7 @@ def test_versions_are_compared_as_numbers(f: Fixture) -> None:
 
 
 def test_an_event_told_twice_or_older_is_ignored(f: Fixture) -> None:
-    """kubernetes#73845: a store never goes back in time."""
+    """A store never goes back in time."""
     f.event(obj("a", 12))
     assert f.event(obj("a", 12)) == []
     assert f.event(obj("a", 11)) == []
@@ -110,7 +110,7 @@ def test_a_deletion_of_a_later_bearer_of_the_name_takes_the_known_one_with_it(f:
 
 
 def test_a_relist_tells_of_missed_deletions_with_the_last_known_object(f: Fixture) -> None:
-    """projectcalico/calico#12741: the same type as any deletion, so nobody can forget a second case."""
+    """The same type as any deletion, so nobody can forget a second case."""
     assert f.listed(20, obj("b", 15, "u2")) == ["DELETED a unknown", "ADDED b"]
     assert f.seen.told[-2].object.head.version == 5
 
@@ -141,7 +141,7 @@ def test_an_own_write_enters_at_once_and_its_echo_is_silent(f: Fixture) -> None:
 
 
 def test_a_foreign_write_between_two_of_ours_is_seen(f: Fixture) -> None:
-    """java-operator-sdk#3448: no filter of own events swallows the change of another."""
+    """No filter of own events swallows the change of another."""
     f.tell(f.store.wrote(obj("a", 11), selected=True))
     assert f.event(obj("a", 11)) == []
     assert f.event(obj("a", 12)) == ["MODIFIED a"]
@@ -154,7 +154,7 @@ def test_an_own_write_of_what_the_watch_already_saw_deleted_does_not_enter(f: Fi
 
 
 def test_an_own_creation_that_never_shows_up_goes_with_the_next_list(f: Fixture) -> None:
-    """openkruise/kruise#1785: created by us and deleted by another while the watch was down."""
+    """Created by us and deleted by another while the watch was down."""
     f.tell(f.store.wrote(obj("b", 12, "u2"), selected=True))
     assert f.listed(20, obj("a", 5)) == ["DELETED b unknown"]
 
@@ -279,7 +279,7 @@ def test_a_list_replaces_newer_states_as_after_a_restore_with_a_bumped_revision(
 
 
 def test_an_index_may_be_added_at_any_time_and_is_always_complete(f: Fixture) -> None:
-    """controller-runtime#3445: before the sync, during a list, after it."""
+    """Before the sync, during a list, after it."""
 
     def by_color(change: Change) -> list[str]:
         return [change.head.labels["color"]] if "color" in change.head.labels else []
@@ -323,7 +323,7 @@ def test_lists_by_namespace() -> None:
 
 
 def test_churn_leaves_nothing_behind(f: Fixture) -> None:
-    """kube-rs#1836: memory of names that are gone must go too."""
+    """Memory of names that are gone must go too."""
     f.store.add_index("uid", lambda change: [change.head.uid])
     version = 20
     for number in range(200):

@@ -72,7 +72,7 @@ async def test_nothing_is_loaded_twice_while_nothing_changes(tmp_path: Path) -> 
 
 
 async def test_a_changed_file_is_seen_within_a_minute(tmp_path: Path) -> None:
-    """kopf#926, kubernetes_asyncio#205, client-go#1381: a token that was read once fails after an hour."""
+    """A token that was read once fails after an hour."""
     token = tmp_path / "token"
     token.write_text("one")
     source = Source(files=(token,))
@@ -199,7 +199,7 @@ async def test_a_caller_that_is_cancelled_leaves_the_others_alone() -> None:
 
 
 async def test_loading_does_not_hold_up_the_loop() -> None:
-    """kube-rs#1950: a slow exec plugin must not block everything else."""
+    """A slow exec plugin must not block everything else."""
     entered, leave = asyncio.Event(), asyncio.Event()
     loop = asyncio.get_running_loop()
 

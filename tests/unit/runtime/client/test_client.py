@@ -120,7 +120,7 @@ def page(*names: str, token: str = "") -> dict[str, Any]:
 
 
 async def test_a_list_reads_all_pages_even_past_an_empty_one() -> None:
-    """kube-rs#1524: only the first page was read."""
+    """An empty page is not the last one."""
     setup = Setup(answer(page("a", "b", token="t1")), answer(page(token="t2")), answer(page("c")))
     objects = await setup.client.list(MACHINES, "prod", selector=Selector.labels({"a": "b"}), limit=2)
     assert [obj.key.name for obj in objects] == ["a", "b", "c"]

@@ -287,7 +287,7 @@ async def test_a_401_loads_the_credentials_anew_and_sends_once_more() -> None:
 
 
 async def test_a_hundred_401s_at_once_cost_one_load() -> None:
-    """kube-rs#1950, #831: one refresh for many refused requests."""
+    """One refresh for many refused requests."""
 
     async def respond(exchange: Exchange) -> None:
         await exchange.answer(200 if exchange.headers["authorization"] == "Bearer new" else 401, b"{}")
@@ -377,7 +377,7 @@ async def test_lines_do_not_depend_on_the_chunks_they_come_in() -> None:
 @pytest.mark.parametrize("cut", [Exchange.cut, Exchange.hang_up])
 @pytest.mark.parametrize("tail", [b'{"type":"ADD', '{"type":"ADDED","object":{"metadata":{"name":"ü'.encode()[:-1]])
 async def test_a_line_that_is_cut_is_never_taken_for_whole(cut: Callable[[Exchange], object], tail: bytes) -> None:
-    """kubernetes-client/python#972: the stream breaks in a line, or in a UTF-8 sequence of it."""
+    """The stream breaks in a line, or in a UTF-8 sequence of it."""
     sent = asyncio.Event()
 
     async def respond(exchange: Exchange) -> None:
@@ -424,7 +424,7 @@ async def test_a_line_of_six_megabytes_passes_in_linear_time() -> None:
 
 
 async def test_a_half_open_watch_ends_at_its_idle_limit() -> None:
-    """nolar/kopf#585 and others: the connection is dead and nobody says so."""
+    """The connection is dead and nobody says so."""
 
     async def respond(exchange: Exchange) -> None:
         await exchange.start_chunks()
@@ -438,7 +438,7 @@ async def test_a_half_open_watch_ends_at_its_idle_limit() -> None:
 
 
 async def test_a_watch_outlives_its_idle_limit_while_something_comes() -> None:
-    """kubernetes_asyncio#325: no limit on the whole of a watch."""
+    """No limit on the whole of a watch."""
 
     async def respond(exchange: Exchange) -> None:
         await exchange.start_chunks()
@@ -459,7 +459,7 @@ EXPIRED = json.dumps(status_body(410, "Expired", "too old")).encode()
 
 @pytest.mark.parametrize("shape", ["event", "http", "http text", "lone status", "lone status, no newline"])
 async def test_every_shape_of_a_410_means_expired(shape: str) -> None:
-    """kube-rs#1615, python-base#231: as an event, as an HTTP status, as 200 with a JSON body that is no stream."""
+    """As an event, as an HTTP status, as 200 with a JSON body that is no stream."""
 
     async def respond(exchange: Exchange) -> None:
         match shape:
@@ -516,7 +516,7 @@ async def test_the_rest_of_an_answer_is_bounded() -> None:
 
 
 async def test_all_requests_share_one_session_and_watches_do_not_starve_it() -> None:
-    """kubernetes_asyncio#103: a pool of its own per watch."""
+    """A watch must not open a connection pool of its own."""
 
     async def respond(exchange: Exchange) -> None:
         if "watch" in exchange.target:
@@ -534,7 +534,7 @@ async def test_all_requests_share_one_session_and_watches_do_not_starve_it() -> 
 
 
 def test_the_kernel_looks_after_idle_connections() -> None:
-    """kubernetes-client/python#2462, client-go#374: sockets that died without a word, in a pool or under a watch."""
+    """Sockets that died without a word, in a pool or under a watch."""
     with keepalive_socket((socket.AF_INET, socket.SOCK_STREAM, 0, "", ("127.0.0.1", 0))) as connection:
         assert connection.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE) == 1
         assert 0 < connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE) <= 15

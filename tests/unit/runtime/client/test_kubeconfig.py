@@ -619,7 +619,7 @@ async def test_a_proxy_leads_to_the_server(tmp_path: Path, pki: Pki) -> None:
 async def test_a_renewed_ca_and_server_certificate_are_taken_up(
     tmp_path: Path, pki: Pki, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """kube-rs#1962: the old CA stayed in use until a restart."""
+    """The old CA must not stay in use until a restart."""
     monkeypatch.setattr("fivespot.runtime.client.auth.CHECK_SECONDS", 0.0)
     path = write(tmp_path / "k", config("", {"token": "abc"}, **{"certificate-authority": "ca.crt"}))
     async with serving(accept, pki.server()) as old:
@@ -710,7 +710,7 @@ async def test_the_usual_file_is_found(tmp_path: Path, pki: Pki) -> None:
 async def test_in_a_pod_the_service_account_is_used_and_its_token_read_again(
     tmp_path: Path, pki: Pki, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """nolar/kopf#926, client-go#1381: the token of a pod changes while it runs; many end in a newline."""
+    """The token of a pod changes while it runs; many end in a newline."""
     account = tmp_path / "account"
     write(account / "token", "one\n")
     write(account / "namespace", "spot-system\n")

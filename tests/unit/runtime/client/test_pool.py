@@ -91,7 +91,7 @@ async def open_watch(transport: HttpTransport, idle: float) -> Watch:
 
 
 async def test_a_read_on_a_dead_idle_connection_is_answered_over_a_new_one_within_seconds() -> None:
-    """kubernetes/client-go#374, kubernetes#95981: a dead connection poisoned the pool for up to 15 minutes."""
+    """A dead connection must not block the pool until TCP gives up on it."""
     network = Network()
     async with connected(network) as (transport, wire):
         await network.warm(transport, wire, 3)

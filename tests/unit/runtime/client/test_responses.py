@@ -89,7 +89,7 @@ def test_every_failing_answer_becomes_a_typed_error_whatever_its_body(
     message: str,
     wait: float | None,
 ) -> None:
-    """nolar/kopf#1229: a 429 that carries text, with Retry-After in the header."""
+    """A 429 that carries text, with Retry-After in the header."""
     error = failure(status, headers, body, "get things", NOW)
     assert type(error) is kind
     assert (error.status, error.reason, error.message, error.retry_after) == (status, reason, message, wait)

@@ -104,7 +104,7 @@ def test_no_wait_is_shorter_than_asked_or_longer_than_cap_and_jitter(
 
 
 def test_sixty_throttled_clients_do_not_come_back_together() -> None:
-    """kube-rs#717, kube-rs#1897: throttled clients must spread out."""
+    """Throttled clients must spread out."""
     waits = [RetryPolicy().delay(1, refusal(429, 7.0), random.Random(seed)) for seed in range(60)]
     assert all(wait is not None and 7.0 <= wait <= 10.5 for wait in waits)
     seconds = sorted(wait for wait in waits if wait is not None)

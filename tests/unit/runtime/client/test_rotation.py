@@ -17,7 +17,7 @@ _EVENT = b'{"type":"ADDED","object":{"metadata":{"name":"%s","uid":"u","resource
 
 
 async def test_new_credentials_leave_live_watches_alone_and_open_the_next_ones() -> None:
-    """nolar/kopf#980: a login after the credentials had changed closed the session of every watch, for good."""
+    """A new login must not close the sessions of running watches."""
     valid = "Bearer old"
     go_on, end = asyncio.Event(), asyncio.Event()
     refused = 0

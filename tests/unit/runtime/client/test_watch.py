@@ -110,7 +110,7 @@ async def test_an_object_without_usable_metadata_is_an_event_that_cannot_be_read
     ids=lambda value: str(value)[:60],
 )
 async def test_every_end_has_a_reason(line: bytes | TransportError, reason: WatchEnd, status: int | None) -> None:
-    """kube-rs#1615, python-base#231, python-base#227, kr8s#476, kubernetes#76624: no end looks like another."""
+    """No end looks like another."""
     stream = FakeStream([event("ADDED", POD), line])
     watch = Watch(stream, "watch pods")
     await watch.next()

@@ -131,7 +131,7 @@ async def test_a_clean_stop_lets_the_lease_go_after_the_work_has_ended(stage: St
 
 @pytest.mark.looptime
 async def test_the_lease_of_a_killed_process_is_taken_over_in_its_duration(stage: Stage) -> None:
-    """nolar/kopf#734: leftovers of a dead peer freeze nobody."""
+    """Leftovers of a dead peer freeze nobody."""
     dead = False
 
     async def killed(when: str) -> None:
@@ -150,7 +150,6 @@ async def test_the_lease_of_a_killed_process_is_taken_over_in_its_duration(stage
 @pytest.mark.looptime
 @pytest.mark.parametrize("fault", [hang, hang_deaf], ids=["hangs", "hangs and ignores cancellation"])
 async def test_a_renewal_that_hangs_ends_the_work_by_the_deadline(stage: Stage, fault: Fault) -> None:
-    """kubernetes#65090, kubernetes#95319."""
     broken_at = 20.0
 
     async def later(when: str) -> None:
@@ -264,7 +263,6 @@ async def test_a_server_that_answers_is_not_silent_whatever_it_says(stage: Stage
 @pytest.mark.looptime
 @pytest.mark.parametrize("errors", [-3600.0, 3600.0])
 async def test_clocks_that_are_an_hour_apart_change_nothing(stage: Stage, errors: float) -> None:
-    """client-go#448."""
     first = stage.start(stage.process("a"), "a")
     second = stage.start(stage.process("b", clock_error=errors), "b")
     async with stopping(first, second):
@@ -275,7 +273,6 @@ async def test_clocks_that_are_an_hour_apart_change_nothing(stage: Stage, errors
 
 @pytest.mark.looptime
 async def test_a_candidate_waits_for_the_duration_of_the_holder(stage: Stage) -> None:
-    """kubernetes#114872."""
     dead = False
 
     async def killed(when: str) -> None:
@@ -297,7 +294,7 @@ async def test_a_candidate_waits_for_the_duration_of_the_holder(stage: Stage) ->
 
 @pytest.mark.looptime
 async def test_work_that_dies_lets_the_lease_go_and_its_error_through(stage: Stage) -> None:
-    """kubernetes-client/python#2075: it was renewed for ever."""
+    """A failed leader must not renew its Lease for ever."""
 
     async def die() -> None:
         await asyncio.sleep(5)
@@ -436,7 +433,7 @@ async def test_a_lease_taken_by_other_hands_ends_the_work_at_the_next_renewal(st
 
 @pytest.mark.looptime
 async def test_work_that_does_not_stop_after_the_loss_ends_the_process_with_its_name(stage: Stage) -> None:
-    """controller-runtime#3247: and it never lets go of a lease that work of ours may still rely on."""
+    """It never lets go of a lease that work of ours may still rely on."""
 
     async def stubborn() -> None:
         await hang_deaf("")
@@ -481,7 +478,7 @@ async def test_a_lease_is_renewed_while_the_work_winds_down(stage: Stage) -> Non
 @pytest.mark.looptime
 @pytest.mark.parametrize("after", [0.0, 0.001, 0.5, 1.0, 1.5, 2.0, 2.5, 10.0])
 async def test_a_standby_that_is_stopped_at_any_moment_never_begins_to_work(stage: Stage, after: float) -> None:
-    """controller-runtime#2719: it also releases a Lease that it acquired just before stopping."""
+    """It also releases a Lease that it acquired just before stopping."""
 
     async def slow(when: str) -> None:
         await asyncio.sleep(0.5)
@@ -552,7 +549,6 @@ async def test_a_standby_whose_claims_fail_in_between_terms_is_ready_while_anoth
 
 @pytest.mark.looptime
 async def test_a_process_that_is_cut_off_for_long_is_not_ready_and_says_why(stage: Stage) -> None:
-    """controller-runtime#3298."""
     broken = False
 
     async def cut(when: str) -> None:

@@ -82,7 +82,7 @@ def test_a_lease_that_is_recreated_blank_is_free_after_the_holders_duration(seen
 
 
 def test_a_held_lease_is_free_after_the_holders_duration_counted_from_the_first_sight_here() -> None:
-    """kubernetes PR#120824: the clocks written in the record say nothing. kubernetes#114872: whose duration."""
+    """Expiry ignores the times in the record, and uses the duration that the holder wrote."""
     me = candidate(ElectionTimings(15, 10, 2))
     me.observe(held("other", "1999-01-01T00:00:00.000000Z", duration=60), 100)
     assert me.may_claim_at() == 160

@@ -212,7 +212,6 @@ async def test_a_factory_that_fails_ends_the_manager_before_anything_works() -> 
 
 @pytest.mark.looptime
 async def test_a_stop_before_and_during_the_start_is_clean() -> None:
-    """java-operator-sdk#3383."""
     early = Bench()
     early.stop.set()
     await early.manager.run(early.stop)

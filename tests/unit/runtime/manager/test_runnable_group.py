@@ -134,7 +134,6 @@ async def test_a_member_cancelled_by_somebody_else_is_a_failure() -> None:
 
 @pytest.mark.looptime
 async def test_what_does_not_stop_in_time_is_named_and_left_behind() -> None:
-    """controller-runtime#3247, #1784."""
     book, life = Book(), lifetime(grace=30)
     life.spawn("early", book.member("early"))
     life.next_stage()
@@ -209,7 +208,6 @@ async def test_what_cannot_be_entered_raises_and_leaves_the_rest_to_be_closed() 
 
 @pytest.mark.looptime
 async def test_closing_twice_and_being_cancelled_meanwhile_still_stops_everything_once() -> None:
-    """java-operator-sdk#3383, #3526."""
     book, life = Book(), lifetime()
     life.spawn("slow", book.member("slow", stop_takes=10))
     await asyncio.sleep(1)

@@ -69,7 +69,7 @@ class Script:
 
 
 async def test_a_start_costs_one_run_per_key_however_many_sources_name_it() -> None:
-    """kube-rs/kube#318, #1247: N watches at start caused N runs per object."""
+    """N watches must not cause N runs per object at the start."""
     runs = Runs()
     controller = make(runs, workers=8)
     informers = [FakeInformer(synced=False) for _ in range(5)]
@@ -253,7 +253,7 @@ async def test_a_run_that_never_waits_leaves_the_loop_to_others() -> None:
 
 
 async def test_ten_thousand_keys_that_all_ask_to_be_repeated_keep_going() -> None:
-    """kube-rs/kube#925, #932: a bounded channel between worker and queue hung the controller."""
+    """A bounded channel between worker and queue would deadlock here."""
 
     async def work(key: Key) -> Result:
         return Result(requeue_after=10)
@@ -281,7 +281,6 @@ async def test_a_result_repeats_the_key_in_time_unless_something_changes_earlier
 
 @pytest.mark.parametrize(("after", "count"), [(0, 2), (-5, 2), (-math.inf, 2), (math.inf, 1), (None, 1)])
 async def test_odd_repeat_times_mean_at_once_or_never(after: float | None, count: int) -> None:
-    """kube-rs/kube#1772, #1489."""
     runs = Runs(Script(Result(requeue_after=after)))
     controller = make(runs)
     async with running(controller):
@@ -344,7 +343,7 @@ async def test_a_priority_that_is_no_number_counts_as_zero() -> None:
 
 
 async def test_a_failing_key_backs_off_alone_and_success_forgets(logged: list[MutableMapping[str, Any]]) -> None:
-    """controller-runtime#392: a repeat in time did not reset the failures, so one later error waited for long."""
+    """A timed requeue resets the failures too, or one later error would wait for long."""
     error = TransportError("no answer")
     runs = Runs(Script(*[error] * 5, Result(requeue_after=100), error, DONE))
     controller = make(runs)
@@ -371,7 +370,6 @@ async def test_after_an_outage_work_continues_within_seconds_and_its_failures_ar
 
 
 async def test_events_run_a_failing_key_at_once_and_keep_its_deadline() -> None:
-    """java-operator-sdk#3525."""
     runs = Runs(Script(*[TransportError("down")] * 100))
     controller = make(runs)
     async with running(controller):
@@ -479,7 +477,7 @@ async def returns_nothing(key: Key) -> Result:
     ids=lambda act: act.__name__ if callable(act) and hasattr(act, "__name__") else repr(act.outcomes[0]),
 )
 async def test_however_a_run_ends_its_key_is_handed_back_and_its_worker_continues(act: Any) -> None:
-    """java-operator-sdk#3525 (an early return left the key "under processing" for ever) and its neighbours."""
+    """No early return may leave the key marked as being processed."""
     runs = Runs(act)
     controller = make(runs, workers=1)
     async with running(controller) as task:
@@ -669,7 +667,7 @@ async def test_a_stop_cancels_runs_waits_for_their_end_and_starts_no_other() -> 
 
 
 async def test_a_run_that_swallows_the_stop_is_the_last_of_its_worker() -> None:
-    """nolar/kopf#1266: something new was started in the gap between pause and stop."""
+    """Nothing new may start between the cancellation and the stop."""
 
     async def work(key: Key) -> Result:
         with contextlib.suppress(asyncio.CancelledError):

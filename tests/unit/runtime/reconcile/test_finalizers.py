@@ -111,7 +111,6 @@ async def test_removing_the_last_one_of_an_object_that_lives_on_returns_it() -> 
 
 
 async def test_an_object_that_is_gone_needs_no_removal_and_can_take_no_finalizer() -> None:
-    """java-operator-sdk#3530."""
     obj = make_object("a", finalizers=[OURS])
     assert await remove_finalizer(FakeClient(GONE), WIDGETS, obj, OURS) is None
     with pytest.raises(NotFoundError):

@@ -106,7 +106,7 @@ def test_creation_and_deletion_always_pass(type_: ChangeType) -> None:
 
 
 def test_changes_that_the_controller_wrote_are_dropped_and_those_of_all_others_pass() -> None:
-    """java-operator-sdk#3448, #3491: filtering own events swallowed a concurrent change of somebody else."""
+    """Filtering own events must not swallow somebody else's concurrent change."""
     old, new = make_object("a", version=1), make_object("a", version=2)
     mine = Change(MODIFIED, new, old, own=True, writer="mine")
     others_in_this_process = Change(MODIFIED, new, old, own=True, writer="others")

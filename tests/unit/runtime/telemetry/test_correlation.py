@@ -1,4 +1,4 @@
-"""The choice of events that are written (kubernetes#140393, kubernetes#81779)."""
+"""The choice of events that are written."""
 
 from __future__ import annotations
 

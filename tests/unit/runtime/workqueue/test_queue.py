@@ -154,7 +154,7 @@ async def test_a_delay_that_is_no_number_is_refused() -> None:
 
 
 async def test_a_delay_of_ten_years_ends_after_ten_years() -> None:
-    """kube-rs/kube#1772, #1489: far delays overflowed."""
+    """Long delays must not overflow."""
     # Beyond 194 days a float of seconds cannot hold the loop's own resolution of a nanosecond, and a virtual clock
     # that stands exactly on a timer would never reach it; a real clock moves on by itself.
     asyncio.get_running_loop()._clock_resolution = 1e-6  # type: ignore[attr-defined]
@@ -193,7 +193,7 @@ async def test_back_off_grows_per_key_and_forget_starts_it_anew() -> None:
 
 
 async def test_events_run_a_failing_key_at_once_but_change_neither_its_count_nor_its_deadline() -> None:
-    """java-operator-sdk#3380, #3525: busy events burned the retry budget."""
+    """Frequent events must not use up the retries."""
     queue = make(backoff=Backoff(base=1, jitter=0))
     runs = []
 
@@ -267,7 +267,7 @@ async def test_handing_back_what_was_not_taken_is_an_error() -> None:
 
 
 async def test_each_of_three_keys_readded_while_another_runs_gets_its_turn() -> None:
-    """kube-rs/kube#1324: under a concurrency limit keys vanished."""
+    """No key may be lost under a concurrency limit."""
     queue = make()
     for key in (A, B, C):
         queue.add(key)
@@ -283,7 +283,7 @@ async def test_each_of_three_keys_readded_while_another_runs_gets_its_turn() -> 
 
 @pytest.mark.parametrize("seed", range(25))
 async def test_shutdown_wakes_every_getter_at_whatever_moment(seed: int) -> None:
-    """controller-runtime#3538, #3239: a getter waited for ever after the shutdown."""
+    """No getter may wait for ever after the shutdown."""
     rng = random.Random(seed)
     for _ in range(40):
         queue = make()
