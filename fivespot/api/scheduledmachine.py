@@ -210,11 +210,11 @@ class ScheduledMachineSpec(ApiModel):
     kill_if_commands: Annotated[
         list[Annotated[str, Field(min_length=1, max_length=256)]], Field(max_length=100), undefaulted()
     ] = Field(default=[])
-    """Accepted for the existing 5-Spot's node agent; not acted on, which condition UnsupportedFields says."""
+    """A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition UnsupportedFields."""
     kubeconfig_secret_ref: SecretKeyReference | None = None
-    """Accepted for the existing 5-Spot's node agent; not acted on, which condition UnsupportedFields says."""
+    """A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition UnsupportedFields."""
     kata: KataReference | None = None
-    """Accepted for the existing 5-Spot's node agent; not acted on, which condition UnsupportedFields says."""
+    """A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition UnsupportedFields."""
 
 
 class ObjectReference(ApiModel):

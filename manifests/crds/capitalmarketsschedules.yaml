@@ -311,7 +311,7 @@ spec:
                       - message: must be a day and a time of day such as "fri 21:00"
                         rule: self.matches(r'^(mon|tue|wed|thu|fri|sat|sun) +(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$')
                     daysOfWeek:
-                      description: Another name of days, that of the existing 5-Spot.
+                      description: An alias of days, as in 5-Spot.
                       type: array
                       pattern: a list in brackets, such as [mon, tue]
                       items:

@@ -1,4 +1,4 @@
-# Objects as they are written for the existing 5-Spot; they apply unchanged, also with strict field validation.
+# Objects as they are written for 5-Spot; they apply unchanged, also with strict field validation.
 apiVersion: spotschedules.5spot.finos.org/v1alpha1
 kind: TimeBasedSpotSchedule
 metadata:

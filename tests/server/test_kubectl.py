@@ -49,7 +49,7 @@ def columns(table: str) -> dict[str, str]:
     return {title: row[start:end].strip() for (title, start), end in zip(titles, ends, strict=True)}
 
 
-def test_get_shows_the_columns_of_the_existing_5_spot_and_more_when_wide(scenario: Scenario, kubectl: Kubectl) -> None:
+def test_get_shows_the_columns_of_5_spot_and_more_when_wide(scenario: Scenario, kubectl: Kubectl) -> None:
     scenario.create()
     scenario.wait_phase("Active", "MachineCreated")
     shown = columns(kubectl("get", "sm"))
@@ -207,7 +207,7 @@ def test_what_is_applied_again_changes_nothing_that_the_manager_wrote(
         assert scenario.child(MACHINES) is None
 
 
-def test_manifests_of_the_existing_5_spot_apply_strictly_and_work(
+def test_manifests_of_5_spot_apply_strictly_and_work(
     kubectl: Kubectl, api: Api, namespace: str, manager: ManagerProcess, tmp_path: Path
 ) -> None:
     moved = tmp_path / "existing.yaml"

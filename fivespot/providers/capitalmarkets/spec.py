@@ -187,7 +187,7 @@ class TradingSession(_Hours, ApiModel):
     # Without a default in the schema: the server would write it into list entries, which users' tools compare with
     # the applied manifest.
     days_of_week: Annotated[list[DayExpression], Field(max_length=16), DAY_LIST, undefaulted()] = Field(default=[])
-    """Another name of days, that of the existing 5-Spot."""
+    """An alias of days, as in 5-Spot."""
     hours_of_day: Annotated[list[HourExpression], Field(max_length=16), HOUR_LIST, undefaulted()] = Field(default=[])
     """Whole hours of those days, 0 to 23; a range such as 9-15 includes its last hour and runs until 15:59. Each hour
     belongs to its own local date."""

@@ -12,7 +12,7 @@ from .harness import Harness, InconclusiveError, ViolationError
 __all__ = ["check_active_required", "check_move_label", "check_served", "check_status_subresource"]
 
 _DEFAULTED_KINDS: Final = frozenset({"TimeBasedSpotSchedule", "CapitalMarketsSchedule"})
-"""Kinds that keep the default of status.active for compatibility with the existing 5-Spot."""
+"""Kinds that keep the default of status.active for compatibility with 5-Spot."""
 
 
 async def check_served(harness: Harness) -> str:

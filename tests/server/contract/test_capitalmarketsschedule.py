@@ -46,7 +46,7 @@ def ready(status: Json) -> Json:
 SPECIAL = {"date": "2090-06-03", "open": "09:30", "close": "16:00"}
 
 VERDICTS: dict[str, tuple[Json, bool, str | None]] = {
-    # As the existing 5-Spot writes it.
+    # As 5-Spot writes it.
     "hours-all": ({"sessions": [ALWAYS], "holidays": [], "earlyCloses": []}, True, None),
     "hours-none": ({"sessions": [{"daysOfWeek": ["mon-sun"], "hoursOfDay": []}]}, False, None),
     "nothing": ({}, False, None),
@@ -203,7 +203,7 @@ def test_a_zone_that_does_not_exist_is_reported_and_active_stays_as_it_was(scena
 
 
 @pytest.mark.contract("C2")
-def test_people_see_the_columns_of_the_existing_5_spot(scenario: Scenario, control_plane: ControlPlane) -> None:
+def test_people_see_the_columns_of_5_spot(scenario: Scenario, control_plane: ControlPlane) -> None:
     spec = {"timezone": "Asia/Tokyo", "sessions": [ALWAYS]}
     scenario.api.create(market("exchange", scenario.namespace, spec))
     judged(scenario.api, scenario.namespace, "exchange")
@@ -362,7 +362,7 @@ def test_what_keeps_the_rules_is_taken(api: Api, case: str) -> None:
 
 
 @pytest.mark.contract("C2")
-def test_a_status_without_a_verdict_reads_as_inactive_as_in_the_existing_5_spot(api: Api, namespace: str) -> None:
+def test_a_status_without_a_verdict_reads_as_inactive_as_in_5_spot(api: Api, namespace: str) -> None:
     api.create(market("sample", namespace, {}))
     status = api.patch_status(*MARKET, "sample", namespace, {"observedGeneration": 1})["status"]
     assert status["active"] is False

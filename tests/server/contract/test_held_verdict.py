@@ -199,7 +199,7 @@ def test_a_verdict_without_a_reference_belongs_to_the_present_one(scenario: Scen
     scenario.provider.delete(scenario.namespace)
     scenario.create()
     scenario.wait_phase("Inactive", "ProviderNotFound")
-    # As the existing 5-Spot writes it.
+    # As 5-Spot writes it.
     as_before = {"resolved": True, "active": True, "reason": "Resolved", "message": None, "reference": None}
     scenario.api.patch_status(*MACHINE, scenario.name, scenario.namespace, {"spotSchedule": as_before})
     scenario.wait_made()

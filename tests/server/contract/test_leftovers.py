@@ -147,7 +147,7 @@ class Away:
         return Scenario(self.api, namespace, self.provider)
 
     def taken_over(self, what: str, **spec: Any) -> Scenario:
-        """A machine that is up, with all that the existing 5-Spot leaves of it, and no more."""
+        """A machine that is up, with all that 5-Spot leaves of it, and no more."""
         scenario = self.scenario(what, active=True)
         body = machine("web", scenario.namespace, schedule=self.provider.reference(), **spec)
         # Cluster API's finalizer is on the Machine, 5-Spot's is the same as ours.

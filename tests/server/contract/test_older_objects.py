@@ -51,7 +51,7 @@ def test_objects_of_an_older_release_are_kept_and_can_be_shut_down(
     # The same, with machines that an older release made of them.
     kept = create("bad-with-machine", priority=256, gracefulShutdownTimeout="0s")
     kept_waiting = create("bad-grace-with-machine", gracefulShutdownTimeout="1h30")
-    # As the existing 5-Spot leaves a machine that is up, and its schedule cannot be found just now.
+    # As 5-Spot leaves a machine that is up, and its schedule cannot be found just now.
     taken_over = create("taken-over", gracefulShutdownTimeout="0s")
     plane.api.patch(*MACHINE, "taken-over", namespace, {"spec": {"schedule": provider.reference("away")}})
     for each in (kept, kept_waiting):
@@ -140,7 +140,7 @@ def assert_goes_like_any_other(taken_over: Scenario) -> None:
 
 
 def make_machine(api: Api, scenario: Scenario, annotations: dict[str, str] | None = None) -> None:
-    """The three objects as the existing 5-Spot makes them (a label, an owner of the Machine), and annotations."""
+    """The three objects as 5-Spot makes them (a label, an owner of the Machine), and annotations."""
     labels = {LABEL: scenario.name, "cluster.x-k8s.io/cluster-name": "prod"}
     notes = {"labels": labels, "annotations": annotations or {}}
     for kind in (BOOTSTRAP, INFRASTRUCTURE):

@@ -204,7 +204,7 @@ def test_a_machine_is_paused_by_its_annotation(read: Any) -> None:
 
 @pytest.mark.contract("B2.5")
 @pytest.mark.parametrize("deletion", [None, {}, {"nodeDeletionTimeoutSeconds": 10}])
-def test_a_machine_of_the_existing_5_spot_has_no_drain_timeout(read: Any, deletion: Any) -> None:
+def test_a_machine_of_5_spot_has_no_drain_timeout(read: Any, deletion: Any) -> None:
     body = v1beta2()
     body["spec"]["deletion"] = deletion
     assert read(body).drain_seconds is None

@@ -191,7 +191,7 @@ def test_the_least_grace_is_for_the_schedules_account_only() -> None:
     ],
     ids=["restored", "restored-taken-over", "made-for-another", "5-spot-unresolved", "5-spot-down", "5-spot-up"],
 )
-def test_what_is_held_when_status_was_lost_or_is_the_existing_5_spots(
+def test_what_is_held_when_status_was_lost_or_is_5_spots(
     stored: dict[str, Any], annotations: dict[str, str], held: bool
 ) -> None:
     plan = decide(snapshot(LOST, stored=stored_status(stored), machine=ready_machine(annotations=annotations)))

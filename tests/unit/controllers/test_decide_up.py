@@ -358,7 +358,7 @@ def test_an_invalid_object_keeps_the_machine_it_has() -> None:
         ({"bootstrapRef": ref(BOOTSTRAP)}, False, False),
         ({"infrastructureRef": ref(INFRASTRUCTURE)}, False, False),
     ],
-    ids=["lost-status", "first-seen", "existing-5-spot", "bootstrap-named", "infrastructure-named"],
+    ids=["lost-status", "first-seen", "5-spot", "bootstrap-named", "infrastructure-named"],
 )
 def test_leftovers_are_searched_by_label_only_where_status_names_none(stored: Any, fresh: bool, asks: bool) -> None:
     plan = decide(snapshot(UP, stored=stored_status(stored or {}), fresh=fresh))

@@ -70,7 +70,7 @@ def test_what_another_controller_holds_is_foreign_though_it_carries_our_uid(owne
 
 
 @pytest.mark.contract("B2.2")
-def test_an_object_of_the_existing_5_spot_is_ours_if_our_machine_refers_to_it() -> None:
+def test_an_object_of_5_spot_is_ours_if_our_machine_refers_to_it() -> None:
     assert ours(child(labels=LABEL), machine())
     assert not ours(child(labels=LABEL), machine(), GroupKind(KIND.group, "Another"))
     assert not ours(child(labels=LABEL), None)

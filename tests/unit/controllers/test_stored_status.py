@@ -45,7 +45,7 @@ def test_what_this_controller_wrote_is_remembered() -> None:
 
 
 @pytest.mark.contract("B1.23")
-def test_a_status_of_the_existing_5_spot_has_a_verdict_without_reference() -> None:
+def test_a_status_of_5_spot_has_a_verdict_without_reference() -> None:
     assert stored_status(status(None)).schedule == HeldVerdict(True, None)
     assert stored_status({"phase": "Active", "machineRef": {"name": NAME}}).machine_uid == ""
 

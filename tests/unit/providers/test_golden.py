@@ -232,10 +232,14 @@ def test_a_query_counts_only_within_the_hours_that_it_is_combined_with(tmp_path:
     assert changes(found) == "off 08:00 09:00 10:00 18:00"
 
 
-CALENDARS = {each["id"]: each for each in json.loads((Path(__file__).parents[1] / "schedule/golden.json").read_bytes())}
+CALENDARS = {
+    each["name"]: each for each in json.loads((Path(__file__).parents[1] / "schedule/golden.json").read_bytes())
+}
 
 
-@pytest.mark.parametrize("name", ["G12", "G14", "G17"])
+@pytest.mark.parametrize(
+    "name", ["xnys-thanksgiving-week-2026", "xhkg-half-days-and-lunar-new-year-eve", "newyork-change-freeze-ical"]
+)
 def test_exchanges_and_freezes_keep_their_instants_behind_a_mirror_and_a_negation(tmp_path: Path, name: str) -> None:
     golden = CALENDARS[name]
     source = body(golden["object"]["kind"], "calendars/source", golden["object"]["spec"])

@@ -42,7 +42,7 @@ def test_a_shipped_provider_is_of_the_kind_it_is_registered_for() -> None:
     assert all(provider.resource == shipped_resource(provider.kind) for provider in shipped_providers())
 
 
-def test_names_are_those_of_the_existing_5_spot() -> None:
+def test_names_are_those_of_5_spot() -> None:
     names = {provider.kind: (provider.plural, provider.metrics) for provider in shipped_providers()}
     assert names["TimeBasedSpotSchedule"] == ("timebasedspotschedules", "fivespot_time_based")
     assert names["CapitalMarketsSchedule"] == ("capitalmarketsschedules", "fivespot_capital_markets")

@@ -52,7 +52,7 @@ def process_zone(request: pytest.FixtureRequest) -> Iterator[str]:
 
 @pytest.mark.contract("C1", "C2", "C8")
 @pytest.mark.usefixtures("process_zone")
-@pytest.mark.parametrize("golden", GOLDEN, ids=[golden["id"] for golden in GOLDEN])
+@pytest.mark.parametrize("golden", GOLDEN, ids=[golden["name"] for golden in GOLDEN])
 def test_transitions_are_the_golden_ones(golden: dict[str, Any]) -> None:
     decider = Decider(golden)
     start, end = datetime.fromisoformat(golden["from"]), datetime.fromisoformat(golden["to"])
@@ -63,7 +63,7 @@ def test_transitions_are_the_golden_ones(golden: dict[str, Any]) -> None:
     ]
 
 
-@pytest.mark.parametrize("golden", GOLDEN, ids=[golden["id"] for golden in GOLDEN])
+@pytest.mark.parametrize("golden", GOLDEN, ids=[golden["name"] for golden in GOLDEN])
 def test_instants_are_in_utc_and_the_message_gives_the_next_one(golden: dict[str, Any]) -> None:
     verdict = Decider(golden).at(datetime.fromisoformat(golden["from"]))
 

@@ -59,7 +59,7 @@ ROUND_THE_CLOCK = {"sessions": [session("mon-sun", "00:00", "24:00")]}
 
 
 class TestSessions:
-    def test_hours_are_the_grammar_of_the_existing_5_spot(self) -> None:
+    def test_hours_are_the_grammar_of_5_spot(self) -> None:
         assert open_times(HOURS) == [f"0{day}t09:00-0{day}t16:00" for day in (4, 5, 6, 7, 8)]
 
     def test_hours_are_not_carried_past_midnight(self) -> None:

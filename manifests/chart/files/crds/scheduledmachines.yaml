@@ -376,8 +376,8 @@ spec:
                 - message: nodeTaints must not hold the same key with the same effect twice
                   rule: self.all(taint, self.exists_one(other, other.key == taint.key && other.effect == taint.effect))
               killIfCommands:
-                description: Accepted for the existing 5-Spot's node agent; not acted on, which condition UnsupportedFields
-                  says.
+                description: A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition
+                  UnsupportedFields.
                 type: array
                 items:
                   type: string
@@ -385,8 +385,8 @@ spec:
                   minLength: 1
                 maxItems: 100
               kubeconfigSecretRef:
-                description: Accepted for the existing 5-Spot's node agent; not acted on, which condition UnsupportedFields
-                  says.
+                description: A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition
+                  UnsupportedFields.
                 type: object
                 properties:
                   name:
@@ -403,8 +403,8 @@ spec:
                 required:
                 - name
               kata:
-                description: Accepted for the existing 5-Spot's node agent; not acted on, which condition UnsupportedFields
-                  says.
+                description: A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition
+                  UnsupportedFields.
                 type: object
                 properties:
                   kind:

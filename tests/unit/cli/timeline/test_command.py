@@ -35,7 +35,7 @@ def hours(tmp_path: Path) -> str:
     return str(write(tmp_path / "hours.yaml", timebased()))
 
 
-@pytest.mark.parametrize("golden", GOLDEN, ids=[golden["id"] for golden in GOLDEN])
+@pytest.mark.parametrize("golden", GOLDEN, ids=[golden["name"] for golden in GOLDEN])
 def test_json_is_exactly_the_initial_state_and_the_transitions(tmp_path: Path, golden: dict[str, Any]) -> None:
     path = write(tmp_path / "object.json", golden["object"])
     text = shown("-f", str(path), "--from", golden["from"], "--to", golden["to"], "-o", "json")

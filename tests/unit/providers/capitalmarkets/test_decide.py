@@ -131,7 +131,7 @@ class TestWords:
     def test_that_nothing_ever_changes_is_said(self, spec: Json, message: str) -> None:
         assert self.message(spec, "2027-01-04T12:00") == message
 
-    def test_reasons_are_those_of_the_existing_5_spot(self) -> None:
+    def test_reasons_are_those_of_5_spot(self) -> None:
         reasons = {verdict.active: verdict.reason for _, verdict in verdicts(LONDON, "2026-12-23", "2026-12-24")}
         assert reasons == {True: "SessionOpen", False: "SessionClosed"}
 
