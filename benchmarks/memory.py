@@ -10,7 +10,6 @@ import argparse
 import asyncio
 import subprocess
 import sys
-import threading
 from datetime import datetime
 
 from fivespot.runtime import Client, Resource, SystemClock
@@ -44,7 +43,7 @@ def managed(count: int) -> float:
 async def held(url: str) -> float:
     """Return the MiB by which this process grows when it holds the JSON of all objects."""
 
-    def load(now: datetime, interrupt: threading.Event) -> Access:
+    async def load(now: datetime) -> Access:
         return Access(url)
 
     clock = SystemClock()

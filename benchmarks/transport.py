@@ -43,7 +43,10 @@ async def _cpu_per_request(get: Callable[[], Awaitable[int]], count: int) -> flo
 
 
 async def _ours(access: Access, count: int) -> float:
-    credentials = Credentials(lambda *_: access, clock=SystemClock(), offload=InlineOffload())
+    async def load(_: object) -> Access:
+        return access
+
+    credentials = Credentials(load, clock=SystemClock(), offload=InlineOffload())
     transport = HttpTransport(credentials, user_agent="bench")
 
     async def get() -> int:

@@ -15,12 +15,11 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, ParamSpec, Protocol, TypeVar
+from typing import ParamSpec, Protocol, TypeVar
+
+from anyio import CapacityLimiter, to_thread
 
 from fivespot._deprecated import keep_old_names
-
-if TYPE_CHECKING:
-    from anyio import CapacityLimiter
 
 __all__ = [
     "Clock",
@@ -158,9 +157,6 @@ class ThreadOffload:
         self._limiter: CapacityLimiter | None = None
 
     async def run(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
-        # Imported when first used, because other implementations do not need it.
-        from anyio import CapacityLimiter, to_thread  # noqa: PLC0415
-
         if self._limiter is None:
             self._limiter = CapacityLimiter(self._threads)
         work = partial(fn, *args, **kwargs)

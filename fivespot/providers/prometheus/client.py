@@ -46,7 +46,7 @@ class PrometheusClient:
         if not trusts_system(endpoint):
             # The few files of a Secret are in memory (tmpfs), so reading them needs no thread.
             offload = InlineOffload()
-        credentials = Credentials(lambda *_: load_access(endpoint), clock=clock, offload=offload)
+        credentials = Credentials(lambda _: offload.run(load_access, endpoint), clock=clock, offload=offload)
         self._transport = HttpTransport(credentials, user_agent=f"fivespot/{__version__}")
         self._headers = {**_HEADERS, **dict(endpoint.headers)}
         # In the URL, where proxies that enforce a tenant look for them.

@@ -1,6 +1,6 @@
 """Server address and credentials of a connection, and their renewal.
 
-Both are loaded by one blocking function off the event loop: at the start, when one of its files changes (checked once a
+Both are loaded by one function: at the start, when one of its files changes (checked once a
 minute, on use), shortly before they expire, and once when the server answers 401.
 """
 
@@ -9,8 +9,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import ssl
-import threading
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -79,8 +78,8 @@ class Access:
         )
 
 
-Load = Callable[[datetime, threading.Event], Access]
-"""Loads an access at the given time; blocking. Ends soon, by whatever exception, once the event is set.
+Load = Callable[[datetime], Awaitable[Access]]
+"""Loads an access at the given time.
 
 :raises ConfigError: the access cannot be loaded.
 """
@@ -103,6 +102,8 @@ class Credentials:
 
     A load that has begun goes on when the request that began it is cancelled, so that requests with short limits do not
     keep a slow plugin from ever finishing; :meth:`close` ends it.
+
+    :param offload: checks the files for changes.
     """
 
     def __init__(self, load: Load, *, clock: Clock, offload: Offload) -> None:
@@ -193,12 +194,7 @@ class Credentials:
 
     async def _load_access(self) -> bool:
         old = self._access
-        interrupt = threading.Event()
-        try:
-            new = await self._offload.run(self._load, self._clock.now(), interrupt)
-        except asyncio.CancelledError:
-            interrupt.set()
-            raise
+        new = await self._load(self._clock.now())
         if old is not None and old.server != new.server:
             # What was read from one cluster must not be acted on in another.
             raise ConfigError(f"{new.source}: the server is {new.server} instead of {old.server}; restart to use it")

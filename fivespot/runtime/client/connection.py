@@ -7,10 +7,10 @@ import contextlib
 import functools
 import hashlib
 import os
-import threading
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
+from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from types import TracebackType
 from typing import Final, Self
@@ -25,6 +25,8 @@ from fivespot.runtime.errors import ConfigError, TransportError, UnauthorizedErr
 from .auth import Access, Credentials, Load, digest_files
 from .client import Client
 from .http import HttpTransport
+from .kubeconfig import load_kubeconfig
+from .kubeconfig_context import selected_names
 from .proxy import is_local, proxy_from_environment
 from .reader import REQUEST_LIMITS
 from .requests import json_headers
@@ -117,13 +119,13 @@ async def connect(
 
     The configuration is, in this order: ``kubeconfig``, ``$KUBECONFIG``, the pod's ServiceAccount, ``~/.kube/config``.
 
-    Reads kubeconfigs and runs plugins off the event loop; sends no request yet (see :meth:`Connection.check`).
+    Reads kubeconfigs off the event loop and runs their plugins; sends no request yet (see :meth:`Connection.check`).
     Cancelling it kills a running plugin instead of waiting for it.
 
     :param context: of the kubeconfig; with one, the pod's ServiceAccount is not considered.
     :param user_agent: the default is ``fivespot/`` and the version.
     :param clock: defaults to the system's; the same holds for ``rng``.
-    :param offload: loads a kubeconfig; by default in a thread of its own. Requests wait for a renewal of credentials,
+    :param offload: reads a kubeconfig; by default in a thread of its own. Requests wait for a renewal of credentials,
         so do not share it with work that can take long.
     :param compress: accept compressed responses: worth the CPU time over slow links only.
     :param like_kubectl: use kubectl's order, as a command for people should: ``~/.kube/config`` comes before the pod's
@@ -134,9 +136,9 @@ async def connect(
     clock = clock or SystemClock()
     offload = offload or DedicatedOffload()
     if like_kubectl:
-        load, in_cluster = await offload.run(_select_like_kubectl, kubeconfig, context, environ)
+        load, in_cluster = await offload.run(_select_like_kubectl, kubeconfig, context, environ, offload)
     else:
-        load, in_cluster = select_source(kubeconfig, context, environ)
+        load, in_cluster = select_source(kubeconfig, context, environ, offload=offload)
     # The files of a ServiceAccount are in memory (tmpfs), so reading them needs no thread.
     offload = InlineOffload() if in_cluster else offload
     credentials = Credentials(functools.partial(_load_with_proxy, load, environ), clock=clock, offload=offload)
@@ -165,29 +167,30 @@ def select_source(
     *,
     service_account: Path | None = None,
     home: Path | None = None,
+    offload: Offload | None = None,
 ) -> tuple[Load, bool]:
     """Choose where to load the access from; the flag says whether that is the pod's ServiceAccount.
 
     :raises ConfigError: there is no configuration.
     """
     if named := _named_files(kubeconfig, environ):
-        return _from_files(named, context, must_exist=bool(kubeconfig)), False
+        return _from_files(named, context, offload, must_exist=bool(kubeconfig)), False
     account = service_account or SERVICE_ACCOUNT
     token = account / "token"
     if not context and _is_pod(environ, account):
         return functools.partial(_from_pod, environ, account), True
     usual = (home or Path.home()) / ".kube" / "config"
     if usual.exists():
-        return _from_files([usual], context), False
+        return _from_files([usual], context, offload), False
     raise ConfigError(f"no kubeconfig: none was given, KUBECONFIG is not set, {token} and {usual} do not exist")
 
 
-def _select_like_kubectl(kubeconfig: str | None, context: str | None, environ: Mapping[str, str]) -> tuple[Load, bool]:
+def _select_like_kubectl(
+    kubeconfig: str | None, context: str | None, environ: Mapping[str, str], offload: Offload
+) -> tuple[Load, bool]:
     """Choose as client-go's DeferredLoadingClientConfig does. Blocking."""
     if not _is_pod(environ, SERVICE_ACCOUNT):
-        return select_source(kubeconfig, context, environ)
-    from .kubeconfig_context import selected_names  # noqa: PLC0415 - with it comes PyYAML
-
+        return select_source(kubeconfig, context, environ, offload=offload)
     paths = _named_files(kubeconfig, environ) or [Path.home() / ".kube" / "config"]
     cluster, namespace = selected_names([path for path in paths if kubeconfig or path.exists()], context)
     # The pod's namespace applies even in another cluster.
@@ -196,8 +199,12 @@ def _select_like_kubectl(kubeconfig: str | None, context: str | None, environ: M
         namespace = namespace or (SERVICE_ACCOUNT / "namespace").read_text().strip()
     source: Load = functools.partial(_from_pod, environ, SERVICE_ACCOUNT)
     if cluster:
-        source = _from_files(paths, context, must_exist=bool(kubeconfig))
-    return lambda now, interrupt: replace(source(now, interrupt), namespace=namespace or "default"), not cluster
+        source = _from_files(paths, context, offload, must_exist=bool(kubeconfig))
+
+    async def load(now: datetime) -> Access:
+        return replace(await source(now), namespace=namespace or "default")
+
+    return load, not cluster
 
 
 def _named_files(kubeconfig: str | None, environ: Mapping[str, str]) -> list[Path]:
@@ -213,7 +220,7 @@ def load_incluster(now: datetime, *, environ: Mapping[str, str], folder: Path) -
     """Load the access of a pod. Blocking.
 
     kubelet provides two variables and three files (Kubernetes documentation, "Accessing the Kubernetes API from a
-    Pod"). They are read here because kubernetes_asyncio's loader would import its whole generated client for them.
+    Pod").
 
     :raises ConfigError: a file or variable is missing or empty.
     """
@@ -250,16 +257,14 @@ def _incluster_server(environ: Mapping[str, str]) -> str:
     return f"https://[{host}]:{port}" if ":" in host else f"https://{host}:{port}"
 
 
-def _from_pod(environ: Mapping[str, str], folder: Path, now: datetime, interrupt: threading.Event) -> Access:
+async def _from_pod(environ: Mapping[str, str], folder: Path, now: datetime) -> Access:
     return load_incluster(now, environ=environ, folder=folder)
 
 
-def _from_files(paths: list[Path], context: str | None, *, must_exist: bool = False) -> Load:
-    def load(now: datetime, interrupt: threading.Event) -> Access:
+def _from_files(paths: list[Path], context: str | None, offload: Offload | None, *, must_exist: bool = False) -> Load:
+    async def load(now: datetime) -> Access:
         nonlocal context
-        from .kubeconfig import load_kubeconfig  # noqa: PLC0415 - with it come PyYAML and the loader
-
-        access = load_kubeconfig(now, interrupt, paths=paths, context=context, must_exist=must_exist)
+        access = await load_kubeconfig(now, paths=paths, context=context, must_exist=must_exist, offload=offload)
         # A later `kubectl config use-context` is not meant for a process that is running.
         context = access.context
         return access
@@ -267,14 +272,12 @@ def _from_files(paths: list[Path], context: str | None, *, must_exist: bool = Fa
     return load
 
 
-def _load_with_proxy(load: Load, environ: Mapping[str, str], now: datetime, interrupt: threading.Event) -> Access:
-    access = load(now, interrupt)
+async def _load_with_proxy(load: Load, environ: Mapping[str, str], now: datetime) -> Access:
+    access = await load(now)
     return access if access.proxy else replace(access, proxy=proxy_from_environment(access.server, environ))
 
 
 def _default_user_agent() -> str:
-    from importlib.metadata import PackageNotFoundError, version  # noqa: PLC0415 - with it come zipfile and email
-
     try:
         return f"fivespot/{version('fivespot')}"
     except PackageNotFoundError:

@@ -1,34 +1,32 @@
 """Access by a kubeconfig, read as kubectl reads it.
 
-Merging, validation and precedence follow client-go's clientcmd; certificates, tokens and plugins are left to
-kubernetes_asyncio's loader, which gets one context with absolute paths. It needs an event loop and writes inline keys
-to files, so all of it runs in a thread, and the files are removed when it returns.
+Merging, validation and precedence follow client-go's clientcmd. kubernetes_asyncio's loader differs from it in each of
+them, and cannot be imported without its 38 MiB of models.
 """
 
 from __future__ import annotations
 
-import asyncio
 import base64
-import binascii
 import hashlib
-import json
 import re
 import tempfile
-import threading
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from dataclasses import dataclass, field, replace
+from datetime import datetime
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import unquote, urlsplit, urlunsplit
 
+import anyio
+
+from fivespot.runtime.clock import DedicatedOffload, Offload
 from fivespot.runtime.errors import ConfigError
-from fivespot.runtime.objects import rfc3339
+from fivespot.runtime.objects import parse_rfc3339, rfc3339
 
 from .auth import Access, digest_files
-from .auth_plugins import ContextLoader
+from .exec_plugin import run_plugin
 from .kubeconfig_context import INLINE_FIELDS, PATH_FIELDS, KubeconfigContext, select_context
-from .kubeconfig_loader import ConfigException
+from .oidc import id_token, token_expiry
 from .proxy import check_proxy
 from .responses import one_line
 from .tls import client_context, not_after
@@ -46,33 +44,34 @@ _SECRETS: Final = frozenset(
 )
 _SHORTEST_SECRET: Final = 6
 """Length below which a value is not redacted: it protects nothing, and messages would become unreadable."""
-_MALFORMED: Final = (ConfigException, LookupError, TypeError, AttributeError, AssertionError, ValueError, OSError)
-"""Exceptions of kubernetes_asyncio's loader for content that it does not expect."""
+_MALFORMED: Final = (LookupError, TypeError, AttributeError, AssertionError, ValueError, OSError)
+"""Exceptions for a plugin's section or answer of an unexpected shape."""
 
 
-def load_kubeconfig(
+async def load_kubeconfig(
     now: datetime,
-    interrupt: threading.Event | None = None,
     *,
     paths: Sequence[Path],
     context: str | None = None,
     must_exist: bool = False,
+    offload: Offload | None = None,
 ) -> Access:
-    """Read kubeconfig files and run the plugin that they name. Blocking.
+    """Read kubeconfig files and run the plugin that they name. Cancelling kills a running plugin.
 
-    :param interrupt: ends a running plugin when set.
     :param paths: of entries with the same name the first file's is used; missing files are skipped unless
         ``must_exist``.
     :param context: the context to use; None for the current one.
+    :param offload: reads and writes the files; by default in a thread of its own.
     :raises ConfigError: in one line, which file and field cannot be used, and why.
     """
-    present = [path for path in paths if path.exists()]
-    if not present or (must_exist and len(present) < len(paths)):
-        missing = next(path for path in paths if not path.exists())
-        raise ConfigError(f"kubeconfig {missing} does not exist")
-    selected = select_context(present, context)
+    offload = offload or DedicatedOffload()
+    present = await offload.run(_present, paths, must_exist)
+    selected = await offload.run(select_context, present, context)
     try:
-        return _load(selected, now, present, interrupt or threading.Event())
+        access, user = await offload.run(_read, selected, present)
+        with anyio.fail_after(_PLUGIN_SECONDS):
+            issued = await _issue(selected, access.server, user, now, offload)
+        return await offload.run(_authenticated, access, selected.cluster, user, issued, now)
     except ConfigError as error:
         raise ConfigError(f"{selected.source}: {_redacted(str(error), selected)}") from error
     except TimeoutError as error:
@@ -83,101 +82,107 @@ def load_kubeconfig(
         raise ConfigError(f"{selected.source}: {_explain(error, selected)}") from error
 
 
+def _present(paths: Sequence[Path], must_exist: bool) -> list[Path]:
+    present = [path for path in paths if path.exists()]
+    if not present or (must_exist and len(present) < len(paths)):
+        missing = next(path for path in paths if not path.exists())
+        raise ConfigError(f"kubeconfig {missing} does not exist")
+    return present
+
+
 # -- access ----------------------------------------------------------------------------------------------------------
 
 
-@dataclass(slots=True)
-class _Loaded:
-    """The attributes that kubernetes_asyncio's loader sets, in place of its ``client.Configuration``."""
+@dataclass(frozen=True, slots=True)
+class _Issued:
+    """The credentials from a plugin or an identity provider; certificate and key are PEM."""
 
-    host: str = ""
-    api_key: dict[str, str] = field(default_factory=dict)
-    ssl_ca_cert: str | None = None
-    cert_file: str | None = None
-    key_file: str | None = None
-    verify_ssl: bool = True
-    tls_server_name: str | None = None
-    proxy: str | None = None
-    plugin_expiry: datetime | None = None
+    token: str = field(default="", repr=False)
+    certificate: str = ""
+    key: str = field(default="", repr=False)
+    expires: datetime | None = None
 
 
-def _load(selected: KubeconfigContext, now: datetime, present: Sequence[Path], interrupt: threading.Event) -> Access:
+def _read(selected: KubeconfigContext, present: Sequence[Path]) -> tuple[Access, dict[str, Any]]:
+    """Check the context; returns an access without TLS and the user's credentials, and the user to take them from."""
     server, basic = _server(selected)
     _check_certificates(selected)
-    impersonation = impersonation_headers(selected.user)
     proxy = selected.cluster.get("proxy-url", "")
     if proxy:
         check_proxy(proxy, "proxy-url")
     files = (*present, *_files(selected))
-    digest = digest_files(files)
-    # As kubectl: without TLS no credentials are sent, and no plugin is run.
-    secure = server.startswith("https:")
-    user = _credentials(selected.user) if secure else {}
-    with tempfile.TemporaryDirectory(prefix="fivespot-") as folder:
-        cluster = _as_files("cluster", {**selected.cluster, "server": server}, folder)
-        loaded = _run_loader(selected, cluster, _as_files("user", user, folder), folder, interrupt)
-        authorization = basic or loaded.api_key.get("BearerToken", "").strip()
-        if not authorization.isprintable():
-            raise ConfigError("the token holds line breaks or control characters")
-        ca, certificate, key = (
-            Path(name) if name else None for name in (loaded.ssl_ca_cert, loaded.cert_file, loaded.key_file)
-        )
-        expires = loaded.plugin_expiry or _token_expiry(authorization)
-        if not (user.get("exec") or user.get("auth-provider")):
-            # Nothing will renew it.
-            _refuse_expired("the token", expires, now)
-            expires = None
-        if certificate is not None:
-            _refuse_expired("the client certificate", not_after(certificate.read_bytes()), now)
-        tls = client_context(ca=ca, certificate=certificate, key=key, verify=loaded.verify_ssl) if secure else None
-        trust = hashlib.sha256(repr((server, loaded.verify_ssl, loaded.tls_server_name)).encode())
-        for path in (ca, certificate, key):
-            trust.update(hashlib.sha256(path.read_bytes() if path else b"").digest())
-    return Access(
+    access = Access(
         server=server,
-        authorization=authorization,
-        tls=tls,
-        tls_server_name=loaded.tls_server_name or "",
+        authorization=basic,
+        tls_server_name=selected.cluster.get("tls-server-name", ""),
         proxy=proxy,
-        impersonation=impersonation,
-        expires=expires,
+        impersonation=impersonation_headers(selected.user),
         files=files,
-        files_digest=digest,
-        tls_identity=trust.digest(),
+        files_digest=digest_files(files),
         namespace=selected.namespace,
         source=selected.source,
         context=selected.name,
+        anonymous=not basic,
+    )
+    # As kubectl: without TLS no credentials are sent, and no plugin is run.
+    return access, _credentials(selected.user) if server.startswith("https:") else {}
+
+
+async def _issue(
+    selected: KubeconfigContext, server: str, user: Mapping[str, Any], now: datetime, offload: Offload
+) -> _Issued | None:
+    if user.get("auth-provider"):
+        return _Issued(await id_token(selected, now, offload))
+    if "exec" not in user:
+        return None
+    status = await run_plugin(user["exec"], {**selected.cluster, "server": server}, offload)
+    token, certificate, key, ends = (
+        str(status.get(name) or "")
+        for name in ("token", "clientCertificateData", "clientKeyData", "expirationTimestamp")
+    )
+    return _Issued(token, certificate, key, parse_rfc3339(ends) if ends else None)
+
+
+def _authenticated(
+    access: Access, cluster: Mapping[str, Any], user: Mapping[str, Any], issued: _Issued | None, now: datetime
+) -> Access:
+    """Add TLS and the user's credentials to an access."""
+    if not access.server.startswith("https:"):
+        return access
+    token = (issued.token if issued is not None else user.get("token", "")).strip()
+    if not token.isprintable():
+        raise ConfigError("the token holds line breaks or control characters")
+    authorization = f"Bearer {token}" if token else access.authorization
+    if "username" in user:
+        authorization = _basic(user["username"], user.get("password", ""))
+    if issued is None:
+        # Nothing will renew it.
+        _refuse_expired("the token", token_expiry(token), now)
+    verify = not cluster.get("insecure-skip-tls-verify")
+    # The ssl module reads a client's certificate and key from files only.
+    with tempfile.TemporaryDirectory(prefix="fivespot-") as folder:
+        ca = _file_of(cluster, "certificate-authority", folder)
+        certificate, key = (_file_of(user, name, folder) for name in INLINE_FIELDS["user"])
+        if issued is not None and issued.certificate:
+            certificate = _private_file(folder, "plugin.crt", issued.certificate.encode())
+            key = _private_file(folder, "plugin.key", issued.key.encode())
+        if certificate is not None:
+            _refuse_expired("the client certificate", not_after(certificate.read_bytes()), now)
+        tls = client_context(ca=ca, certificate=certificate, key=key, verify=verify)
+        trust = repr((access.server, verify, access.tls_server_name, [bool(path) for path in (ca, certificate, key)]))
+        identity = hashlib.sha256(trust.encode() + digest_files(filter(None, (ca, certificate, key)))).digest()
+    return replace(
+        access,
+        authorization=authorization,
+        tls=tls,
+        tls_identity=identity,
+        expires=(issued.expires or token_expiry(token)) if issued is not None else None,
         anonymous=not authorization and certificate is None,
     )
 
 
-def _run_loader(
-    selected: KubeconfigContext, cluster: dict[str, Any], user: dict[str, Any], folder: str, interrupt: threading.Event
-) -> _Loaded:
-    content = {
-        "current-context": selected.name,
-        "contexts": [{"name": selected.name, "context": {"cluster": "cluster", "user": "user"}}],
-        "clusters": [{"name": "cluster", "cluster": cluster}],
-        # Never left out: the loader fails for a cluster with TLS and no user.
-        "users": [{"name": "user", "user": user}],
-    }
-    loader = ContextLoader(
-        content,
-        folder,
-        user_name=selected.user_name,
-        user_file=selected.user_file,
-        plugin_seconds=_PLUGIN_SECONDS,
-        interrupt=interrupt,
-    )
-    loaded = _Loaded()
-
-    async def load() -> None:
-        async with asyncio.timeout(_PLUGIN_SECONDS):
-            await loader.load_and_set(loaded)
-
-    asyncio.run(load())
-    loaded.plugin_expiry = loader.plugin_expiry
-    return loaded
+def _basic(name: str, password: str) -> str:
+    return f"Basic {base64.b64encode(f'{name}:{password}'.encode()).decode()}"
 
 
 def _server(selected: KubeconfigContext) -> tuple[str, str]:
@@ -196,13 +201,10 @@ def _server(selected: KubeconfigContext) -> tuple[str, str]:
     host = url.netloc.rpartition("@")[2]
     basic = ""
     if url.username:
-        others = [
-            name for name in ("token", "tokenFile", "username", "exec", "auth-provider") if selected.user.get(name)
-        ]
+        others = [name for name in _METHODS if selected.user.get(name)]
         if others:
             raise ConfigError(f"server has a user name in its URL, and the user has {others[0]}; only one is allowed")
-        pair = f"{unquote(url.username)}:{unquote(url.password or '')}"
-        basic = f"Basic {base64.b64encode(pair.encode()).decode()}"
+        basic = _basic(unquote(url.username), unquote(url.password or ""))
     return urlunsplit((url.scheme, host, url.path.rstrip("/"), "", "")), basic
 
 
@@ -250,42 +252,29 @@ def _credentials(user: Mapping[str, Any]) -> dict[str, Any]:
         chosen.pop("auth-provider", None)
     if "client-certificate" in chosen or "client-certificate-data" in chosen:
         chosen.pop("exec", None)
-    if "username" in chosen:
-        chosen.setdefault("password", "")
     provider = chosen.get("auth-provider")
     if provider and (not isinstance(provider, dict) or provider.get("name") != "oidc"):
         raise ConfigError("auth-provider: oidc is the only one that is supported; use an exec plugin")
     return chosen
 
 
-def _as_files(kind: str, section: Mapping[str, Any], folder: str) -> dict[str, Any]:
-    """The section with its inline certificates and keys in files."""
-    written = dict(section)
-    for name in INLINE_FIELDS[kind]:
-        data = written.pop(f"{name}-data", None)
-        if data is None:
-            continue
-        try:
-            content = base64.b64decode("".join(data.split()), validate=True)
-        except ValueError as error:
-            raise ConfigError(f"{name}-data is not base64") from error
-        path = Path(folder) / name
-        path.touch(mode=0o600)
-        path.write_bytes(content)
-        written[name] = str(path)
-    return written
-
-
-def _token_expiry(authorization: str) -> datetime | None:
-    """Read the ``exp`` claim of a bearer token that is a JWT (RFC 7519, 4.1.4); None for other tokens."""
-    parts = authorization.removeprefix("Bearer ").split(".")
-    if len(parts) != 3:
-        return None
+def _file_of(section: Mapping[str, Any], name: str, folder: str) -> Path | None:
+    """The file of a certificate or key; one that is inline is written to the folder."""
+    data = section.get(f"{name}-data")
+    if data is None:
+        return Path(section[name]) if name in section else None
     try:
-        claims = json.loads(base64.urlsafe_b64decode(parts[1] + "=" * (-len(parts[1]) % 4)))
-        return datetime.fromtimestamp(float(claims["exp"]), UTC)
-    except (binascii.Error, ValueError, LookupError, TypeError, OverflowError, OSError):
-        return None
+        content = base64.b64decode("".join(data.split()), validate=True)
+    except ValueError as error:
+        raise ConfigError(f"{name}-data is not base64") from error
+    return _private_file(folder, name, content)
+
+
+def _private_file(folder: str, name: str, content: bytes) -> Path:
+    path = Path(folder) / name
+    path.touch(mode=0o600)
+    path.write_bytes(content)
+    return path
 
 
 def _refuse_expired(what: str, ends: datetime | None, now: datetime) -> None:

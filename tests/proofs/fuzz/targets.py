@@ -48,13 +48,13 @@ CORPUS: Final[Mapping[str, list[bytes]]] = {
 }
 
 
-def kubeconfig(data: bytes) -> bool:
+async def kubeconfig(data: bytes) -> bool:
     """A kubeconfig gives access, or an error of one line."""
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / "config"
         path.write_bytes(data)
         try:
-            load_kubeconfig(NOW, paths=[path])
+            await load_kubeconfig(NOW, paths=[path])
         except ConfigError as error:
             message = str(error)
         else:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import threading
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -14,7 +13,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from fivespot.runtime.client.auth import CHECK_SECONDS, FORCED_SECONDS, Access, Credentials, digest_files
-from fivespot.runtime.clock import InlineOffload, ThreadOffload
+from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.errors import ConfigError
 from support.faulty_servers import ManualClock
 
@@ -31,6 +30,13 @@ class SlowOffload:
         await self.gate.wait()
         return result
 
+    def delaying(self, source):
+        async def load(now: datetime) -> Access:
+            await self.gate.wait()
+            return await source(now)
+
+        return load
+
 
 @dataclass
 class Source:
@@ -42,7 +48,7 @@ class Source:
     broken: bool = False
     loads: int = 0
 
-    def __call__(self, now: datetime, interrupt: threading.Event) -> Access:
+    async def __call__(self, now: datetime) -> Access:
         self.loads += 1
         if self.broken:
             raise ConfigError("file: broken")
@@ -156,7 +162,7 @@ async def test_a_tls_context_is_kept_until_its_files_change() -> None:
     """A new context would open a new connection for every request that follows."""
     contexts: list[Any] = [object(), object(), object()]
 
-    def load(now: datetime, interrupt: threading.Event) -> Access:
+    async def load(now: datetime) -> Access:
         return Access("https://x", tls=contexts.pop(), tls_identity=b"1" if len(contexts) else b"2")
 
     clock = ManualClock()
@@ -187,7 +193,7 @@ async def test_a_check_under_way_holds_nobody_up(tmp_path: Path) -> None:
 
 async def test_a_caller_that_is_cancelled_leaves_the_others_alone() -> None:
     source, offload = Source(), SlowOffload()
-    credentials = Credentials(source, clock=ManualClock(), offload=offload)
+    credentials = Credentials(offload.delaying(source), clock=ManualClock(), offload=offload)
     offload.gate.clear()
     async with asyncio.TaskGroup() as group:
         first = group.create_task(credentials.current())
@@ -196,25 +202,6 @@ async def test_a_caller_that_is_cancelled_leaves_the_others_alone() -> None:
         first.cancel()
         offload.gate.set()
     assert second.result().authorization == "one"
-
-
-async def test_loading_does_not_hold_up_the_loop() -> None:
-    """A slow exec plugin must not block everything else."""
-    entered, leave = asyncio.Event(), asyncio.Event()
-    loop = asyncio.get_running_loop()
-
-    def load(now: datetime, interrupt: threading.Event) -> Access:
-        loop.call_soon_threadsafe(entered.set)
-        asyncio.run_coroutine_threadsafe(leave.wait(), loop).result(5)
-        return Access("http://x", authorization="late")
-
-    credentials = Credentials(load, clock=ManualClock(), offload=ThreadOffload())
-    async with asyncio.TaskGroup() as group:
-        waiting = group.create_task(credentials.current())
-        # The loop gets here only because it is free while the load is under way.
-        await entered.wait()
-        leave.set()
-    assert waiting.result().authorization == "late"
 
 
 def test_secrets_are_not_in_the_text_of_an_access() -> None:
@@ -238,7 +225,7 @@ def test_a_digest_tells_contents_and_absence_apart(tmp_path: Path) -> None:
 async def test_a_request_that_is_cancelled_does_not_end_the_load_that_it_began() -> None:
     """Or a plugin that is slower than the limit of an election's requests would never finish."""
     source, offload = Source(), SlowOffload()
-    credentials = Credentials(source, clock=ManualClock(), offload=offload)
+    credentials = Credentials(offload.delaying(source), clock=ManualClock(), offload=offload)
     offload.gate.clear()
     for _ in range(3):
         with pytest.raises(TimeoutError):
@@ -250,21 +237,22 @@ async def test_a_request_that_is_cancelled_does_not_end_the_load_that_it_began()
 
 
 async def test_closing_interrupts_a_load_and_whoever_waits_for_it() -> None:
-    interrupts: list[threading.Event] = []
+    begun, ended = asyncio.Event(), asyncio.Event()
 
-    def load(now: datetime, interrupt: threading.Event) -> Access:
-        interrupts.append(interrupt)
-        assert interrupt.wait(10)
-        raise ConfigError("interrupted")
+    async def load(now: datetime) -> None:
+        begun.set()
+        try:
+            await asyncio.Event().wait()
+        finally:
+            ended.set()
 
-    credentials = Credentials(load, clock=ManualClock(), offload=ThreadOffload())
+    credentials = Credentials(load, clock=ManualClock(), offload=InlineOffload())
     waiting = asyncio.create_task(credentials.current())
-    while not interrupts:
-        await asyncio.sleep(0.01)
+    await begun.wait()
     await credentials.close()
     with pytest.raises(ConfigError, match="the connection is closed"):
         await waiting
-    assert interrupts[0].is_set()
+    assert ended.is_set()
     with pytest.raises(ConfigError, match="the connection is closed"):
         await credentials.current()
 
@@ -272,7 +260,7 @@ async def test_closing_interrupts_a_load_and_whoever_waits_for_it() -> None:
 async def test_closing_during_a_load_logs_no_traceback(caplog: pytest.LogCaptureFixture) -> None:
     offload = SlowOffload()
     offload.gate.clear()
-    credentials = Credentials(Source(), clock=ManualClock(), offload=offload)
+    credentials = Credentials(offload.delaying(Source()), clock=ManualClock(), offload=offload)
     waiting = asyncio.create_task(credentials.current())
     await asyncio.sleep(0)
     await credentials.close()

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 import socket
-import threading
 import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
@@ -43,7 +42,7 @@ class Tokens:
         self._tokens = list(tokens)
         self.loads = 0
 
-    def __call__(self, now: datetime, interrupt: threading.Event) -> Access:
+    async def __call__(self, now: datetime) -> Access:
         self.loads += 1
         token = self._tokens.pop(0) if len(self._tokens) > 1 else self._tokens[0]
         return Access(self._server, authorization=token and f"Bearer {token}")
@@ -347,7 +346,7 @@ async def test_a_refused_watch_is_closed_when_it_is_cancelled_while_credentials_
 
 
 async def test_credentials_that_cannot_be_loaded_are_a_connect_error() -> None:
-    def load(now: datetime, interrupt: threading.Event) -> Access:
+    async def load(now: datetime) -> Access:
         raise ConfigError("token: empty")
 
     transport = HttpTransport(Credentials(load, clock=ManualClock(), offload=InlineOffload()), user_agent="x")

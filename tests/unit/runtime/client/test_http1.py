@@ -6,7 +6,6 @@ import asyncio
 import gzip
 import os
 import ssl
-import threading
 import tracemalloc
 import weakref
 import zlib
@@ -32,7 +31,7 @@ GET = Request("GET", "/x", LIMITS)
 
 @asynccontextmanager
 async def transport_to(url: str, *, compress: bool = False, **access: object) -> AsyncIterator[HttpTransport]:
-    def load(now: datetime, interrupt: threading.Event) -> Access:
+    async def load(now: datetime) -> Access:
         return Access(url, **access)  # type: ignore[arg-type]
 
     credentials = Credentials(load, clock=ManualClock(), offload=InlineOffload())

@@ -11,7 +11,6 @@ import ssl
 import subprocess
 import sys
 import tempfile
-import threading
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
@@ -26,11 +25,9 @@ import trustme
 import yaml
 from structlog.testing import capture_logs
 
-from fivespot.runtime.client import Connection, connect
-from fivespot.runtime.client.auth_plugins import ContextLoader, _is_interactive
+from fivespot.runtime.client import Connection, connect, kubeconfig
 from fivespot.runtime.client.connection import _incluster_server, select_source
-from fivespot.runtime.client.kubeconfig import load_kubeconfig
-from fivespot.runtime.client.kubeconfig_loader import _isolate
+from fivespot.runtime.client.exec_plugin import _is_interactive
 from fivespot.runtime.clock import SystemClock, ThreadOffload
 from fivespot.runtime.errors import ConfigError, TransportError, UnauthorizedError
 from harness.wait import eventually_async
@@ -111,6 +108,10 @@ def write(path: Path, content: Any) -> Path:
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(content if isinstance(content, str) else yaml.safe_dump(content))
     return path
+
+
+def load_kubeconfig(now: datetime, **where: Any):
+    return asyncio.run(kubeconfig.load_kubeconfig(now, **where))
 
 
 async def connected(path: Path | None = None, context: str | None = None) -> Connection:
@@ -473,7 +474,6 @@ async def test_an_intermediate_authority_is_trusted_without_its_root_and_its_sib
 
 
 async def test_an_identity_provider_with_an_unknown_certificate_gets_no_secrets(tmp_path: Path, pki: Pki) -> None:
-    """The library's own refresh does not check certificates unless a CA is given."""
     async with serving(accept, pki.server()) as idp:
         settings = {"id-token": jwt(NOW), "refresh-token": "r", "client-id": "me", "idp-issuer-url": idp.url}
         user = {"auth-provider": {"name": "oidc", "config": settings}}
@@ -801,6 +801,7 @@ def user(**section: Any) -> dict[str, Any]:
             user(exec={**EXEC, "command": "./absent", "installHint": "get it"}),
             r"absent: No such file.*\(get it\)",
         ),
+        (user(exec={**EXEC, "args": ["--port", 80]}), "exec: args is not a list of strings"),
         (user(exec="hunter2"), "exec is not a mapping"),
         (user(exec={**EXEC, "apiVersion": "v1"}), "exec: apiVersion must be one of"),
         (user(exec={**EXEC, "interactiveMode": ""}), "exec: interactiveMode must be one of"),
@@ -1041,33 +1042,7 @@ def test_a_signal_while_a_plugin_hangs_ends_the_program(tmp_path: Path) -> None:
         program.kill()
 
 
-# -- the library -----------------------------------------------------------------------------------------------------
-
-
-def test_reading_a_kubeconfig_does_not_load_the_generated_client(tmp_path: Path) -> None:
-    """34 MB of a manager's memory."""
-    path = write(tmp_path / "k", config("https://x", {"token": "abc"}))
-    code = f"""
-import sys
-from datetime import datetime, UTC
-from pathlib import Path
-from fivespot.runtime.client.kubeconfig import load_kubeconfig
-load_kubeconfig(datetime.now(UTC), paths=[Path({str(path)!r})])
-assert not [name for name in sys.modules if name.startswith("kubernetes_asyncio")]
-import kubernetes_asyncio.config.kube_config
-assert kubernetes_asyncio.client.ApiClient and kubernetes_asyncio.config.kube_config.ApiClient
-load_kubeconfig(datetime.now(UTC), paths=[Path({str(path)!r})])
-"""
-    subprocess.run([sys.executable, "-c", code], check=True)
-
-
-def test_a_program_that_has_loaded_the_library_shares_it(tmp_path: Path) -> None:
-    code = """
-import kubernetes_asyncio.config.kube_config as library
-from fivespot.runtime.client.kubeconfig_loader import KubeConfigLoader
-assert KubeConfigLoader is library.KubeConfigLoader
-"""
-    subprocess.run([sys.executable, "-c", code], check=True)
+# -- defaults ----------------------------------------------------------------------------------------------------------
 
 
 async def test_connecting_needs_no_arguments(tmp_path: Path, pki: Pki) -> None:
@@ -1086,14 +1061,12 @@ def test_a_plugin_gets_the_terminal_unless_it_declines(monkeypatch: pytest.Monke
     assert not _is_interactive({**EXEC, "interactiveMode": "Never"})
 
 
-async def test_only_the_owner_can_read_the_key_from_a_plugin(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    status = {"clientCertificateData": "certificate", "clientKeyData": "key"}
-    monkeypatch.setattr("fivespot.runtime.client.auth_plugins.run_plugin", lambda *_: status)
-    loader = ContextLoader(
-        user(exec=EXEC), str(tmp_path), user_name="u", user_file=None, plugin_seconds=1, interrupt=threading.Event()
-    )
-    await loader.load_from_exec_plugin()
-    assert (tmp_path / "plugin.key").stat().st_mode & 0o777 == 0o600
+def test_only_the_owner_can_read_the_key_from_a_plugin(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    modes = []
+    monkeypatch.setattr(kubeconfig, "client_context", lambda key, **_: modes.append(key.stat().st_mode & 0o777))
+    user = plugin(tmp_path, {"clientCertificateData": "certificate", "clientKeyData": "key"})
+    load_kubeconfig(NOW, paths=[write(tmp_path / "k", config("https://x", user))])
+    assert modes == [0o600]
 
 
 async def test_an_issuer_without_tls_may_have_a_token_endpoint_without_tls(tmp_path: Path, pki: Pki) -> None:
@@ -1104,7 +1077,7 @@ async def test_an_issuer_without_tls_may_have_a_token_endpoint_without_tls(tmp_p
 
     async with serving(issuer) as idp:
         path = write(tmp_path / "k", config("https://x", oidc_user(idp.url, pki), **CA))
-        access = await asyncio.to_thread(load_kubeconfig, datetime.now(UTC), paths=[path])
+        access = await kubeconfig.load_kubeconfig(datetime.now(UTC), paths=[path])
     assert access.authorization == f"Bearer {token}"
 
 
@@ -1124,9 +1097,3 @@ def test_a_ca_file_is_not_silently_ignored_when_verification_is_off(tmp_path: Pa
     path = write(tmp_path / "k", config("https://x", None, **CA, **{"insecure-skip-tls-verify": True}))
     with pytest.raises(ConfigError, match="only one is allowed"):
         load_kubeconfig(NOW, paths=[path])
-
-
-def test_a_module_of_the_library_is_loaded_apart_from_the_programs_own_copy() -> None:
-    isolated, name = _isolate(), "kubernetes_asyncio.config.config_exception"
-    assert isolated is not None
-    assert isolated.load(name) is not sys.modules.get(name)

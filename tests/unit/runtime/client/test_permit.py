@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import socket
-import threading
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from datetime import datetime
@@ -47,7 +46,7 @@ class Permit:
 
 @asynccontextmanager
 async def transport_to(url: str) -> AsyncIterator[HttpTransport]:
-    def load(now: datetime, cancelled: threading.Event) -> Access:
+    async def load(now: datetime) -> Access:
         return Access(url)
 
     credentials = Credentials(load, clock=ManualClock(), offload=InlineOffload())
