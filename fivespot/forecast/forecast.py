@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from itertools import zip_longest
 from typing import Final
 
 from fivespot.providers.sdk import EventNote, Verdict
@@ -163,20 +164,18 @@ class Forecast:
         self._extend(period.end)
         return Period(period.start, max(period.start, min(period.end, self.horizon or period.end)))
 
+    def active_times(self, period: Period) -> list[Interval]:
+        """As :meth:`intervals`, but decides nothing beyond the period, so the last one may lack its ``whole_end``."""
+        period = self.covered(period)
+        edges = [period.start] if self.active_at(period.start) and period.start < period.end else []
+        edges += [change.at for change in self.changes(period.end) if change.at > period.start]
+        return [Interval(start, end or period.end, end) for start, end in zip_longest(edges[::2], edges[1::2])]
+
     def intervals(self, period: Period) -> list[Interval]:
         """Return the active times of a period, which begins at the start or later."""
-        period = self.covered(period)
-        found: list[Interval] = []
-        active, begun = self.active_at(period.start), period.start
-        for change in self.changes(period.end):
-            if change.at <= period.start:
-                continue
-            if active:
-                found.append(Interval(begun, change.at, change.at))
-            active, begun = change.active, change.at
-        if active and begun < period.end:
-            following = self.next_change(period.end)
-            found.append(Interval(begun, period.end, following.at if following is not None else None))
+        found = self.active_times(period)
+        if found and found[-1].whole_end is None and (following := self.next_change(found[-1].end)) is not None:
+            found[-1] = replace(found[-1], whole_end=following.at)
         return found
 
     def next_change(self, instant: datetime) -> Transition | None:

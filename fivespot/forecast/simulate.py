@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from contextlib import nullcontext
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
@@ -14,11 +15,11 @@ from fivespot.contract import PROVIDER_NOT_READY, CalendarEnd, Display, Referenc
 from fivespot.forecast.forecast import LIMIT, SIGHT, DecisionFailed, Forecast, HorizonReached, Period
 from fivespot.forecast.schedules import Schedule, find
 from fivespot.forecast.spec_fields import unknown_fields, without_nulls
+from fivespot.providers.evaluator import DecisionFailure, Evaluator, Timer
 from fivespot.providers.references import section
 from fivespot.providers.sdk import Almanac, Context, EventNote, OverrideRecord, Provider, Verdict, apply_overrides
 from fivespot.providers.sdk.calendar_end import with_calendar_end
 from fivespot.providers.sdk.context import Index, NoDependencies
-from fivespot.providers.sdk.decider import Decider, DecisionFailure, PreparedSpec
 from fivespot.providers.sdk.override_spec import read_records, write_records
 from fivespot.providers.sdk.status import SPEC_WARNINGS, stored_instant, stored_since
 from fivespot.runtime import ConfigError, Key, Resource
@@ -27,7 +28,7 @@ from fivespot.runtime.objects import rfc3339
 if TYPE_CHECKING:
     from fivespot.forecast.samples import Recording
 
-__all__ = ["PreparedSchedule", "Simulation", "prepare"]
+__all__ = ["Simulation", "prepare", "prepare_stored"]
 
 _DEEPEST: Final = 8
 """Schedules in a chain of bases (contract, C3)."""
@@ -35,17 +36,7 @@ _COSTLY_SIGHT: Final = 4
 """Decisions for finding the next change of a provider whose decisions take long enough to pause."""
 
 
-@dataclass(frozen=True, slots=True)
-class PreparedSchedule:
-    """A schedule with a spec that its provider accepted."""
-
-    schedule: Schedule
-    provider: Provider[Any]
-    decider: Decider[Any]
-    prepared: PreparedSpec
-
-
-def prepare(schedule: Schedule, provider: Provider[Any]) -> PreparedSchedule:
+def prepare(schedule: Schedule, provider: Provider[Any]) -> Evaluator:
     """Have the provider prepare the spec.
 
     :raises ConfigError: the provider refuses it, with the message of its ``Ready=False``; or the API server would
@@ -64,11 +55,15 @@ def prepare(schedule: Schedule, provider: Provider[Any]) -> PreparedSchedule:
     unknown = list(unknown_fields(spec, schema))
     if unknown:
         raise ConfigError(f"{schedule}: {'; '.join(unknown)}")
-    decider: Decider[Any] = Decider(provider)
-    prepared = decider.prepare("", 1, cast("Mapping[str, Any]", without_nulls(spec, schema)))
-    if prepared.failure is not None:
-        raise ConfigError(f"{schedule}: {prepared.failure.message}")
-    return PreparedSchedule(schedule, provider, decider, prepared)
+    return prepare_stored(schedule, provider, cast("Mapping[str, Any]", without_nulls(spec, schema)))
+
+
+def prepare_stored(schedule: Schedule, provider: Provider[Any], spec: Mapping[str, Any]) -> Evaluator:
+    """As :func:`prepare`, for a spec that has passed the schema."""
+    evaluator = Evaluator(provider, spec)
+    if evaluator.prepared.failure is not None:
+        raise ConfigError(f"{schedule}: {evaluator.prepared.failure.message}")
+    return evaluator
 
 
 class _State(NamedTuple):
@@ -85,25 +80,28 @@ class Simulation:
     """The timelines of schedules that may depend on each other.
 
     :param schedules: all schedules of the files.
-    :param prepare: returns a schedule with its accepted spec.
+    :param prepare: returns the evaluator of a schedule whose spec is accepted.
     :param start: the start of the simulation, at which overrides without a ``from`` start unless status has a record
         of them.
     :param grants: the ScheduleGrants. Without one, no schedule reads another namespace.
     :param samples: recorded values for PrometheusSchedules, by their names.
     :param objects: returns an object of another API group, such as a ConfigMap, if it is available.
+    :param timer: limits the time of decisions.
     """
 
     def __init__(
         self,
         schedules: Sequence[Schedule],
-        prepare: Callable[[Schedule], PreparedSchedule],
+        prepare: Callable[[Schedule], Evaluator],
         start: datetime,
         *,
         limit: int = LIMIT,
         grants: Sequence[Schedule] = (),
         samples: Mapping[str, Recording] | None = None,
         objects: Callable[[Resource, Key], Mapping[str, Any] | None] = lambda _resource, _key: None,
+        timer: Timer = nullcontext,
     ) -> None:
+        self.timer = timer
         self.grants = grants
         self.samples = samples or {}
         self._states: dict[str, list[_State]] = {}
@@ -131,9 +129,9 @@ class Simulation:
             raise ConfigError(f"{self._opening[0]}: BaseCycle: more than {_DEEPEST} bases in a row: {chain}")
         self._opening.append(schedule)
         try:
-            prepared = self._prepare(schedule)
-            simulated = _Simulated(self, prepared)
-            sight = _COSTLY_SIGHT if prepared.provider.pauses else SIGHT
+            evaluator = self._prepare(schedule)
+            simulated = _Simulated(self, schedule, evaluator)
+            sight = _COSTLY_SIGHT if evaluator.provider.pauses else SIGHT
             forecast = Forecast(str(schedule), simulated.decide, self._start, limit=self._limit, sight=sight)
         finally:
             self._opening.pop()
@@ -153,15 +151,15 @@ class Simulation:
         Notes may be about the day before, and controllers decide each schedule at least twice a day, so this does as
         well.
         """
-        prepared = self._prepare(schedule)
+        evaluator = self._prepare(schedule)
         advice = [
-            EventNote(reason=SPEC_WARNINGS, message=each, warning=True, once=each) for each in prepared.prepared.advice
+            EventNote(reason=SPEC_WARNINGS, message=each, warning=True, once=each) for each in evaluator.prepared.advice
         ]
         found = {note.once: note for note in (*advice, *self.forecast(schedule).notes)}
         at = period.start + timedelta(days=1)
-        while prepared.provider.pure and at - timedelta(hours=12) < period.end:
+        while evaluator.provider.pure and at - timedelta(hours=12) < period.end:
             at = min(at, period.end)
-            verdict = prepared.decider.decide_now(prepared.prepared, at, Context(schedule.namespace, schedule.name))
+            verdict = evaluator.decide(at, Context(schedule.namespace, schedule.name))
             if isinstance(verdict, Verdict):
                 found |= {note.once: note for note in verdict.notes if note.once not in found}
             at += timedelta(hours=12)
@@ -183,12 +181,13 @@ class Simulation:
 class _Simulated:
     """One schedule and its simulated status: does what the provider's reconciler does, without an API server."""
 
-    def __init__(self, simulation: Simulation, schedule: PreparedSchedule) -> None:
+    def __init__(self, simulation: Simulation, schedule: Schedule, evaluator: Evaluator) -> None:
         self._simulation = simulation
         self._schedule = schedule
-        status = section(schedule.schedule.body, "status")
+        self._evaluator = evaluator
+        status = section(schedule.body, "status")
         self._records: Mapping[str, OverrideRecord] = read_records(status.get("overrides"))
-        self._memory = _memory(schedule.provider, status)
+        self._memory = _memory(evaluator.provider, status)
         self._active: bool | None = None
         self._since: datetime | None = None
         self._fields: Mapping[str, Any] = {"overrides": write_records(self._records.values())}
@@ -197,7 +196,7 @@ class _Simulated:
 
     def decide(self, at: datetime) -> Verdict:
         """Return the verdict in force, overrides included; ``again`` is the time of the next decision."""
-        schedule, decider, spec = self._schedule.schedule, self._schedule.decider, self._schedule.prepared
+        schedule, evaluator, spec = self._schedule, self._evaluator, self._evaluator.prepared
         if self._memory is not None and self._memory[0] <= at:
             self._fields, self._memory = {**self._fields, **self._memory[1]}, None
         others = _OtherSchedules(self._simulation, schedule, at)
@@ -211,13 +210,13 @@ class _Simulated:
             reader=others,
             status=self._fields,
         )
-        found = decider.decide_now(spec, at, context, self._simulation.may_proceed)
+        found = evaluator.decide(at, context, self._simulation.timer, self._simulation.may_proceed)
         if others.problem is not None:
             raise others.problem
         base = found if isinstance(found, Verdict) else None
         if base is not None and base.active is not self._active:
             self._active, self._since = base.active, at
-        rule = decider.rule(spec, base or Verdict(False), at, context)
+        rule = evaluator.rule(base or Verdict(False), at, context)
         result = apply_overrides(spec.overrides, self._records, base, rule, at)
         self._records = {entry.name: entry for entry in result.records}
         verdict = result.verdict
@@ -241,7 +240,7 @@ class _Simulated:
         instants = [result.again, *others.changes, self._memory[0] if self._memory is not None else None]
         if base is not None:
             instants.append(base.again)
-            if result.overridden and not self._schedule.provider.pure:
+            if result.overridden and not evaluator.provider.pure:
                 # For other verdicts the override has the whole future.
                 instants.append(base.until)
         again = min((instant for instant in instants if instant is not None and instant > at), default=None)

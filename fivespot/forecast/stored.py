@@ -12,11 +12,11 @@ import msgspec
 
 from fivespot.contract import Reference, Resolution, object_missing, read_provider
 from fivespot.forecast.schedules import ProviderKinds, Schedule, find_object, followed_exchanges
+from fivespot.providers.evaluator import Evaluator
 from fivespot.providers.references import section
 from fivespot.providers.registry import shipped_resource
 from fivespot.providers.sdk import Context, Index, Verdict
 from fivespot.providers.sdk.context import NoDependencies
-from fivespot.providers.sdk.decider import Decider
 from fivespot.providers.sdk.overrides import Rule
 from fivespot.runtime import Key, Resource
 
@@ -29,24 +29,23 @@ def stored_rule(schedule: Schedule, others: Sequence[Mapping[str, Any]], now: da
     :param others: the schedules, grants and feeds that it depends on.
     """
     provider = ProviderKinds((), followed_exchanges([schedule.body, *others])).provider(schedule)
-    decider = Decider(provider)
-    prepared = decider.prepare("", 0, schedule.spec)
-    if provider.poller is not None or prepared.failure is not None:
+    evaluator = Evaluator(provider, schedule.spec)
+    if provider.poller is not None or evaluator.prepared.failure is not None:
         return None
     status = section(schedule.body, "status")
     # Nothing is written meanwhile, so there is nothing to wait for.
     context = Context(schedule.namespace, schedule.name, reader=_Stored(others), status=status, undecided_for=math.inf)
-    if not isinstance(decider.decide_now(prepared, now, context), Verdict):
+    if not isinstance(evaluator.decide(now, context), Verdict):
         return None
 
     @cache
     def rule(at: datetime) -> Verdict:
         # Statuses are of now. Each decision has its own budget for looking ahead, as in the controller.
         decided = now if provider.reads_schedules else at
-        found = decider.decide_now(prepared, decided, context)
+        found = evaluator.decide(decided, context)
         if not isinstance(found, Verdict):
             return Verdict(status.get("active") is True, foreseen=False)
-        return decider.rule(prepared, found, decided, context)(at)
+        return evaluator.rule(found, decided, context)(at)
 
     return rule
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from datetime import date, datetime, timedelta
 from functools import partial
 from itertools import groupby
@@ -11,13 +11,13 @@ from typing import Any, Final
 
 from fivespot.api import duration_seconds
 from fivespot.api.names import GRANT_KIND, ProviderReason
-from fivespot.forecast.forecast import DecisionFailed, Forecast, Interval, TooManyChanges
+from fivespot.forecast.forecast import DecisionFailed, Forecast, Period, TooManyChanges
 from fivespot.forecast.margins import margins, without_margins
 from fivespot.forecast.schedules import Schedule, zone_name
-from fivespot.forecast.simulate import PreparedSchedule, Simulation
+from fivespot.forecast.simulate import Simulation, prepare_stored
+from fivespot.providers.evaluator import Evaluator
 from fivespot.providers.registry import SHIPPED
-from fivespot.providers.sdk import Almanac, Context, Provider, Verdict
-from fivespot.providers.sdk.decider import Decider, DecisionFailure, PreparedSpec
+from fivespot.providers.sdk import Almanac, Provider, Verdict
 from fivespot.providers.sdk.override_spec import read_records
 from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import ConfigError
@@ -69,9 +69,22 @@ def outlook(
         return no_outlook(row, "the schedule gives no verdict")
     schedules = [each for each in objects if each.kind != GRANT_KIND]
     schedule, now = schedules[0], now.replace(microsecond=0)
+
+    def prepare(each: Schedule) -> Evaluator:
+        provider = providers.get(each.kind)
+        if provider is None or provider.asynchronous or provider.poller is not None:
+            raise ConfigError(f"{each} cannot be simulated")
+        return prepare_stored(each, provider, each.spec)
+
+    def timer() -> nullcontext[None]:
+        if out_of_time():
+            raise TooManyChanges("out of time")
+        return nullcontext()
+
     simulate = partial(
         Simulation,
-        prepare=partial(_prepare, providers, out_of_time),
+        prepare=prepare,
+        timer=timer,
         start=now,
         limit=min(_DECISIONS, _ALL_DECISIONS // len(schedules)),
         grants=[each for each in objects if each.kind == GRANT_KIND],
@@ -85,12 +98,12 @@ def outlook(
     if (row.next or 0) > now.timestamp() and forecast.initial != (row.state in ("active", "forced-on")):
         return no_outlook(row, "its controller reports another verdict than its spec gives here")
     end, beyond = _extend(forecast, now + timedelta(days=_DAYS))
-    windows, lead_and_lag = _intervals(forecast, end), []
+    windows, lead_and_lag = forecast.active_times(Period(now, end)), []
     if (plain := without_margins(schedules)) is not None:
         with suppress(ConfigError, DecisionFailed):
             core = simulate(plain).forecast(plain[0])
             known, _ = _extend(core, end)
-            lead_and_lag = margins(_intervals(forecast, known), _intervals(core, known))
+            lead_and_lag = margins(*(each.active_times(Period(now, known)) for each in (forecast, core)))
     overrides = [(start, stop, verdict.active) for start, stop, verdict in _times_of(OVERRIDDEN, forecast, end)]
     almanac = simulation.almanac(schedule)
     zone = almanac.zone.name if almanac is not None else zone_name(schedule, schedules)
@@ -114,33 +127,6 @@ def outlook(
     )
 
 
-class _InterruptibleDecider(Decider[Any]):
-    def __init__(self, provider: Provider[Any], out_of_time: Callable[[], bool]) -> None:
-        super().__init__(provider)
-        self._out_of_time = out_of_time
-
-    def decide_now(
-        self, prepared: PreparedSpec, at: datetime, context: Context, proceed: Callable[[], bool] = lambda: True
-    ) -> Verdict | DecisionFailure:
-        if self._out_of_time():
-            raise TooManyChanges("out of time")
-        return super().decide_now(prepared, at, context, proceed)
-
-
-def _prepare(
-    providers: Mapping[str, Provider[Any]], out_of_time: Callable[[], bool], schedule: Schedule
-) -> PreparedSchedule:
-    """Prepare a stored spec. Unlike one from a file, it has passed the schema already."""
-    provider = providers.get(schedule.kind)
-    if provider is None or provider.asynchronous or provider.poller is not None:
-        raise ConfigError(f"{schedule} cannot be simulated")
-    decider = _InterruptibleDecider(provider, out_of_time)
-    prepared = decider.prepare("", 1, schedule.spec)
-    if prepared.failure is not None:
-        raise ConfigError(f"{schedule}: {prepared.failure.message}")
-    return PreparedSchedule(schedule, provider, decider, prepared)
-
-
 def _extend(forecast: Forecast, end: datetime) -> tuple[datetime, str]:
     """Compute a forecast as far towards an end as it goes; return how far that is, and why."""
     try:
@@ -152,13 +138,6 @@ def _extend(forecast: Forecast, end: datetime) -> tuple[datetime, str]:
     if forecast.horizon is not None and forecast.horizon <= end:
         return forecast.horizon, "the calendar ends"
     return end, "forecasts reach a month ahead"
-
-
-def _intervals(forecast: Forecast, end: datetime) -> list[Interval]:
-    """Return the active times. ``Forecast.intervals`` would look beyond the end, where decisions may fail."""
-    edges = [forecast.start] if forecast.initial else []
-    edges += [change.at for change in forecast.changes(end)]
-    return [Interval(start, stop, None) for start, stop in zip(edges[::2], [*edges[1::2], end], strict=False)]
 
 
 def _times_of(reason: str, forecast: Forecast, end: datetime) -> Iterator[tuple[int, int, Verdict]]:

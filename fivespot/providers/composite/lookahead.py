@@ -13,14 +13,13 @@ from typing import Any, Final
 import msgspec
 
 from fivespot.contract import Reference
+from fivespot.providers.evaluator import Evaluator
 from fivespot.providers.references import Target, section
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import Context, NoVerdict, Verdict
-from fivespot.providers.sdk.decider import Decider, PreparedSpec
 from fivespot.providers.sdk.override_spec import read_records
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime.turn_budget import TURN_SECONDS
-from fivespot.schedule.work import SliceOver, work_slice
 
 from .composition import Composition
 from .outlook import NEVER, UNKNOWN, FinalSpan, Outlook, StateSpan, constant, overridden
@@ -43,15 +42,20 @@ _PAUSE: Final = 2_048
 """The cost of each further step of a decision that pauses, such as one on a calendar feed."""
 
 
+class _OutOfTime(Exception):
+    """No further calendar is asked in this decision."""
+
+
 class Specs:
     """Prepares specs of shipped kinds as their providers do, and keeps the most recently used with their spans."""
 
     def __init__(self, settings: ProviderSettings | None = None) -> None:
-        self.decider = cache(lambda kind: Decider(shipped_provider(kind, settings)))
-        self.prepared = lru_cache(maxsize=128)(self._prepare)
+        provider = cache(lambda kind: shipped_provider(kind, settings))
 
-    def _prepare(self, kind: str, spec: bytes) -> tuple[PreparedSpec, deque[tuple[datetime, StateSpan]]]:
-        return self.decider(kind).prepare("", 0, msgspec.json.decode(spec)), deque(maxlen=_KEPT_SPANS)
+        def read(kind: str, spec: bytes) -> tuple[Evaluator, deque[tuple[datetime, StateSpan]]]:
+            return Evaluator(provider(kind), msgspec.json.decode(spec)), deque(maxlen=_KEPT_SPANS)
+
+        self.read = lru_cache(maxsize=128)(read)
 
 
 class Lookahead:
@@ -91,7 +95,7 @@ class Lookahead:
         def outlook(at: datetime) -> StateSpan:
             nonlocal own, whole, last
             if whole is None:
-                own = self._own(target, spec, status, below) if self._has_time() and self._spend(len(spec)) else None
+                own = self._own(target, spec, status, below)
                 records = read_records(status.get("overrides")).values()
                 disabled = bool(records) and not below and isinstance(metered(self.now), FinalSpan)
                 whole = metered if disabled else overridden(metered, records, self.now)
@@ -104,16 +108,17 @@ class Lookahead:
     def _own(
         self, target: Target, spec: bytes, status: Mapping[str, Any], below: Mapping[Reference, Outlook]
     ) -> Outlook | None:
-        """Return the outlook of a schedule without its overrides; None if its spec is invalid."""
-        with self._timed():
-            prepared, spans = self._specs.prepared(target.kind, spec)
-        if prepared.failure is not None:
+        """Return the outlook of a schedule without its overrides; None if its spec is invalid or beyond the budget."""
+        evaluator = None
+        with suppress(_OutOfTime), self._timed():
+            if self._spend(len(spec)):
+                evaluator, spans = self._specs.read(target.kind, spec)
+        if evaluator is None or evaluator.prepared.failure is not None:
             return None
-        if isinstance(prepared.rule, Composition):
-            return prepared.rule.evaluate(below, status, self.now).outlook
+        if isinstance(evaluator.prepared.rule, Composition):
+            return evaluator.prepared.rule.evaluate(below, status, self.now).outlook
         if below:
             return next(iter(below.values()))
-        decider = self._specs.decider(target.kind)
         # A decision that needs more than its spec fails with this context, which reads nothing.
         context = Context(target.namespace, target.name)
 
@@ -122,10 +127,10 @@ class Lookahead:
             for start, span in tuple(spans):
                 if start <= at < span.until:
                     return span
-            verdict = None
-            while verdict is None and self._has_time():
-                with self._timed(), suppress(SliceOver), work_slice():
-                    verdict = decider.decide_now(prepared, at, context, lambda: self._spend(_PAUSE))
+            try:
+                verdict = evaluator.decide(at, context, self._timed, lambda: self._spend(_PAUSE))
+            except _OutOfTime:
+                return UNKNOWN
             if not isinstance(verdict, Verdict):
                 return UNKNOWN
             until = verdict.until or (None if verdict.foreseen else verdict.again)
@@ -135,15 +140,14 @@ class Lookahead:
 
         return outlook
 
-    def _has_time(self) -> bool:
-        """Whether more may be computed now. Raises :class:`NoVerdict` to have that done in another turn."""
+    @contextmanager
+    def _timed(self) -> Iterator[None]:
+        """Time a piece of work. Raises :class:`NoVerdict` to have it done in another turn, or :class:`_OutOfTime`."""
         if self.interruptible and self._seconds > TURN_SECONDS:
             raise NoVerdict(MEMBER_LATE, "looking ahead takes another turn", patience=math.inf, retry=0.0)
         self.timed_out = self._seconds > _SECONDS
-        return not self.timed_out
-
-    @contextmanager
-    def _timed(self) -> Iterator[None]:
+        if self.timed_out:
+            raise _OutOfTime
         began = self._monotonic()
         yield
         self._seconds += self._monotonic() - began
