@@ -2,6 +2,7 @@
 
 Windows, overrides, holds, grace periods, lead and lag times and outages all end on the hour, and status writes take
 different times. The preview is that of ``fivespot timeline`` on the stored objects, taken after each edit.
+``fivespot why`` and the UI have to agree with it.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ import json
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from itertools import count
 from random import Random
 
 from fivespot.api import names
@@ -19,7 +21,9 @@ from fivespot.cli.override.entries import entry_of
 from fivespot.cli.override.schedule import LiveSchedule
 from fivespot.cli.timeline.report import TimelineInputs
 from fivespot.controllers import scheduledmachine as machine_controller
-from fivespot.forecast.schedules import ProviderKinds
+from fivespot.explanation.explain import explain
+from fivespot.explanation.judge import judge
+from fivespot.forecast.schedules import ProviderKinds, find_schedules
 from fivespot.providers.registry import shipped_controller, shipped_resource
 from fivespot.providers.sdk import Override
 from fivespot.runtime import Key, ManagerSettings, merge_patch
@@ -28,6 +32,8 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import run_virtual
+from fivespot.ui.outlook import outlook
+from fivespot.ui.rows import schedule_row
 from support.schedule_kinds import MANUAL, Schedules, body, composite, daily, key_of, mirror, ref, switch
 
 from .fleet import SCHEDULED_MACHINES, add_machine
@@ -156,6 +162,8 @@ class BoundaryDay:
             if edited:
                 preview = self._preview(await self._stored(), self.cluster.clock.now())
             self._compare(tick, preview)
+            if edited or tick % 4 == 0:
+                await self._compare_answers(f"web-{tick % 3}", tick, preview)
             if tick % 2 and self.random.random() < 0.2:
                 back = tick + self.random.choice((1, 3, 7))
                 self.log.append(f"no manager runs from {instant(tick):%H:%M} until {instant(back):%H:%M}")
@@ -215,6 +223,25 @@ class BoundaryDay:
         seen, self.seen = self.seen, {}
         self.log.append(f"{instant(tick):%H:%M} {seen}")
         assert seen == expected, f"at {instant(tick):%H:%M}, {expected} was foreseen"
+
+    async def _compare_answers(self, machine, tick, preview):
+        """``why`` and the UI's outlook tell the same future of a machine's schedule as the preview."""
+        client, now, name = self.cluster.client, self.cluster.clock.now(), self.machines[machine].schedule
+        forecast, later = preview[name], [instant(each) for each in range(tick + 1, TICKS)]
+        told = explain(await judge(client, self.cluster.clock, Key("default", machine))).schedule
+        assert told.active is forecast.active_at(now), f"why is wrong about {name}"
+        if told.next_change is not None:
+            assert told.next_change == forecast.next_change(now).at, f"why foresees another change of {name}"
+
+        schedules = sorted(find_schedules(await self._stored()), key=lambda each: each.name != name)
+        kind, decisions = schedules[0].kind, count()
+        row = schedule_row(kind, await client.get(shipped_resource(kind), Key("default", name)))
+        providers = {each.kind: KINDS.provider(each) for each in schedules}
+        shown = outlook(row, schedules, providers, now, lambda: next(decisions) > 100)
+        assert shown.end, shown.beyond
+        for at in (each for each in later if each.timestamp() < shown.end):
+            drawn = any(start <= at.timestamp() < end for start, end in shown.windows)
+            assert drawn is forecast.active_at(at), f"the UI is wrong about {name} at {at:%H:%M}"
 
     def _changed(self, group, plural, event):
         name, old, new = event.new.name, event.old.decode() if event.old is not None else None, event.new.decode()
