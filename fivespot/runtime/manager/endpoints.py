@@ -137,7 +137,7 @@ class Serving:
         try:
             return listener.listen(self._settings.bind_address, port)
         except OSError as error:
-            cause = os.strerror(error.errno) if (error.errno or 0) > 0 else error.strerror or str(error)
+            cause = os.strerror(error.errno) if error.errno and error.errno > 0 else error.strerror or str(error)
             raise ConfigError(
                 f"cannot listen on {self._settings.bind_address or '*'}:{port} for {what}: {cause.lower()}; "
                 f"choose another --{what}-port or --bind-address"

@@ -172,7 +172,7 @@ class _Connection(web.RequestHandler):
         super().__init__(
             server,
             loop=asyncio.get_running_loop(),
-            access_log=None,
+            access_log=None,  # type: ignore[arg-type]  # documented, and missing from its annotation
             keepalive_timeout=IDLE_SECONDS * speed,
             max_field_size=HEADER_BYTES,
             auto_decompress=False,
@@ -190,9 +190,11 @@ class _Connection(web.RequestHandler):
     async def serve(self, tls: ssl.SSLContext | None) -> None:
         """Serve requests until the connection ends."""
         self._limit(HEAD_SECONDS)
+        # asyncio's own limit of a minute would be too short on a simulated clock.
+        handshake = HEAD_SECONDS * self._speed if tls is not None else None
         try:
             await asyncio.get_running_loop().connect_accepted_socket(
-                lambda: self, self._socket, ssl=tls, ssl_handshake_timeout=tls and HEAD_SECONDS * self._speed
+                lambda: self, self._socket, ssl=tls, ssl_handshake_timeout=handshake
             )
             await self._ended.wait()
         except OSError:
