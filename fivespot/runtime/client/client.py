@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Callable, Mapping
 from contextvars import ContextVar
-from typing import Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
 from urllib.parse import parse_qsl, urlsplit
 
 import msgspec
@@ -14,6 +14,7 @@ from fivespot._deprecated import renamed
 from fivespot.runtime.clock import Clock, Random, SystemClock, system_random
 from fivespot.runtime.errors import NotFoundError
 from fivespot.runtime.objects import Head, Key, Object, Patch, Resource, Write, current_writer, merge_diff, merge_patch
+from fivespot.runtime.objects.models import Body, encode_json, fields_of
 from fivespot.runtime.telemetry import NULL_TRACER, Tracer
 
 from .reader import REQUEST_LIMITS, WATCH_LIMITS, Reader
@@ -22,6 +23,9 @@ from .responses import Propagation, WriteObserver, as_observer, decode_object, d
 from .retry import Repeat, RetryPolicy
 from .sender import Sender
 from .transport import Limits, Request, Transport
+
+if TYPE_CHECKING:
+    from kubernetes_asyncio.client import ApiClient
 
 __all__ = ["Client", "Getter", "WriteResult", "status_writes"]
 
@@ -57,6 +61,12 @@ class Client(Reader):
     All calls raise :class:`~fivespot.runtime.errors.ApiError` (a subclass per status) when the server refuses,
     :class:`~fivespot.runtime.errors.TransportError` when no response arrives, and
     :class:`~fivespot.runtime.errors.ProtocolError` when the response cannot be decoded.
+
+    A body is a mapping or a model of kubernetes_asyncio or pydantic, and may leave out ``apiVersion`` and ``kind``::
+
+        await client.create(MAPS, {"metadata": {"name": "a"}, "data": {"size": "1"}}, namespace="team")
+        stored = await client.create(MAPS, V1ConfigMap(metadata=V1ObjectMeta(name="b")), namespace="team")
+        created = stored.read(V1ConfigMap).metadata.creation_timestamp
 
     Guaranteed: no object is deleted but the one with the given uid, no create is sent twice, and observers are called
     before the call returns.
@@ -116,6 +126,19 @@ class Client(Reader):
         """Close the transport and with it every open watch."""
         await self._sender.transport.close()
 
+    def api_client(self) -> ApiClient:
+        """Make an ``ApiClient`` of kubernetes_asyncio that sends through this client's transport; close it after use::
+
+            async with client.api_client() as api:
+                log = await CoreV1Api(api).read_namespaced_pod_log("web", "team")
+
+        It has this client's credentials, leader gate and dry run. Its requests are not retried, observers are not
+        called, and a refusal raises that library's ``ApiException``.
+        """
+        from .generated_api import TransportApiClient  # noqa: PLC0415 - kubernetes_asyncio takes 38 MiB
+
+        return TransportApiClient(self._sender.transport, self._request_limits, self._watch_limits)
+
     async def raw(
         self,
         method: str,
@@ -149,7 +172,7 @@ class Client(Reader):
     async def create(
         self,
         resource: Resource,
-        body: Mapping[str, Any] | bytes,
+        body: Body | bytes,
         *,
         namespace: str | None = None,
         field_manager: str | None = None,
@@ -164,7 +187,7 @@ class Client(Reader):
         :raises NotFoundError: the namespace does not exist.
         :raises ValueError: a namespaced object without a namespace, or a body without metadata.
         """
-        raw, key = encode_body(body)
+        raw, key = encode_body(resource, body)
         query = self._write_query(field_manager, dry_run)
         if strict:
             query["fieldValidation"] = "Strict"
@@ -172,19 +195,19 @@ class Client(Reader):
         write = Write(current_writer.get(), demanded=0)
         return await self._send_write(resource, None, request, Repeat.UNSENT, write, dry_run=dry_run)
 
-    async def submit(self, resource: Resource, key: Key, body: Mapping[str, Any]) -> None:
+    async def submit(self, resource: Resource, key: Key, body: Body) -> None:
         """Create an object that this process never reads, such as an Event; raises as :meth:`create` does.
 
         The response is not decoded, and observers are not called.
         """
         query = self._write_query(None, dry_run=False)
-        request = create_request(resource, key, self._request_limits, msgspec.json.encode(body), query)
+        request = create_request(resource, key, self._request_limits, encode_json(body), query)
         await self._sender.send(request, Repeat.UNSENT)
 
     async def replace(
         self,
         resource: Resource,
-        body: Mapping[str, Any] | bytes,
+        body: Body | bytes,
         *,
         subresource: str = "",
         field_manager: str | None = None,
@@ -196,7 +219,8 @@ class Client(Reader):
         :raises NotFoundError: the object does not exist.
         :raises ValueError: the body has no name or namespace.
         """
-        raw, key = encode_body(body)
+        # Other subresources have kinds of their own, such as Scale.
+        raw, key = encode_body(resource if subresource in {"", "status"} else None, body)
         request = update_request(
             "replace",
             resource,
@@ -235,7 +259,7 @@ class Client(Reader):
         self,
         resource: Resource,
         obj: Object | Head,
-        status: Mapping[str, Any],
+        status: Body,
         *,
         field_manager: str | None = None,
         dry_run: bool = False,
@@ -249,7 +273,8 @@ class Client(Reader):
         :raises ConflictError: the object has changed since it was read, or another object has its name.
         :raises NotFoundError: the object does not exist.
         """
-        if isinstance(obj, Object) and _has_values(obj.decode(truncate=True).get("status"), status):
+        wanted = msgspec.json.decode(encode_json(status))
+        if isinstance(obj, Object) and _has_values(obj.decode(truncate=True).get("status"), wanted):
             return obj
         head = obj.head if isinstance(obj, Object) else obj
         return await self.patch(
@@ -265,7 +290,7 @@ class Client(Reader):
         self,
         resource: Resource,
         key: Key,
-        body: Mapping[str, Any] | bytes,
+        body: Body | bytes,
         *,
         force: bool = False,
         subresource: str = "",
@@ -282,7 +307,9 @@ class Client(Reader):
             raw = body
         else:
             head = {"apiVersion": resource.api_version, "kind": resource.kind}
-            raw = msgspec.json.encode({**head, **body, "metadata": {"name": key.name, **body.get("metadata", {})}})
+            fields = fields_of(body)
+            metadata = {"name": key.name, **fields_of(fields.get("metadata", {}))}
+            raw = encode_json({**head, **fields, "metadata": metadata})
         query = self._write_query(field_manager, dry_run)
         if force:
             query["force"] = "true"
@@ -429,13 +456,24 @@ class Client(Reader):
 def _has_values(present: Any, wanted: Any) -> bool:
     """Whether a merge patch of ``wanted`` would leave ``present`` as it is."""
     if not isinstance(wanted, Mapping):
-        return bool(present == wanted)
+        return _is_same(present, wanted)
     if not isinstance(present, Mapping):
         return False
     return all(
         name not in present if value is None else name in present and _has_values(present[name], value)
         for name, value in wanted.items()
     )
+
+
+def _is_same(present: Any, wanted: Any) -> bool:
+    """Equality, but a model's time in whole seconds equals the shorter form in which the server stores it."""
+    if present == wanted:
+        return True
+    if isinstance(present, list) and isinstance(wanted, list):
+        return len(present) == len(wanted) and all(map(_is_same, present, wanted))
+    if isinstance(present, dict) and isinstance(wanted, dict):
+        return present.keys() == wanted.keys() and all(_is_same(present[name], wanted[name]) for name in wanted)
+    return isinstance(wanted, str) and wanted.endswith(".000000Z") and present == f"{wanted.removesuffix('.000000Z')}Z"
 
 
 def _mutate(body: dict[str, Any], mutate: Callable[[dict[str, Any]], None]) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
@@ -9,6 +10,7 @@ from typing import Any, Final
 import msgspec
 
 from fivespot.runtime.objects import UNDECODABLE, Key, Resource, Selector
+from fivespot.runtime.objects.models import Body, encode_json, fields_of
 
 from .responses import Propagation
 from .transport import Limits, Request
@@ -61,12 +63,22 @@ def json_headers(accept: str = "", *, content_type: str = "") -> dict[str, str]:
     return headers
 
 
-def encode_body(body: Mapping[str, Any] | bytes) -> tuple[bytes, Key]:
+def encode_body(resource: Resource | None, body: Body | bytes) -> tuple[bytes, Key]:
     """Encode a body as JSON and read the key from its metadata (missing parts are "").
 
+    :param resource: gives ``apiVersion`` and ``kind`` to a body that is not encoded yet and lacks them.
     :raises ValueError: the body has no metadata.
     """
-    raw = body if isinstance(body, bytes) else msgspec.json.encode(body)
+    if isinstance(body, bytes):
+        raw = body
+    else:
+        fields = fields_of(body)
+        if "api_version" in fields:
+            advice = "to_dict() writes names that the server ignores, such as owner_references; pass the model itself"
+            warnings.warn(advice, stacklevel=3)
+        if resource is not None and not ("apiVersion" in fields and "kind" in fields):
+            fields = {"apiVersion": resource.api_version, "kind": resource.kind, **fields}
+        raw = encode_json(fields)
     try:
         metadata = _body_decoder.decode(raw).metadata
     except UNDECODABLE as error:

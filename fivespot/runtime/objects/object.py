@@ -11,6 +11,7 @@ import msgspec
 
 from fivespot.runtime.errors import ProtocolError, UndecodableObjectError
 
+from .models import is_generated, read_generated
 from .resource import Key, Resource
 from .shared_values import share, share_map
 from .wire import Json, OwnerReference, WireMeta, decode, decode_meta, parse_version, reason_of
@@ -167,7 +168,7 @@ class Object(msgspec.Struct, gc=False, eq=False):
             raise ProtocolError(f"{self.key}: {error}") from error
 
     def read(self, model: type[T]) -> T:
-        """Read the object as a type: a msgspec Struct, dataclass or TypedDict, or a pydantic model.
+        """Read the object as a msgspec Struct, dataclass or TypedDict, or a model of pydantic or kubernetes_asyncio.
 
         ::
 
@@ -181,6 +182,12 @@ class Object(msgspec.Struct, gc=False, eq=False):
 
         :raises ProtocolError: a field is missing or has another type; the text holds its path.
         """
+        if is_generated(model):
+            fields = self.decode()
+            try:
+                return cast("T", read_generated(model, fields))
+            except (ProtocolError, RecursionError) as error:
+                raise ProtocolError(f"{self.key}: {reason_of(error)}") from error
         validate = getattr(model, "model_validate_json", None)
         if validate is None:
             decoder: msgspec.json.Decoder[T] = _decoder_of(cast("Any", model))

@@ -9,6 +9,7 @@ import msgspec
 
 from fivespot._deprecated import was_dataclass
 
+from .models import Body, encode_json, fields_of
 from .object import Head
 
 __all__ = ["Patch", "finalizer_patch", "json_patch", "merge_diff", "merge_patch"]
@@ -27,22 +28,22 @@ class Patch(msgspec.Struct, frozen=True):
 
 def json_patch(operations: Sequence[Mapping[str, Any]]) -> Patch:
     """Make a JSON patch (RFC 6902)."""
-    return Patch(JSON_PATCH, msgspec.json.encode(list(operations)))
+    return Patch(JSON_PATCH, encode_json(list(operations)))
 
 
-def merge_patch(change: Mapping[str, Any], head: Head | None = None) -> Patch:
+def merge_patch(change: Body, head: Head | None = None) -> Patch:
     """Make a JSON merge patch (RFC 7386).
 
     :param head: when given, uid and resourceVersion are put in, so that the server answers 409 instead of
         changing another object of the name or overwriting a later state.
     """
-    body: dict[str, Any] = dict(change)
+    body: dict[str, Any] = dict(fields_of(change))
     if head is not None:
-        metadata = dict(body.get("metadata") or {})
+        metadata = dict(fields_of(body.get("metadata") or {}))
         metadata["uid"] = head.uid
         metadata["resourceVersion"] = str(head.version)
         body["metadata"] = metadata
-    return Patch(MERGE_PATCH, msgspec.json.encode(body))
+    return Patch(MERGE_PATCH, encode_json(body))
 
 
 def merge_diff(old: Mapping[str, Any], new: Mapping[str, Any]) -> dict[str, Any]:

@@ -1,0 +1,125 @@
+"""Models of kubernetes_asyncio and pydantic as JSON, and back. Neither library is imported until a program uses it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from datetime import datetime
+from functools import cache
+from typing import Any, Final, Protocol, TypeAlias
+
+import msgspec
+
+from fivespot.runtime.errors import ProtocolError
+
+from .timestamps import parse_rfc3339, rfc3339_micro
+
+__all__ = ["Body", "encode_json", "fields_of", "is_generated", "read_generated"]
+
+
+class _PydanticModel(Protocol):
+    def model_dump(self) -> Any: ...
+
+
+class _GeneratedModel(Protocol):
+    def to_dict(self) -> Any: ...
+
+
+Body: TypeAlias = Mapping[str, Any] | _PydanticModel | _GeneratedModel
+"""An object or a part of one: a mapping, which may hold models, or a model of kubernetes_asyncio or pydantic."""
+
+_CONTAINER: Final = re.compile(r"(list)\[(.+)\]|(dict)[(\[]str, (.+)[)\]]")
+_PLAIN: Final = frozenset({"str", "int", "float", "bool", "object"})
+
+
+def is_generated(model: Any) -> bool:
+    """Whether a class or an instance is a model of kubernetes_asyncio."""
+    return hasattr(model, "openapi_types") and hasattr(model, "attribute_map")
+
+
+def encode_json(value: Any) -> bytes:
+    """Encode a value with the models in it.
+
+    :raises TypeError: it holds something that is neither JSON nor a model.
+    """
+    return _encoder.encode(value)
+
+
+def fields_of(body: Any) -> Mapping[str, Any]:
+    """Return the fields of a body under their names in the API. Those of a model that are None are left out.
+
+    :raises TypeError: it is neither a mapping nor a model.
+    :raises ValueError: a time of a kubernetes_asyncio model has no zone.
+    """
+    if isinstance(body, Mapping):
+        return body
+    if is_generated(body):
+        values = ((name, getattr(body, attribute)) for attribute, name in body.attribute_map.items())
+        return {name: _timestamp(body, name, value) for name, value in values if value is not None}
+    if hasattr(body, "model_dump"):
+        fields: Mapping[str, Any] = body.model_dump(mode="json", by_alias=True, exclude_none=True)
+    else:
+        fields = msgspec.to_builtins(body)
+    return fields
+
+
+def _timestamp(model: object, name: str, value: Any) -> Any:
+    if not isinstance(value, datetime):
+        return value
+    if value.tzinfo is None:
+        raise ValueError(f"{type(model).__name__}.{name} has no time zone; use an aware datetime")
+    # The models do not tell Time from MicroTime. The server takes six decimals for both, and only six for MicroTime.
+    return rfc3339_micro(value)
+
+
+_encoder: Final = msgspec.json.Encoder(enc_hook=fields_of)
+
+
+def read_generated(model: Any, value: Any, path: str = "$") -> Any:
+    """Make a model of kubernetes_asyncio of decoded JSON. Fields that the model does not declare are left out.
+
+    That library does this only in an ``ApiClient``, which needs an event loop and opens an HTTP session.
+
+    :raises ProtocolError: a field has another type; the text holds its path.
+    """
+    _expect(value, dict, path)
+    fields = {
+        attribute: _read(model.openapi_types[attribute], value[name], f"{path}.{name}")
+        for attribute, name in model.attribute_map.items()
+        if name in value
+    }
+    return model(**fields, local_vars_configuration=_library()[1])
+
+
+def _read(kind: str, value: Any, path: str) -> Any:
+    if value is None or kind in _PLAIN:
+        return value
+    if kind == "datetime":
+        try:
+            return parse_rfc3339(str(value))
+        except ValueError as error:
+            raise ProtocolError(f"{error} - at `{path}`") from error
+    container = _CONTAINER.fullmatch(kind)
+    if container is None:
+        return read_generated(getattr(_library()[0], kind), value, path)
+    if container[1]:
+        _expect(value, list, path)
+        return [_read(container[2], item, f"{path}[{index}]") for index, item in enumerate(value)]
+    _expect(value, dict, path)
+    return {name: _read(container[4], item, f"{path}.{name}") for name, item in value.items()}
+
+
+def _expect(value: Any, kind: type, path: str) -> None:
+    if not isinstance(value, kind):
+        raise ProtocolError(f"Expected `{'object' if kind is dict else 'array'}` - at `{path}`")
+
+
+@cache
+def _library() -> tuple[Any, Any]:
+    """The module of all models, and a configuration under which they accept what the server sent."""
+    from kubernetes_asyncio.client import Configuration, models  # noqa: PLC0415 - 38 MiB
+
+    lenient = Configuration()
+    # The server sends null for some fields that the models require, and a projection leaves fields out.
+    lenient.client_side_validation = False
+    return models, lenient
