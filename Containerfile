@@ -18,14 +18,12 @@ RUN sh rootfs.sh /rootfs "$TARGETARCH"
 
 # The manager cannot cache bytecode on a read-only root. Hash-based bytecode does not depend on the time of the build.
 ENV COMPILE="python3 -m compileall -q -s /rootfs -p / --invalidation-mode=unchecked-hash"
-COPY requirements/runtime.txt tools/release/bytecode.py ./
+COPY requirements/runtime.txt .
 RUN --mount=type=secret,id=pip.conf --mount=type=secret,id=ca.crt \
     machine=$(echo "$TARGETARCH" | sed 's/amd64/x86_64/; s/arm64/aarch64/') \
  && pip install --no-deps --require-hashes --only-binary=:all: --no-compile --target="$SITE" --requirement=runtime.txt \
       --platform="manylinux_2_28_$machine" --platform="manylinux2014_$machine" \
- && rm -rf "$SITE/bin" && $COMPILE "$SITE" \
- && python3 bytecode.py /rootfs /rootfs/usr/lib/python3.13 \
-      "$SITE/click" "$SITE/pydantic" "$SITE/pydantic_core" "$SITE/structlog"
+ && rm -rf "$SITE/bin" && $COMPILE "$SITE" /rootfs/usr/lib/python3.13
 
 COPY pyproject.toml hatch_build.py README.md LICENSE ./
 COPY fivespot fivespot

@@ -23,7 +23,6 @@ _RECIPE = (
     "Containerfile",
     "hatch_build.py",
     "requirements/build.txt",
-    "tools/release/bytecode.py",
     "tools/release/rootfs.sh",
 )
 _NEW = {"image": {"tag": "new"}}
