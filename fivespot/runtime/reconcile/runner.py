@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Awaitable, Callable
-from typing import Protocol, runtime_checkable
+from collections.abc import Callable
+from typing import Protocol
 
 import structlog
 
@@ -54,13 +54,6 @@ class ControllerMetrics(Protocol):
         ...
 
 
-@runtime_checkable
-class _TimesRuns(Protocol):
-    """Metrics that time a run themselves, in place of ``active`` and ``result``."""
-
-    async def measure(self, run: Awaitable[str], /) -> None: ...
-
-
 class ReconcileRunner:
     """Calls the reconciler for the workers of a controller, whose parameters it shares."""
 
@@ -85,7 +78,7 @@ class ReconcileRunner:
         self._rng = rng
         self._timeout = timeout
         self._metrics = metrics
-        self._measure = metrics.measure if isinstance(metrics, _TimesRuns) else None
+        self._measure = getattr(metrics, "measure", None)
         self._tracer = tracer
 
     async def run(self, key: Key) -> None:
@@ -95,6 +88,7 @@ class ReconcileRunner:
         reconcile_id.set(run_id)
         structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name, reconcile_id=run_id)
         if self._measure is not None:
+            # The metrics of a manager that serves endpoints time a run themselves.
             await self._measure(self._attempt(key, run_id))
             return
         metrics = self._metrics
