@@ -70,7 +70,7 @@ def demo(
     q or Ctrl-C ends it with exit code 0 and leaves nothing behind.
     """
     view = not headless and sys.stdout.isatty()
-    require_modules("cel_expr_python", "jsonpatch", *(["rich"] if view else []), extra="demo")
+    require_modules("cel_expr_python", *(["rich"] if view else []), extra="demo")
 
     from .session import DemoOptions, run_demo  # noqa: PLC0415 - the help must not import all of the system
 

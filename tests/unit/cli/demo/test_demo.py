@@ -220,12 +220,6 @@ def test_an_unusable_port_is_reported_in_one_line(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
-def test_all_missing_libraries_are_named_at_once(tmp_path: Path) -> None:
-    code = "import sys; sys.modules['jsonpatch'] = sys.modules['cel_expr_python'] = None; "
-    told = refused(tmp_path, sys.executable, "-c", f"{code}from fivespot.cli import main; main()", "demo", "--headless")
-    assert told == f"fivespot: cel-expr-python, jsonpatch are not installed; {INSTALL}\n"
-
-
 def test_lines_need_no_drawing_library(tmp_path: Path) -> None:
     command = (sys.executable, "-c", WITHOUT.format("rich"), "demo", "--headless", "--for", "1s")
     done = subprocess.run(
@@ -234,7 +228,6 @@ def test_lines_need_no_drawing_library(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
 
 
-@pytest.mark.parametrize("library", ["jsonpatch", "cel_expr_python"])
-def test_a_library_that_is_missing_is_named(tmp_path: Path, library: str) -> None:
-    told = refused(tmp_path, sys.executable, "-c", WITHOUT.format(library), "demo", "--headless")
-    assert told == f"fivespot: {library.replace('_', '-')} is not installed; {INSTALL}\n"
+def test_a_library_that_is_missing_is_named(tmp_path: Path) -> None:
+    told = refused(tmp_path, sys.executable, "-c", WITHOUT.format("cel_expr_python"), "demo", "--headless")
+    assert told == f"fivespot: cel-expr-python is not installed; {INSTALL}\n"
