@@ -24,6 +24,7 @@ from fivespot.api.types import (
     KIND_PATTERN,
     LABEL_VALUE_PATTERN,
     QUALIFIED_NAME_PATTERN,
+    UNOBSERVED_STATUS,
     Annotations,
     ApiModel,
     Conditions,
@@ -335,7 +336,7 @@ class ScheduledMachine(ApiModel):
 
     spec: ScheduledMachineSpec
     """The desired machine and the schedule that it follows."""
-    status: ScheduledMachineStatus | None = None
+    status: ScheduledMachineStatus | None = Field(None, json_schema_extra={"default": {**UNOBSERVED_STATUS}})
     """The observed state of the machine, and the reason for it."""
 
 

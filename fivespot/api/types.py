@@ -344,6 +344,10 @@ class CalendarEndStatus(ApiModel):
     """The verdict that machines keep from then on; absent if it is not known."""
 
 
+UNOBSERVED_STATUS: Final = {"observedGeneration": -1}
+"""The schemas' default for ``status``. Helm and Flux take an object without observedGeneration for reconciled."""
+
+
 class ScheduleStatus(ApiModel):
     """The verdict of a schedule, which ScheduledMachines act on."""
 

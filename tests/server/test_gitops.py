@@ -18,9 +18,11 @@ import pytest
 import yaml
 
 from controlplane import Api, ControlPlane, KubectlFailed
+from fivespot.contract import read_provider
 from fivespot.providers.registry import SHIPPED
-from harness import MANIFESTS
-from support import eventually
+from harness import MANIFESTS, ManagerProcess, install
+from release.programs import HELM, ReleaseError, run
+from support import eventually, make_namespace
 from support.doc_pages import manifests_of
 from support.machines import MACHINE, SCHEDULE, machine, schedule
 from support.scenario import BOOTSTRAP, MACHINES
@@ -28,6 +30,7 @@ from support.scenario import BOOTSTRAP, MACHINES
 Json = dict[str, Any]
 DOCS = MANIFESTS.parent / "docs"
 ALWAYS = {"daysOfWeek": ["mon-sun"], "hoursOfDay": ["0-23"]}
+WITH_DEFAULT_VERDICT = ("TimeBasedSpotSchedule", "CapitalMarketsSchedule")
 
 
 @dataclass
@@ -38,11 +41,13 @@ class HealthChecks:
     def argo(self, obj: Json) -> str:
         script = self.lua[f"resource.customizations.health.{obj['apiVersion'].partition('/')[0]}_{obj['kind']}"]
         lua = import_module("lupa.lua51").LuaRuntime()
-        run = lua.eval("function(script, obj) return setfenv(loadstring(script), {obj = obj, ipairs = ipairs})() end")
-        return str(run(script, lua.table_from(obj, recursive=True)).status)
+        judge = lua.eval("function(script, obj) return setfenv(loadstring(script), {obj = obj, ipairs = ipairs})() end")
+        return str(judge(script, lua.table_from(obj, recursive=True)).status)
 
     def flux(self, obj: Json) -> str:
-        if obj.get("status", {}).get("observedGeneration") != obj["metadata"]["generation"]:
+        # Flux compares the generations only if the status has one.
+        generation = obj["metadata"]["generation"]
+        if obj.get("status", {}).get("observedGeneration", generation) != generation:
             return "in progress"
         cel = import_module("cel_expr_python.cel")
         environment = cel.NewEnv(variables={"status": cel.Type.DYN})
@@ -74,6 +79,60 @@ def checks(control_plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory
 
 def test_every_kind_has_both_checks(checks: HealthChecks) -> None:
     assert {key.partition("_")[2] for key in checks.lua} == checks.cel.keys() >= {"ScheduledMachine", *SHIPPED}
+
+
+def first_examples(namespace: str) -> list[Json]:
+    """The first object of each kind on its page."""
+    kinds = ("ScheduledMachine", *SHIPPED)
+    found = (next(obj for obj in manifests_of(DOCS / f"{kind.lower()}.md") if obj["kind"] == kind) for kind in kinds)
+    return [{**obj, "metadata": {"name": "new", "namespace": namespace}} for obj in found]
+
+
+@pytest.mark.contract("C9")
+def test_an_object_that_no_controller_has_seen_is_in_progress_and_a_script_can_give_its_verdict(
+    own_control_plane: Callable[..., ControlPlane], checks: HealthChecks
+) -> None:
+    api = own_control_plane(audit=False, controller_manager=False).api
+    namespace = make_namespace(api, "unseen")
+
+    def read(obj: Json) -> Any:
+        return read_provider(json.dumps(obj).encode(), name="new", generation=1)
+
+    for example in first_examples(namespace):
+        created = api.create(example)
+        assert checks.argo(created) == "Progressing"
+        if example["kind"] in WITH_DEFAULT_VERDICT:
+            assert "status" not in created
+        else:
+            assert (created["status"], checks.flux(created)) == ({"observedGeneration": -1}, "in progress")
+        if example["kind"] in SHIPPED:
+            assert read(created).reason == "StatusActiveMissing"
+            for active in (False, True):
+                found = read(api.patch_status(SCHEDULE[0], example["kind"], "new", namespace, {"active": active}))
+                assert (found.active, found.display.observed_generation) == (active, None)
+
+
+@pytest.mark.long
+def test_helm_waits_for_a_controller(own_control_plane: Callable[..., ControlPlane], tmp_path: Path) -> None:
+    plane = own_control_plane(audit=False, controller_manager=False)
+    install(plane, definitions=False)
+    namespace = make_namespace(plane.api, "helm")
+    reference = {"apiVersion": SCHEDULE[0], "kind": SCHEDULE[1], "name": "web"}
+    own = [schedule("web", namespace, {}), machine("web", namespace, schedule=reference)]
+    (tmp_path / "templates").mkdir()
+    (tmp_path / "Chart.yaml").write_text(yaml.safe_dump({"apiVersion": "v2", "name": "web", "version": "1.0.0"}))
+
+    def helm(objects: list[Json], timeout: str) -> None:
+        (tmp_path / "templates" / "all.yaml").write_text(yaml.safe_dump_all(objects))
+        flags = [f"--namespace={namespace}", f"--kubeconfig={plane.admin_kubeconfig}", f"--timeout={timeout}"]
+        run(HELM.find(), "upgrade", "--install", "web", tmp_path, "--wait", *flags)
+
+    every_kind = first_examples(namespace)
+    with pytest.raises(ReleaseError, match="InProgress") as waiting:
+        helm(every_kind, "10s")
+    assert all(obj["kind"] in str(waiting.value) for obj in every_kind if obj["kind"] not in WITH_DEFAULT_VERDICT)
+    with ManagerProcess(plane):
+        helm(own, "60s")
 
 
 @pytest.mark.usefixtures("manager")
@@ -137,7 +196,7 @@ def test_no_kind_differs_from_its_manifest_after_a_reconcile(
 
     def without_drift() -> bool:
         kinds = {(obj["apiVersion"], obj["kind"]) for obj in examples}
-        assert all("status" in obj for kind in kinds for obj in api.list(*kind, namespace))
+        assert all("conditions" in obj.get("status", {}) for kind in kinds for obj in api.list(*kind, namespace))
         try:
             return kubectl("diff", *options, "-f", "-", stdin=manifest) == ""
         except KubectlFailed as error:

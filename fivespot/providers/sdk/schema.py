@@ -9,7 +9,7 @@ from typing import Annotated, Any, Final, Optional
 from pydantic import BaseModel, Field, create_model
 
 from fivespot.api.names import LABEL_CLUSTERCTL, LABEL_CLUSTERCTL_MOVE, PROVIDER_GROUP
-from fivespot.api.types import ApiModel, ScheduleStatus
+from fivespot.api.types import UNOBSERVED_STATUS, ApiModel, ScheduleStatus
 from fivespot.runtime.crd import Column, CrdVersion, crd
 
 from .override_spec import Overrides, OverrideStatuses
@@ -55,7 +55,7 @@ def kind_definition(kind: Kind) -> dict[str, Any]:
 
     :raises SchemaError: a field has no schema; the text names it.
     """
-    return crd(
+    definition = crd(
         group=PROVIDER_GROUP,
         kind=kind.kind,
         plural=kind.plural,
@@ -73,6 +73,20 @@ def kind_definition(kind: Kind) -> dict[str, Any]:
         labels={LABEL_CLUSTERCTL: "", LABEL_CLUSTERCTL_MOVE: ""},
         versions=(CrdVersion(kind.version, _root_model(kind)),),
     )
+    _default_to_unobserved(definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["status"])
+    return definition
+
+
+def _default_to_unobserved(status: dict[str, Any]) -> None:
+    """Give ``status`` a default that holds no verdict, for which ``active`` has to be optional.
+
+    The API server refuses a default that lacks a required field or breaks a rule. It also adds the defaults of the
+    fields, and that of ``active`` would be a verdict.
+    """
+    defaulted = any("default" in member for member in status["properties"].values())
+    if status.get("required") == ["active"] and not defaulted and "x-kubernetes-validations" not in status:
+        del status["required"]
+        status["default"] = {**UNOBSERVED_STATUS}
 
 
 @lru_cache(maxsize=32)

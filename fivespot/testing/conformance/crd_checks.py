@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from fivespot.api.names import LABEL_CLUSTERCTL, LABEL_CLUSTERCTL_MOVE, PROVIDER_GROUP
+from fivespot.api.types import UNOBSERVED_STATUS
 
 from .harness import Harness, InconclusiveError, ViolationError
 
@@ -44,7 +45,8 @@ async def check_active_required(harness: Harness) -> str | None:
         where = f"status.active of version {version['name']}"
         schema = (version.get("schema") or {}).get("openAPIV3Schema") or {}
         status = (schema.get("properties") or {}).get("status") or {}
-        if "default" in status:
+        unobserved = status.get("default") == UNOBSERVED_STATUS
+        if "default" in status and not unobserved:
             raise ViolationError(f"status of version {version['name']} has a default: {status['default']!r}")
         active = (status.get("properties") or {}).get("active")
         if active is None:
@@ -55,10 +57,10 @@ async def check_active_required(harness: Harness) -> str | None:
         if active.get("type") != "boolean":
             raise ViolationError(f"{where} has the type {active.get('type')!r} in the schema")
         if "default" in active:
-            if harness.resource.kind not in _DEFAULTED_KINDS:
+            if unobserved or harness.resource.kind not in _DEFAULTED_KINDS:
                 raise ViolationError(f"{where} has the default {active['default']!r}")
             note = f"{where} keeps its default for compatibility"
-        elif "active" not in (status.get("required") or ()):
+        elif not unobserved and "active" not in (status.get("required") or ()):
             raise ViolationError(f"{where} is not required")
     return note
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
+from fivespot.api.types import UNOBSERVED_STATUS
 from fivespot.runtime import Key
 
 __all__ = ["CLOCK_SKEW", "MANAGER", "Episode", "ObjectHistory", "Observation", "StatusWrite", "brief"]
@@ -49,9 +50,9 @@ class Observation:
 
     @property
     def status(self) -> Mapping[str, Any]:
-        """``status``; empty if it is absent or not an object."""
+        """``status``; empty if it is absent, not an object, or the schema's default."""
         found = self.body.get("status")
-        return found if isinstance(found, Mapping) else {}
+        return found if isinstance(found, Mapping) and found != UNOBSERVED_STATUS else {}
 
     @property
     def active(self) -> bool | None:

@@ -87,7 +87,8 @@ RULES: Final = (
         "The schema requires status.active as a boolean, without a default",
         "C9",
         "Declare status.active as type: boolean, list it under required of status, and give it no default: with one, "
-        "a status write without it deletes machines.",
+        "a status write without it deletes machines. It need not be required if status defaults to "
+        "{observedGeneration: -1}.",
         CheckPhase.KIND,
         crd_checks.check_active_required,
     ),
@@ -148,7 +149,7 @@ RULES: Final = (
         "The first status write holds the verdict",
         "C9",
         "Write the verdict with the first status; do not begin with false or with conditions alone, and give status no "
-        "default.",
+        "default but {observedGeneration: -1}.",
         CheckPhase.HISTORY,
         check_histories(invariants.first_write),
     ),

@@ -81,7 +81,7 @@ def test_one_namespace_with_roles_alone_is_served_and_no_other_is_looked_at(own_
         scenarios[0].wait_gone()
         eventually(lambda: scenarios[0].find() is None, what="the ScheduledMachine is gone")
     untouched = scenarios[1].get()
-    assert "status" not in untouched
+    assert untouched["status"] == {"observedGeneration": -1}
     assert not untouched["metadata"].get("finalizers")
     requests = select(plane.audit(since=mark), user=MANAGER_USER)
     assert not [event for event in requests if event["responseStatus"]["code"] == 403]

@@ -596,8 +596,8 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
-            required:
-            - active
+            default:
+              observedGeneration: -1
         required:
         - spec
     subresources:

@@ -447,6 +447,8 @@ spec:
           status:
             description: The observed state of the machine, and the reason for it.
             type: object
+            default:
+              observedGeneration: -1
             properties:
               phase:
                 description: Pending, Active, ShuttingDown, Inactive, Disabled, Terminated, EmergencyRemove or Error.

@@ -67,7 +67,7 @@ def test_a_spec_a_decision_and_a_name_are_all_it_takes() -> None:
     assert schema["description"] == "Active while it is on."
     assert schema["properties"]["spec"]["required"] == ["up"]
     status = schema["properties"]["status"]
-    assert status["required"] == ["active"]
+    assert status["default"] == {"observedGeneration": -1}
     assert "default" not in status["properties"]["active"]
     overrides = schema["properties"]["spec"]["properties"]["overrides"]
     assert overrides["x-kubernetes-list-map-keys"] == ["name"]

@@ -5,7 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from pydantic import create_model
 
+from fivespot.api.types import ScheduleStatus
 from fivespot.providers.sdk import ApiModel, Provider, Verdict
 from fivespot.providers.sdk.schema import spec_model
 
@@ -38,11 +40,21 @@ def test_it_is_a_namespaced_kind_of_the_providers_group_with_a_status_of_its_own
 
 
 @pytest.mark.contract("C9")
-def test_active_is_a_required_boolean_without_a_default() -> None:
+def test_the_default_of_status_holds_no_verdict() -> None:
     status = schema()["status"]
-    assert "active" in status["required"]
+    assert status["default"] == {"observedGeneration": -1}
+    assert "required" not in status
     assert status["properties"]["active"]["type"] == "boolean"
     assert "default" not in status["properties"]["active"]
+
+
+@pytest.mark.parametrize("field", [(str, ...), (str, "none")], ids=["required", "defaulted"])
+def test_a_status_that_could_not_be_just_unobserved_keeps_its_schema(field) -> None:
+    model = create_model("Demanding", __base__=ScheduleStatus, source=field)
+    provider = Provider("Toggle", spec=create_model("Spec", up=(bool, ...)), status=model, decide=lambda spec, at: None)
+    status = provider.definition()["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["status"]
+    assert "default" not in status
+    assert "active" in status["required"]
 
 
 def test_the_models_own_words_are_what_kubectl_explains() -> None:
