@@ -4,18 +4,32 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Final, TextIO
 
 import click
 
-__all__ = ["WIDEST", "colours", "count", "echo_json", "printable", "progress", "shows", "table", "text_width", "warn"]
+__all__ = [
+    "WIDEST",
+    "colours",
+    "count",
+    "echo_json",
+    "natural",
+    "printable",
+    "progress",
+    "shows",
+    "table",
+    "text_width",
+    "warn",
+]
 
 WIDEST: Final = 100
 """Columns beyond which prose is hard to read."""
+_DIGITS: Final = re.compile(r"([0-9]{1,64})")
 
 
 def colours() -> bool | None:
@@ -50,6 +64,11 @@ def text_width() -> int:
 def count(number: int, noun: str) -> str:
     """Write a number with its noun: ``1 machine``, ``2 machines``."""
     return f"{number} {noun}{'' if number == 1 else 's'}"
+
+
+def natural(names: Iterable[str]) -> list[tuple[list[str | int], str]]:
+    """Return the key by which a namespace and name, or the like, sort as people count: server-4 before server-39."""
+    return [([int(part) if odd % 2 else part for odd, part in enumerate(_DIGITS.split(name))], name) for name in names]
 
 
 def table(rows: Sequence[Sequence[str]]) -> str:

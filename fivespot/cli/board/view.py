@@ -15,7 +15,7 @@ from rich.live import Live
 from rich.text import Text
 
 from fivespot.cli.cluster.summaries import MachineSummary, ScheduleSummary
-from fivespot.cli.console import count
+from fivespot.cli.console import count, natural
 from fivespot.runtime import Key
 
 from .feed import ActivityFeed, Line
@@ -126,7 +126,7 @@ class BoardView:
         return Group(*lines)
 
     def _tables(self, now: datetime, rows: int, *, wide: bool) -> list[Text]:
-        schedules = sorted(self._board.schedules.values(), key=lambda row: (not _fails(row, now), row.id))
+        schedules = sorted(self._board.schedules.values(), key=lambda row: (not _fails(row, now), natural(row.id)))
         machines = self._machines()
         page_size = max(1, min(len(schedules), max(rows // 3, rows - len(machines))))
         if self._page * page_size >= len(schedules):
@@ -192,7 +192,7 @@ class BoardView:
         return Text(f"{dash * 2} {title} ".ljust(self._console.width, dash), style="dim")
 
     def _machines(self) -> list[MachineSummary]:
-        return sorted(self._board.machines.values(), key=lambda row: (_mark(row) != _FAILED, row.key))
+        return sorted(self._board.machines.values(), key=lambda row: (_mark(row) != _FAILED, natural(row.key)))
 
     def _cursor(self, machines: Sequence[MachineSummary]) -> int:
         return next((index for index, row in enumerate(machines) if row.key == self.selected), -1)

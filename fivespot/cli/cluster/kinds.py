@@ -14,6 +14,7 @@ from fivespot.runtime import Client, ConfigError, Discovery, GroupKind, Resource
 from fivespot.runtime.errors import KindNotServedError
 
 __all__ = [
+    "INSTALL",
     "INSTALL_CRDS",
     "MACHINE",
     "SCHEDULED_MACHINE",
@@ -23,6 +24,7 @@ __all__ = [
     "schedule_kinds",
 ]
 
+INSTALL: Final = "install fivespot with Helm or kustomize; see docs/install.md"
 INSTALL_CRDS: Final = "fivespot crds | kubectl apply --server-side -f -"
 MACHINE: Final = GroupKind(names.CLUSTER_API_GROUP, "Machine")
 
@@ -90,7 +92,7 @@ def find_kind(kinds: Sequence[DiscoveredKind], text: str) -> Resource:
     if found is not None:
         return found
     if not kinds:
-        raise ConfigError(f"no kind of the group {names.PROVIDER_GROUP} is installed; {INSTALL_CRDS}")
+        raise ConfigError(f"no kind of the group {names.PROVIDER_GROUP} is installed: {INSTALL}")
     by_name = {name: kind.resource.kind for kind in kinds for name in kind.names}
     near = difflib.get_close_matches(text.lower(), by_name, n=1)
     hint = f"did you mean {by_name[near[0]]}? " if near else ""

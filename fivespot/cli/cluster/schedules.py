@@ -27,7 +27,7 @@ async def list_schedules(session: Session, namespace: str | None) -> ScheduleLis
     for served in await session.schedule_kinds():
         kind = served.resource.kind
         try:
-            for obj in await session.snapshot.list(served.resource, namespace):
+            for obj in await session.objects(served.resource, namespace):
                 found.objects[ScheduleId(obj.head.namespace, kind, obj.head.name)] = obj
         except ApiError as error:
             found.errors[kind] = error

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 import click
 
 from fivespot import __version__
+from fivespot.cli.console import natural
 from fivespot.runtime import (
     ApiError,
     ConfigError,
@@ -28,7 +29,7 @@ from fivespot.runtime import (
 from fivespot.runtime.client.connection import CHECK_SECONDS
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 
-from .kinds import INSTALL_CRDS, SCHEDULED_MACHINE, DiscoveredKind, schedule_kinds
+from .kinds import INSTALL, SCHEDULED_MACHINE, DiscoveredKind, schedule_kinds
 from .server_time import server_now
 from .snapshot_client import SnapshotClient
 
@@ -39,7 +40,7 @@ __all__ = ["NOT_INSTALLED", "Session", "run_session"]
 
 T = TypeVar("T")
 
-NOT_INSTALLED: Final = f"the server does not serve ScheduledMachines; to install their definition: {INSTALL_CRDS}"
+NOT_INSTALLED: Final = f"the server does not serve ScheduledMachines: {INSTALL}"
 _NAMESPACES: Final = Resource("", "v1", "namespaces", "Namespace", namespaced=False)
 
 
@@ -88,13 +89,18 @@ class Session:
         except NotFoundError:
             return None
 
+    async def objects(self, resource: Resource, namespace: str | None, *, metadata_only: bool = False) -> list[Object]:
+        """List the objects of a namespace, or (None) of all, in the order in which they are shown."""
+        listed = await self.snapshot.list(resource, namespace, metadata_only=metadata_only)
+        return sorted(listed, key=lambda obj: natural(obj.key))
+
     async def machines(self, namespace: str | None) -> list[Object]:
         """List the ScheduledMachines of a namespace, or (None) of all, sorted.
 
         :raises ConfigError: their definition is not installed.
         """
         try:
-            return sorted(await self.snapshot.list(SCHEDULED_MACHINE.resource, namespace), key=lambda obj: obj.key)
+            return await self.objects(SCHEDULED_MACHINE.resource, namespace)
         except NotServedError as error:
             raise ConfigError(NOT_INSTALLED) from error
 
@@ -102,7 +108,7 @@ class Session:
 
     async def names(self, resource: Resource, namespace: str | None) -> list[str]:
         try:
-            return [obj.head.name for obj in await self.snapshot.list(resource, namespace, metadata_only=True)]
+            return [obj.head.name for obj in await self.objects(resource, namespace, metadata_only=True)]
         except ApiError:
             return []
 

@@ -16,7 +16,7 @@ from fivespot.cli.options import MACHINE_CONTROLLER
 from fivespot.controllers.scheduledmachine.policy_check import BINDINGS, POLICIES, unbound_reason, unnamed_reason
 from fivespot.runtime import CRDS, Client, ConfigError, ForbiddenError, Key, Resource
 
-from .findings import CheckResult
+from .findings import Cause, CheckResult
 from .installation import DeployedManager, Installation, custom_kinds, user_of
 
 __all__ = ["Right", "check_policies", "check_rights", "review"]
@@ -119,12 +119,14 @@ def _report(account: Key, right: Right, denied: list[str], result: CheckResult) 
     command += ["-n", right.namespace] if right.namespace else ["-A"]
     # A team that runs a manager of its own can widen its flags, in the hope that an administrator grants the rest.
     caution = "" if account.namespace == names.SYSTEM_NAMESPACE else "First make sure that it should have this right. "
+    missing = f"{', '.join(denied)} {resource}{where}"
     result.error(
         "RightMissing",
-        f"ServiceAccount {account} may not {', '.join(denied)} {resource}{where}",
+        f"ServiceAccount {account} may not {missing}",
         f"{caution}Apply the shipped roles again; other kinds need a ClusterRole labelled "
         f"{names.LABEL_AGGREGATE}=true. To verify:",
         shlex.join([*command, f"--as={user_of(account)}"]),
+        cause=Cause(account, missing),
     )
 
 
@@ -140,9 +142,8 @@ async def check_policies(installation: Installation, result: CheckResult) -> Non
                 if name == names.ADMISSION_POLICY
                 else "Without it a stolen token of the manager can delete any Machine."
             )
-            result.error(
-                "PolicyNotInForce", problem, f"{risk} Upgrade the Helm release, or in a checkout:", _APPLY_POLICIES
-            )
+            advice, command = await installation.reinstall(_APPLY_POLICIES)
+            result.error("PolicyNotInForce", problem, f"{risk} {advice}", command)
     policy = await read(POLICIES, names.CONTROLLER_POLICY)
     for account in sorted({manager.account for manager in managers if MACHINE_CONTROLLER in manager.controllers}):
         if problem := unnamed_reason(policy, user_of(account)):

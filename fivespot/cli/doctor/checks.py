@@ -12,7 +12,7 @@ from fivespot.runtime import ApiError, ConfigError, TransportError
 from fivespot.runtime.errors import ProtocolError
 
 from .access import check_policies, check_rights
-from .definitions import check_crds, check_versions
+from .definitions import check_crds, check_versions, is_installed
 from .findings import CHECK_NAMES, CheckResult
 from .installation import Installation
 from .leaders import check_clock, check_manager
@@ -44,6 +44,7 @@ _NOT_EMBEDDED: Final = {
     "policies": "the embedded API server has no admission policies",
     "clock": "the embedded API server has a clock of its own",
 }
+_WITHOUT_INSTALLATION: Final = ("versions", "crds", "takeover")
 _LIMIT: Final = 120.0
 
 
@@ -58,7 +59,12 @@ async def run_checks(
     installation = Installation(session, await session.now(), account, stuck_after)
     embedded = await installation.is_embedded()
     results = [CheckResult(name) for name in CHECK_NAMES if name in names]
+    # Without the check of the definitions, nothing would name the cause of what is skipped.
+    installed = "crds" not in names or await is_installed(installation)
     for result in results:
+        if not installed and result.name not in _WITHOUT_INSTALLATION:
+            result.skipped("fivespot is not installed")
+            continue
         if embedded and result.name in _NOT_EMBEDDED:
             result.skipped(_NOT_EMBEDDED[result.name])
             continue

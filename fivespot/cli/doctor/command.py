@@ -21,7 +21,9 @@ __all__ = ["doctor"]
 
 _COLOURS: Final = {Severity.OK: "green", Severity.SKIPPED: "cyan", Severity.WARNING: "yellow", Severity.ERROR: "red"}
 _SHOWN: Final = 10
-"""Findings of one check in the text; one cause can have thousands."""
+"""Findings of one check in the text."""
+_NAMED: Final = 5
+"""Further objects of one finding in the text; one cause can have thousands."""
 _INDENT: Final = " " * 21
 
 
@@ -102,6 +104,9 @@ def _lines(results: Sequence[CheckResult], width: int) -> Iterator[str]:
             yield row(Severity.OK, result.name, result.summary)
         for finding in result.findings[:_SHOWN]:
             yield row(finding.severity, result.name, finding.problem)
+            if finding.also:
+                more = f" and {len(finding.also) - _NAMED} more" if len(finding.also) > _NAMED else ""
+                yield _INDENT + wrapped(f"Likewise: {'; '.join(finding.also[:_NAMED])}{more}.")
             if finding.advice:
                 yield _INDENT + wrapped(finding.advice)
             if finding.command:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from typing import Any, Final
 
 from fivespot import __version__
@@ -14,14 +15,14 @@ from fivespot.cli.console import count
 from fivespot.cli.crds.definitions import definitions
 from fivespot.controllers.scheduledmachine.observe import KNOWN_VERSIONS
 from fivespot.providers.registry import REQUIRED
-from fivespot.runtime import CRDS, Key, Object
+from fivespot.runtime import CRDS, ApiError, Key, Object, TransportError
 from fivespot.runtime.cache.crds import read_definition
-from fivespot.runtime.errors import KindNotServedError
+from fivespot.runtime.errors import KindNotServedError, ProtocolError
 
-from .findings import CheckResult
+from .findings import Cause, CheckResult
 from .installation import Installation
 
-__all__ = ["check_crds", "check_versions"]
+__all__ = ["check_crds", "check_versions", "is_installed"]
 
 _OLDEST_KUBERNETES: Final = (1, 31)
 _UPDATE_CRDS: Final = "fivespot crds | kubectl apply --server-side --force-conflicts -f -"
@@ -54,15 +55,27 @@ async def check_versions(installation: Installation, result: CheckResult) -> Non
     result.summary = f"fivespot {__version__}, Kubernetes {kubernetes}, Cluster API {', '.join(usable)}"
 
 
+async def is_installed(installation: Installation) -> bool:
+    """Whether there is a definition of ours or a manager; also if that cannot be told."""
+    with suppress(ApiError, ProtocolError, TransportError):
+        return bool(await _installed(installation)) or any(each.deployment for each in await installation.managers())
+    return True
+
+
+async def _installed(installation: Installation) -> list[str]:
+    listed = [obj.head.name for obj in await installation.session.snapshot.list(CRDS, metadata_only=True)]
+    return [name for name in listed if name.partition(".")[2] in (names.GROUP, names.PROVIDER_GROUP)]
+
+
 async def check_crds(installation: Installation, result: CheckResult) -> None:
     """Check that our definitions are those of this release, and that those of other providers can be used."""
     client = installation.session.snapshot
     shipped = {definition["metadata"]["name"]: definition for definition in definitions()}
-    listed = [obj.head.name for obj in await client.list(CRDS, metadata_only=True)]
-    installed = [name for name in listed if name.partition(".")[2] in (names.GROUP, names.PROVIDER_GROUP)]
+    installed = await _installed(installation)
     for name in sorted(shipped.keys() - installed):
         if shipped[name]["spec"]["names"]["kind"] in (names.KIND, *REQUIRED):
-            result.error("CrdMissing", f"{name} is not installed", "Install it:", INSTALL_CRDS)
+            remedy = await installation.reinstall(INSTALL_CRDS)
+            result.error("CrdMissing", f"{name} is not installed", *remedy, cause=Cause("", name))
     for name in installed:
         _check_definition(await client.get(CRDS, Key("", name)), shipped.get(name), result)
     result.summary = f"{count(len(installed), 'definition')} established; ours are those of this release"
@@ -89,13 +102,13 @@ def _check_definition(obj: Object, shipped: Mapping[str, Any] | None, result: Ch
     if missing:
         more = f" and {len(missing) - 3} more fields" if len(missing) > 3 else ""
         problem = f"{name} lacks {', '.join(missing[:3])}{more}"
-        result.error("CrdOutdated", problem, "The API server drops what a definition lacks. Update it:", _UPDATE_CRDS)
+        advice = "The API server drops what a definition lacks. Update it:"
+        result.error("CrdOutdated", problem, advice, _UPDATE_CRDS, cause=Cause("", name))
     elif ours != theirs:
         problem = f"{name} has other fields or validation rules than fivespot {__version__}"
         advice = "If it is of a newer release, update this program. To compare them:"
-        result.warning(
-            "CrdDiffers", problem, advice, "fivespot crds | kubectl diff --server-side --force-conflicts -f -"
-        )
+        compare = "fivespot crds | kubectl diff --server-side --force-conflicts -f -"
+        result.warning("CrdDiffers", problem, advice, compare, cause=Cause("", name))
     if old := [version for version in items_at(body, "status", "storedVersions") if version != state.storage]:
         problem = f"objects of {name} may still be stored as {', '.join(old)}, which blocks the removal of that version"
         advice = "Rewrite them, then take the version out of status.storedVersions:"

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Hashable
 from dataclasses import asdict, dataclass, field
 from enum import IntEnum
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from fivespot.runtime import FivespotError, ForbiddenError
 
-__all__ = ["CHECK_NAMES", "CheckResult", "Finding", "Severity"]
+__all__ = ["CHECK_NAMES", "Cause", "CheckResult", "Finding", "Severity"]
 
 CHECK_NAMES: Final = (
     "versions",
@@ -39,12 +40,20 @@ class Severity(IntEnum):
         return self.name.lower()
 
 
+class Cause(NamedTuple):
+    """The key by which faults of one code become one finding, and the name of the object that this one is about."""
+
+    key: Hashable
+    subject: object
+
+
 @dataclass(frozen=True, slots=True)
 class Finding:
     """A fault, with what to do about it.
 
     :param code: a stable name for scripts.
     :param command: repairs it or shows more; "" where no command does.
+    :param also: the further objects that have this fault.
     """
 
     severity: Severity
@@ -52,6 +61,7 @@ class Finding:
     problem: str
     advice: str = ""
     command: str = ""
+    also: list[str] = field(default_factory=list)
 
 
 @dataclass(slots=True)
@@ -64,16 +74,25 @@ class CheckResult:
     name: str
     summary: str = ""
     findings: list[Finding] = field(default_factory=list)
+    _by_cause: dict[Hashable, Finding] = field(default_factory=dict, init=False, repr=False)
 
     @property
     def severity(self) -> Severity:
         return max((finding.severity for finding in self.findings), default=Severity.OK)
 
-    def error(self, code: str, problem: str, advice: str, command: str = "") -> None:
-        self.findings.append(Finding(Severity.ERROR, code, problem, advice, command))
+    def error(self, code: str, problem: str, advice: str, command: str = "", *, cause: Cause | None = None) -> None:
+        self._add(Finding(Severity.ERROR, code, problem, advice, command), cause)
 
-    def warning(self, code: str, problem: str, advice: str, command: str = "") -> None:
-        self.findings.append(Finding(Severity.WARNING, code, problem, advice, command))
+    def warning(self, code: str, problem: str, advice: str, command: str = "", *, cause: Cause | None = None) -> None:
+        self._add(Finding(Severity.WARNING, code, problem, advice, command), cause)
+
+    def _add(self, finding: Finding, cause: Cause | None) -> None:
+        if cause is not None:
+            first = self._by_cause.setdefault((finding.severity, finding.code, cause.key), finding)
+            if first is not finding:
+                first.also.append(str(cause.subject))
+                return
+        self.findings.append(finding)
 
     def skipped(self, reason: str) -> None:
         self.findings.append(Finding(Severity.SKIPPED, "NotChecked", reason))

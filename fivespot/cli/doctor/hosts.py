@@ -9,6 +9,7 @@ from typing import Final
 import msgspec
 
 from fivespot.cli.cluster.summaries import text_at, value_at
+from fivespot.cli.console import natural
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of
 
@@ -28,7 +29,7 @@ def same_hosts(machines: Iterable[Object]) -> list[list[Key]]:
         if (identity := _identity(obj.key.namespace, value_at(template, "spec"))) is not None:
             kind = group_of(text_at(template, "apiVersion")), text_at(template, "kind")
             groups[*kind, msgspec.json.encode(identity, order="sorted")].append(obj.key)
-    return [sorted(keys) for keys in groups.values() if len(keys) > 1]
+    return [sorted(keys, key=natural) for keys in groups.values() if len(keys) > 1]
 
 
 def _identity(namespace: str, spec: object) -> object:

@@ -13,6 +13,7 @@ from itertools import pairwise
 from typing import Any, Final
 
 from fivespot.api import names
+from fivespot.cli.cluster.kinds import INSTALL
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.summaries import items_at, text_at, value_at
 from fivespot.cli.options import CONTROLLERS, MACHINE_CONTROLLER
@@ -139,6 +140,15 @@ class Installation:
         unknown = set(await self.unknown_managers())
         found = [manager for manager in await self._labelled() if manager not in unknown]
         return found or [DeployedManager(self._account, namespaces=(self.namespace,) if self.namespace else ())]
+
+    async def reinstall(self, command: str) -> tuple[str, str]:
+        """Return the advice and the command for an object of the installation that is missing.
+
+        Helm refuses to install over objects that it did not create, so the command is not for a first installation.
+        """
+        if any(manager.deployment for manager in await self.managers()):
+            return "Upgrade the Helm release. Only if you did not install with Helm:", command
+        return f"{INSTALL[0].upper()}{INSTALL[1:]}.", ""
 
     async def unknown_managers(self) -> list[DeployedManager]:
         """Find the Deployments that have only their label to show, which any tenant can set."""

@@ -7,13 +7,14 @@ from contextlib import suppress
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import MACHINE, SCHEDULED_MACHINE
 from fivespot.cli.cluster.schedules import list_schedules
-from fivespot.cli.console import count
+from fivespot.cli.cluster.summaries import summarize_machine
+from fivespot.cli.console import count, natural
 from fivespot.controllers.scheduledmachine.instants import read_instant
 from fivespot.runtime import ApiError, Head, Key, NotFoundError, Resource, Selector
 from fivespot.runtime.errors import KindNotServedError
 from fivespot.runtime.objects import Exists
 
-from .findings import CheckResult
+from .findings import Cause, CheckResult
 from .installation import Installation, custom_kinds
 
 __all__ = ["check_finalizers", "check_orphans"]
@@ -52,30 +53,45 @@ async def _exists_now(installation: Installation, owner: Key, uid: str | None) -
 
 
 async def check_finalizers(installation: Installation, result: CheckResult) -> None:
-    """Find deletions that take too long, the innermost objects first: the others wait for them."""
+    """Find deletions that take too long, the innermost objects first: the others wait for them.
+
+    Also says which machines are held, because their deletion would not begin.
+    """
     session = installation.session
     resources = {kind.resource.kind: kind.resource for kind in await session.schedule_kinds()}
     schedules = await list_schedules(session, installation.namespace)
     for error in schedules.errors.values():
         result.unreadable(error)
+    machines = await session.machines(installation.namespace)
+    held = dict.fromkeys(each.key for each in map(summarize_machine, machines) if each.paused and not each.kill_switch)
     objects = [
         *await _children(installation, result),
-        *((SCHEDULED_MACHINE.resource, obj.head) for obj in await session.machines(installation.namespace)),
+        *((SCHEDULED_MACHINE.resource, obj.head) for obj in machines),
         *((resources[schedule.kind], obj.head) for schedule, obj in schedules.objects.items()),
     ]
     for resource, head in objects:
         since = read_instant(head.deletion_timestamp)
-        if since is None or not head.finalizers or installation.now - since < installation.stuck_after:
+        if since is None or not head.finalizers:
             continue
         key = Key(head.namespace, head.name)
+        if installation.now - since < installation.stuck_after:
+            if names.FINALIZER in head.finalizers and key in held:
+                problem = f"{key} was deleted and is held or paused, so its deletion, and any uninstalling, hangs"
+                advice = "It goes on when that ends. To see who holds it, and how to release it:"
+                result.warning("DeletionHeld", problem, advice, f"fivespot why {key}", cause=Cause("", key))
+            continue
         problem = f"{resource.kind} {key} was deleted at {head.deletion_timestamp} and waits for finalizer "
         if names.FINALIZER in head.finalizers:
             advice, command = "The manager removes it once the machine is gone. To see why:", f"fivespot why {key}"
         else:
             advice = "Check the controller that owns the finalizer. Removing it by hand can leave a host running."
             command = f"kubectl -n {key.namespace} describe {resource.qualified} {key.name}"
-        result.error("FinalizerStuck", problem + ", ".join(head.finalizers[:5]), advice, command)
+        waits = ", ".join(head.finalizers[:5])
+        result.error("FinalizerStuck", problem + waits, advice, command, cause=Cause((resource.kind, waits), key))
     result.summary = "no deletion is stuck"
+    if held:
+        more = f" and {len(held) - 1} more are" if len(held) > 1 else " is"
+        result.summary += f"; uninstalling would hang while {next(iter(held))}{more} held or paused"
 
 
 async def _children(installation: Installation, result: CheckResult) -> list[tuple[Resource, Head]]:
@@ -97,5 +113,5 @@ async def _children(installation: Installation, result: CheckResult) -> list[tup
         except ApiError as error:
             result.unreadable(error)
         else:
-            found += [(resource, obj.head) for obj in listed]
+            found += [(resource, obj.head) for obj in sorted(listed, key=lambda obj: natural(obj.key))]
     return found

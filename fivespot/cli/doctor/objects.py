@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+import re
 from datetime import datetime
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.cli.cluster.schedules import list_schedules
 from fivespot.cli.cluster.summaries import (
     PATIENCE,
-    ScheduleSummary,
     condition,
     items_at,
     summarize_machine,
@@ -20,10 +19,10 @@ from fivespot.cli.cluster.summaries import (
 from fivespot.cli.console import count
 from fivespot.controllers.scheduledmachine.instants import read_instant
 from fivespot.providers.registry import SHIPPED
-from fivespot.runtime import Object
+from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import rfc3339
 
-from .findings import CheckResult
+from .findings import Cause, CheckResult
 from .hosts import same_hosts
 from .installation import Installation
 
@@ -31,34 +30,40 @@ __all__ = ["check_machines", "check_providers"]
 
 
 async def check_providers(installation: Installation, result: CheckResult) -> None:
-    """Check that every schedule has a current verdict. A controller that is silent is reported once for its kind."""
+    """Check that every schedule has a current verdict."""
     listed, now = await list_schedules(installation.session, installation.namespace), installation.now
     for error in listed.errors.values():
         result.unreadable(error)
-    silent: defaultdict[str, list[ScheduleSummary]] = defaultdict(list)
     for schedule, obj in listed.objects.items():
         summary = summarize_schedule(schedule.kind, obj)
-        problem = summary.problem(now)
+        kind, problem = schedule.kind, summary.problem(now)
         if (summary.outdated or not summary.reported) and _just_edited(obj, now):
             continue
         if summary.reported and summary.active is None:
             advice = "Its machines keep the last verdict meanwhile. For what to do:"
-            result.error("ScheduleNotReady", f"{schedule} {problem}", advice, f"fivespot why {schedule}")
+            result.error(
+                "ScheduleNotReady",
+                f"{schedule} {problem}",
+                advice,
+                f"fivespot why {schedule}",
+                cause=Cause((kind, problem), schedule),
+            )
         elif problem:
-            silent[schedule.kind].append(summary)
+            advice = (
+                f"Check that a manager runs {kind.lower()} (--controllers) in that namespace (--namespaces)."
+                if kind in SHIPPED
+                else f"{kind} has a controller of its own. Check that it runs, and may write the status."
+            )
+            result.error("ProviderSilent", f"{schedule} {problem}", advice, cause=Cause(kind, schedule))
         elif summary.warnings:
             advice = "Check that it does what you mean:"
             result.warning(
-                "ScheduleWarning", f"{schedule}: {summary.warnings}", advice, f"fivespot timeline {schedule}"
+                "ScheduleWarning",
+                f"{schedule}: {summary.warnings}",
+                advice,
+                f"fivespot timeline {schedule}",
+                cause=Cause(summary.warnings, schedule),
             )
-    for kind, (first, *others) in silent.items():
-        more = f"; {count(len(others), 'other schedule')} of that kind too" if others else ""
-        advice = (
-            f"Check that a manager runs {kind.lower()} (--controllers) in that namespace (--namespaces)."
-            if kind in SHIPPED
-            else f"{kind} has a controller of its own. Check that it runs, and may write the status."
-        )
-        result.error("ProviderSilent", f"{first.id} {first.problem(now)}{more}", advice)
     kinds = {schedule.kind for schedule in listed.objects}
     result.summary = f"{count(len(listed.objects), 'schedule')} of {count(len(kinds), 'kind')}, none failing or late"
 
@@ -75,21 +80,26 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
         if value_at(status, "observedGeneration") != obj.head.generation:
             if not obj.head.deleting and not _just_edited(obj, now):
                 advice = "Check that a manager runs, and serves that namespace (--namespaces)."
-                result.error("MachineIgnored", f"no controller has reported on the current spec of {key}", advice)
+                problem = f"no controller has reported on the current spec of {key}"
+                result.error("MachineIgnored", problem, advice, cause=Cause("", key))
         elif machine.failed:
             message = text_at(ready, "message") or machine.message
-            result.error("MachineFailed", f"{key} is {machine.phase} ({machine.reason}): {message}", *explain)
+            problem = f"{key} is {machine.phase} ({machine.reason}): {message}"
+            result.error("MachineFailed", problem, *explain, cause=_cause(key, message))
         elif coming and now - since >= installation.stuck_after:
-            result.error("MachineStuck", f"{key} is not ready since {rfc3339(since)}: {machine.message}", *explain)
+            problem = f"{key} is not ready since {rfc3339(since)}: {machine.message}"
+            result.error("MachineStuck", problem, *explain, cause=_cause(key, machine.message))
         elif coming and machine.phase == Phase.PENDING:
-            result.warning("MachinePending", f"{key} is Pending ({machine.reason}): {machine.message}", *explain)
+            problem = f"{key} is Pending ({machine.reason}): {machine.message}"
+            result.warning("MachinePending", problem, *explain, cause=_cause(key, machine.message))
         elif machine.obstacle and not obj.head.deleting:
             # A field that is dropped does not keep the machine from being created.
             dropped = text_at(condition(status, ConditionType.LAUNCHABLE), "reason") == Reason.UNKNOWN_FIELDS
             report = result.warning if dropped else result.error
-            report("NotLaunchable", f"{key} is not launchable: {machine.obstacle}", *explain)
+            problem = f"{key} is not launchable: {machine.obstacle}"
+            report("NotLaunchable", problem, *explain, cause=_cause(key, machine.obstacle))
         if machine.pause is not None and machine.pause.until is None:
-            advice = "It does not follow its schedule. If the hold was forgotten:"
+            advice = "It does not follow its schedule, and uninstalling would hang. If the hold was forgotten:"
             result.warning("HeldForever", f"{key} is {machine.pause}", advice, f"fivespot release {key} --force")
     for first, *others in same_hosts(machines):
         problem = f"{first} has the same infrastructure spec, or host, as {', '.join(map(str, others[:5]))}"
@@ -98,6 +108,11 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
         edit = f"kubectl -n {others[0].namespace} edit scheduledmachine {others[0].name}"
         result.warning("SameInfrastructure", problem + more, advice, edit)
     result.summary = f"{count(len(machines), 'machine')}, none failed or stuck"
+
+
+def _cause(key: Key, message: str) -> Cause:
+    """Messages have one cause if they differ only in the machine's name, which its objects have too."""
+    return Cause(re.sub(rf"(?<![\w.-]){re.escape(key.name)}(?![\w-])", "", message), key)
 
 
 def _just_edited(obj: Object, now: datetime) -> bool:

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from fivespot.api import InvalidObject, validate
 from fivespot.api.names import ProviderReason
+from fivespot.cli.console import natural
 from fivespot.contract import clean
 from fivespot.forecast.schedules import Schedule
 from fivespot.forecast.stored import stored_rule
@@ -187,5 +188,5 @@ async def list_schedules(client: Client, resource: Resource, namespace: str) -> 
     """Read all schedules of a kind in a namespace; "" for all namespaces."""
     return [
         LiveSchedule(resource, obj.key, obj.decode(truncate=True))
-        for obj in await client.list(resource, namespace or None)
+        for obj in sorted(await client.list(resource, namespace or None), key=lambda obj: natural(obj.key))
     ]

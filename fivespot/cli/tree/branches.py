@@ -19,6 +19,7 @@ from fivespot.cli.cluster.summaries import (
     text_at,
 )
 from fivespot.cli.cluster.targets import read_target
+from fivespot.cli.console import natural
 from fivespot.contract import clean
 from fivespot.controllers.scheduledmachine.cluster_api import MachineView, read_machine
 from fivespot.controllers.scheduledmachine.observe import named_kinds
@@ -68,7 +69,7 @@ async def read_tree(session: Session, name: str | None, *, all_namespaces: bool)
             by_schedule = {schedule: (await _machines_by_schedule(session, schedule.namespace))[schedule]}
     now = await session.now()
     roots = []
-    for schedule in sorted(by_schedule):
+    for schedule in sorted(by_schedule, key=natural):
         root = await _schedule(session, schedule, now)
         root.children = [await _scheduled_machine(session, machine) for machine in by_schedule[schedule]]
         roots.append(root)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from typing import Any
 
 import msgspec
@@ -250,3 +251,14 @@ def test_the_kind_of_a_template_cannot_control_the_terminal(terminal: Terminal) 
         output = terminal.run(command).output
         assert "odd" in output
         assert output.replace("\n", "").isprintable(), command
+
+
+@pytest.mark.parametrize("command", ["tree", "why --all", "override list manualschedule"])
+def test_names_are_sorted_as_people_count(terminal: Terminal, command: str) -> None:
+    until = "2999-01-01T00:00:00Z"
+    for number in (39, 4, 40):
+        terminal.create(SWITCHES, f"server-{number}", {"overrides": [{"name": "off", "active": False, "until": until}]})
+        terminal.add_machine(f"server-{number}", f"server-{number}")
+    terminal.wait(5)
+    shown = re.findall(r"server-(\d+)", terminal.run(command).output)
+    assert list(dict.fromkeys(shown)) == ["4", "39", "40"]

@@ -51,6 +51,39 @@ def test_schedules_and_machines_in_trouble_are_errors(terminal: Terminal) -> Non
     assert terminal.run("doctor --check machines").exit_code == 1
 
 
+def test_each_cause_is_one_finding_that_names_its_machines_as_people_count(terminal: Terminal) -> None:
+    missing = {"apiVersion": terminal.system.family.machine.api_version, "kind": "Absent", "spec": {}}
+    for number in (10, 2, 9):
+        terminal.add_machine(f"a-{number}", infrastructureSpec=missing)
+        terminal.add_machine(f"b-{number}", f"tide-{number}", "Absent")
+    terminal.add_machine("c", "nowhere")
+    terminal.wait(10)
+    command, ours = f"doctor -n {terminal.namespace} --check machines", f"{terminal.namespace}/"
+    [check] = terminal.json(command)["checks"]
+    found = [[each["problem"].split()[0], *each["also"]] for each in check["findings"]]
+    assert [[name.removeprefix(ours) for name in each] for each in found] == [
+        ["a-2", "a-9", "a-10"],
+        ["b-2", "b-9", "b-10"],
+        ["c"],
+    ]
+    assert f"{ours}a-9; {ours}a-10" in terminal.run(command).output
+
+
+def test_a_hold_that_would_make_uninstalling_hang_is_named_before_and_during_it(terminal: Terminal) -> None:
+    command = f"doctor -n {terminal.namespace} --check finalizers --strict"
+    assert "uninstalling" not in terminal.run(command).output
+    terminal.run("hold web --for 2h")
+    terminal.wait(5)
+    before = terminal.run(command)
+    assert (before.exit_code, "uninstalling" in before.output, "/web" in before.output) == (0, True, True)
+    terminal.delete(SCHEDULED_MACHINES, "web")
+    terminal.wait(5)
+    assert codes(terminal, "--check finalizers") == ["DeletionHeld"]
+    terminal.run("release web")
+    terminal.wait(5)
+    assert codes(terminal, "--check finalizers") == []
+
+
 def test_only_an_object_without_any_owner_is_an_orphan(terminal: Terminal) -> None:
     kind = terminal.system.family.machine
     terminal.create(kind, "foreign", {})

@@ -7,9 +7,13 @@ from copy import deepcopy
 from datetime import timedelta
 from typing import Any
 
+import pytest
+
 from fivespot.api import names
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.doctor.checks import run_checks
+from fivespot.cli.doctor.findings import CHECK_NAMES
+from fivespot.cli.doctor.installation import Installation
 from fivespot.providers.registry import REQUIRED, shipped_provider
 from fivespot.runtime import CRDS, Key, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
@@ -31,7 +35,21 @@ async def test_an_empty_cluster_lacks_cluster_api_and_the_required_definitions(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
     assert await codes(fivespot_cluster, "versions") == ["ClusterApiMissing"]
-    assert await codes(fivespot_cluster, "crds") == ["CrdMissing"] * len({names.KIND, *REQUIRED})
+    assert await codes(fivespot_cluster, "crds") == ["CrdMissing"]
+
+
+async def test_an_empty_cluster_gets_no_command_that_creates_what_helm_would_refuse_to_take_over(
+    fivespot_cluster: EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(Installation, "is_embedded", lambda _: asyncio.sleep(0, result=False))
+    session = Session(fivespot_cluster.connect())
+    results = await run_checks(session, CHECK_NAMES, None, timedelta(minutes=30), lambda _: None)
+    cluster_api, ours = (each for result in results for each in result.findings if each.code != "NotChecked")
+    assert (cluster_api.code, ours.code, ours.command) == ("ClusterApiMissing", "CrdMissing", "")
+    assert len(ours.also) == len(REQUIRED)
+    assert "docs/install.md" in ours.advice
+    [policies] = await run_checks(session, ["policies"], None, timedelta(minutes=30), lambda _: None)
+    assert {(each.code, each.command) for each in policies.findings} == {("PolicyNotInForce", "")}
 
 
 async def test_machines_of_an_unknown_version_are_unsupported(fivespot_cluster: EmbeddedCluster) -> None:
