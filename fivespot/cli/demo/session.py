@@ -26,6 +26,8 @@ from fivespot.cli.board.keys import ENTER, on_keys
 from fivespot.cli.board.model import Board, short_time
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.timeline.period import local, start_of
+from fivespot.providers.grants import grant_definition
+from fivespot.providers.registry import REQUIRED, SHIPPED, shipped_provider
 from fivespot.runtime import Clock, ConfigError, SystemClock, configure_logging
 from fivespot.runtime.manager.entrypoint import stop_on_signals
 from fivespot.schedule import Zone, load_zone
@@ -92,7 +94,10 @@ async def _main(options: DemoOptions) -> None:
     async with AsyncExitStack() as stack:
         await stack.enter_async_context(cluster)
         listener = await _listen(stack, cluster, options)
-        system = await stack.enter_async_context(EmbeddedSystem(cluster, more_families=(STAND_INS,)))
+        await cluster.install(grant_definition())
+        optional = [shipped_provider(kind) for kind in SHIPPED if kind not in REQUIRED]
+        system = EmbeddedSystem(cluster, more_families=(STAND_INS,), providers=optional)
+        await stack.enter_async_context(system)
         await system.add_cluster(NAMESPACE)
         manager = await stack.enter_async_context(system.manager())
         frames = asyncio.Event()

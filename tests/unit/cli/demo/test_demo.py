@@ -21,7 +21,11 @@ import pytest
 import yaml
 
 from fivespot.cli.demo.session import FAREWELL
+from fivespot.providers.registry import SHIPPED
+from support.doc_pages import manifests_of
+from support.schedule_kinds import grant
 
+ROOT = Path(__file__).resolve().parents[4]
 COMMAND = (sys.executable, "-m", "fivespot.cli", "demo")
 WITHOUT = "import sys; sys.modules[{!r}] = None; from fivespot.cli import main; main()"
 SECONDS = 60.0
@@ -109,13 +113,19 @@ def test_machines_come_and_go_and_ctrl_c_leaves_nothing(tmp_path: Path) -> None:
         urlopen(f"{url}/version", timeout=SECONDS)
 
 
-def test_the_example_of_the_readme_works_in_it(tmp_path: Path) -> None:
-    readme = (Path(__file__).resolve().parents[4] / "README.md").read_text()
+def first_example(kind: str) -> dict:
+    found = next(obj for obj in manifests_of(ROOT / "docs" / f"{kind.lower()}.md") if obj["kind"] == kind)
+    return {**found, "metadata": {"name": "example", "namespace": "default"}}
+
+
+def test_the_example_of_the_readme_and_every_kind_of_schedule_work_in_it(tmp_path: Path) -> None:
+    readme = (ROOT / "README.md").read_text()
     example = next(block for block in re.findall(r"```yaml\n(.*?)```", readme, re.DOTALL) if "worker-1" in block)
     with demo(tmp_path, "--headless", "--speed", "600") as running:
         config = Path(read_until(running, r"export KUBECONFIG=(\S+)")[1])
         url = yaml.safe_load(config.read_text())["clusters"][0]["cluster"]["server"]
-        for body in yaml.safe_load_all(example):
+        others = [first_example(kind) for kind in SHIPPED]
+        for body in (*others, grant(others[0], "team-a"), *yaml.safe_load_all(example)):
             path = (
                 f"{url}/apis/{body['apiVersion']}/namespaces/default/{body['kind'].lower()}s/{body['metadata']['name']}"
             )
@@ -128,6 +138,10 @@ def test_the_example_of_the_readme_works_in_it(tmp_path: Path) -> None:
             with urlopen(request, timeout=SECONDS):
                 pass
         read_until(running, r"ScheduledMachine/worker-1 +Active \(MachineReady\)")
+        for body in others:
+            path = f"{url}/apis/{body['apiVersion']}/namespaces/default/{body['kind'].lower()}s/example"
+            with urlopen(path, timeout=SECONDS) as answer:
+                assert json.load(answer)["status"]["observedGeneration"] == 1
         running.send_signal(signal.SIGINT)
         running.communicate(timeout=SECONDS)
     assert running.returncode == 0
@@ -218,6 +232,12 @@ def test_an_unusable_port_is_reported_in_one_line(tmp_path: Path) -> None:
     assert "address already in use" in told
     assert told.count("\n") == 1
     assert list(tmp_path.iterdir()) == []
+
+
+def test_all_missing_libraries_are_named_at_once(tmp_path: Path) -> None:
+    code = "import sys; sys.modules['rich'] = sys.modules['cel_expr_python'] = None; sys.stdout.isatty = lambda: True; "
+    told = refused(tmp_path, sys.executable, "-c", f"{code}from fivespot.cli import main; main()", "demo")
+    assert told == f"fivespot: cel-expr-python, rich are not installed; {INSTALL}\n"
 
 
 def test_lines_need_no_drawing_library(tmp_path: Path) -> None:
