@@ -27,7 +27,8 @@ __all__ = ["timeline"]
     metavar="FILE",
     multiple=True,
     type=click.Path(readable=False),
-    help="YAML or JSON with schedules, a directory of them, or an iCalendar file; - is standard input. Repeatable.",
+    help="YAML or JSON with schedules, a directory of them, or an iCalendar file; also a URL, and - for standard "
+    "input. Repeatable.",
 )
 @click.option("--from", "start", metavar="T", default="now", help="Start of the period.")
 @click.option("--to", "end", metavar="T", default="+14d", help="End of the period; a distance counts from --from.")

@@ -5,15 +5,18 @@ from __future__ import annotations
 import re
 from base64 import b64encode
 from collections.abc import Iterable, Iterator, Sequence
+from http.client import HTTPException
 from pathlib import PurePath
-from typing import Any
+from typing import Any, Final
+from urllib.error import HTTPError
+from urllib.request import urlopen
 
 from fivespot.api.names import LABEL_CALENDAR, PROVIDER_API_VERSION
-from fivespot.cli.console import warn
+from fivespot.cli.console import printable, warn
 from fivespot.forecast.schedules import find_object, find_schedules
 from fivespot.providers.changefreeze.feeds import CONFIG_MAPS
 from fivespot.providers.changefreeze.spec import KIND
-from fivespot.runtime import Key
+from fivespot.runtime import ConfigError, Key
 from fivespot.schedule.freeze.encodings import decode_feed
 from fivespot.schedule.zone_hints import zone_names
 
@@ -22,6 +25,9 @@ from .documents import STDIN, files_of, objects_of, read_file
 __all__ = ["read_files"]
 
 Json = dict[str, Any]
+
+_SILENT_SECONDS: Final = 30.0
+_MOST_BYTES: Final = 64 * 2**20
 
 
 def read_files(paths: Iterable[str], zone: str | None) -> list[Json]:
@@ -36,7 +42,7 @@ def read_files(paths: Iterable[str], zone: str | None) -> list[Json]:
     objects: list[Json] = []
     calendars: list[tuple[PurePath, bytes]] = []
     for path in files_of(paths):
-        raw = read_file(path)
+        raw = _download(path) if path.startswith(("http://", "https://")) else read_file(path)
         if path.lower().endswith(".ics") or decode_feed(raw[:64]).lstrip("\ufeff \r\n").startswith("BEGIN:VCALENDAR"):
             calendars.append((PurePath("calendar.ics" if path == STDIN else path), raw))
         else:
@@ -55,6 +61,23 @@ def read_files(paths: Iterable[str], zone: str | None) -> list[Json]:
         for each, key in places:
             feeds.setdefault(each, {})[key or f"{file.stem}.ics"] = b64encode(raw).decode()
     return [*objects, *(_config_map(name, data) for name, data in feeds.items())]
+
+
+def _download(url: str) -> bytes:
+    try:
+        with urlopen(url, timeout=_SILENT_SECONDS) as answer:  # noqa: S310 - the caller has checked the scheme
+            raw: bytes = answer.read(_MOST_BYTES + 1)
+            missing = answer.length
+    except HTTPError as error:
+        error.close()
+        raise ConfigError(f"{url}: the server answered {error.code}") from error
+    except (OSError, HTTPException, ValueError) as error:
+        raise ConfigError(f"{url}: {printable(str(getattr(error, 'reason', error)))}") from error
+    if len(raw) > _MOST_BYTES:
+        raise ConfigError(f"{url}: is larger than {_MOST_BYTES >> 20} MiB")
+    if missing:
+        raise ConfigError(f"{url}: the connection ended before the file did; try again")
+    return raw
 
 
 def _missing_feeds(objects: Sequence[Json]) -> Iterator[tuple[str, str]]:

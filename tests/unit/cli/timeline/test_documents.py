@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import io
 import json
+from concurrent.futures import ThreadPoolExecutor
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
 import pytest
 
 from fivespot.cli.timeline.documents import read_objects
+from fivespot.cli.timeline.files import read_files
 from fivespot.forecast.spec_fields import unknown_fields
 from fivespot.runtime import ConfigError
 
@@ -162,3 +165,28 @@ def test_one_name_in_two_namespaces_can_be_chosen(chosen):
     given = "".join(json.dumps(timebased() | {"metadata": {"name": "hours", "namespace": each}}) for each in "ab")
     assert json.loads(shown("-f", "-", "-o", "json", *chosen.split(), given=given))["namespace"] == "b"
     assert "b/TimeBasedSpotSchedule/hours" in str(run("-f", "-", "-n", "c", given=given).exception)
+
+
+def test_a_url_is_read_as_its_file_and_a_failure_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("no_proxy", "*")
+    manifest = b"{apiVersion: v1, kind: ConfigMap, metadata: {name: served}}"
+
+    class Files(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            self.send_response(404 if self.path == "/absent" else 200)
+            self.send_header("Content-Length", str(len(manifest) + (self.path == "/cut")))
+            self.end_headers()
+            self.wfile.write(manifest)
+
+    with HTTPServer(("127.0.0.1", 0), Files) as server, ThreadPoolExecutor() as pool:
+        url = f"http://127.0.0.1:{server.server_port}"
+        pool.submit(server.serve_forever, 0.01)
+        try:
+            assert [each["metadata"] for each in read_files([f"{url}/a.yaml"], None)] == [{"name": "served"}]
+            for path, cause in (("absent", "404"), ("cut", "ended before")):
+                with pytest.raises(ConfigError, match=f"/{path}: .*{cause}"):
+                    read_files([f"{url}/{path}"], None)
+        finally:
+            server.shutdown()
+    with pytest.raises(ConfigError, match="refused"):
+        read_files([url], None)
