@@ -11,7 +11,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine.informers import MachineInformers
-from fivespot.runtime import Key, Resource, json_patch, merge_patch
+from fivespot.runtime import Key, KindUnknown, Resource, json_patch, merge_patch
 from fivespot.runtime.manager import ElectionSettings, ManagerSettings
 from fivespot.testing.cluster import EmbeddedCluster, RunningManager
 from fivespot.testing.system import EmbeddedSystem
@@ -74,6 +74,28 @@ async def test_kinds_that_were_named_once_and_never_existed_are_forgotten(
             await asyncio.sleep(30)
             assert await system.cluster.client.list(SCHEDULED_MACHINES) == []
             assert len(informers) == 0
+
+
+async def test_a_group_is_watched_until_the_last_machine_that_names_it_is_gone(
+    fivespot_cluster: EmbeddedCluster,
+) -> None:
+    async with EmbeddedSystem(fivespot_cluster) as system, system.manager() as running:
+
+        async def watched() -> list[bool]:
+            await asyncio.sleep(30)
+            kinds = running.manager.context.cache.kinds
+            return [not isinstance(kinds.in_group(group), KindUnknown) for group in ("a.example.com", "b.example.com")]
+
+        for number, name in enumerate(("first", "second")):
+            await add_machine(system, name, "web", infrastructureSpec=kind(number, "a.example.com"))
+        assert await watched() == [True, False]
+        edit = merge_patch({"spec": {"infrastructureSpec": kind(0, "b.example.com")}})
+        await system.cluster.client.patch(SCHEDULED_MACHINES, Key("default", "first"), edit)
+        assert await watched() == [True, True]
+        await system.cluster.client.patch(SCHEDULED_MACHINES, Key("default", "second"), edit)
+        assert await watched() == [False, True]
+        await delete_all(system, SCHEDULED_MACHINES)
+        assert await watched() == [False, False]
 
 
 async def test_a_kind_that_a_late_run_asks_for_is_forgotten_too(
