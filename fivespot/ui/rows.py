@@ -194,8 +194,8 @@ def machine_row(obj: Object) -> MachineRow:
         ready=status.get("ready") is True,
         held=held,
         pinned=pinned,
-        obstacle=text(launch.get("message")) if launch.get("status") == "False" else "",
-        message=text(message) if held or state not in ("up", "down") else "",
+        obstacle=_cause(launch.get("message")) if launch.get("status") == "False" else "",
+        message=_cause(message) if held or state not in ("up", "down") else "",
     )
 
 
@@ -282,6 +282,12 @@ STATUS_ONLY: Final = Projection("schedule status", _keep_status, frozenset())
 def text(value: object) -> str:
     """Return one printable line of at most 320 bytes; "" for anything but a string."""
     return clean(value, 320) if isinstance(value, str) else ""
+
+
+def _cause(message: object) -> str:
+    """Return a message as one line; a long one loses its middle, because the cause comes last."""
+    line = clean(message, 4096) if isinstance(message, str) else ""
+    return line if len(line) <= 320 else f"{line[:120]} … {line[-197:]}"
 
 
 def seconds(value: object) -> int | None:

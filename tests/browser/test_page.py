@@ -75,6 +75,37 @@ def test_hostile_texts_stay_text(visit: Visit) -> None:
             page.evaluate("document.body.innerHTML = '<b>'")
 
 
+def test_problems_are_told_whole_and_in_the_zone_of_the_viewer(visit: Visit) -> None:
+    hold = '{"by":"ops","until":"2026-11-28T02:20:00Z","reason":"waiting for a replacement of the second disk"}'
+    frozen = {"type": "Ready", "status": "True", "reason": "Frozen", "message": "frozen"}
+    status = {"active": False, "conditions": [frozen], "nextTransitionTime": "2026-11-28T02:20:00Z"}
+    servers = [machine(f"default/server-{number}", TIDES, "christmas") for number in (39, 4, 40)]
+    servers[0]["metadata"]["annotations"] = {names.ANNOTATION_PAUSED: hold}
+    servers[1]["spec"]["infrastructureSpec"]["kind"] = "GpuMachine"
+    with open_site(NOW) as site:
+        site.call(site.system.add_cluster, "default")
+        site.call(site.system.cluster.install, TIDE_DEFINITION)
+        site.call(site.client.create, TIDES, body(TIDES, "default/christmas", {}, status=status))
+        for each in servers:
+            site.call(site.client.create, SCHEDULED_MACHINES, each)
+        page = visit(site.address(), timezone_id="Asia/Tokyo")
+        summary = page.locator("#summary")
+        expect(row(page, "christmas")).to_contain_text("Frozen")
+        expect(row(page, "server-4")).to_contain_text("Not launchable")
+        expect(page.locator(".row.machine .name")).to_have_text(["server-4", "server-39", "server-40"])
+        for text in ("in 2 days 11 h", "until Sat 11:20", "GpuMachine"):
+            expect(summary).to_contain_text(text)
+        causes = summary.locator(".cause")
+        assert causes.evaluate_all("all => all.map(each => each.scrollWidth <= each.clientWidth)") == [True, True]
+        assert violations(page) == []
+        row(page, "server-4").click()
+        for text in ("christmas is frozen", "As wanted, but not launchable"):
+            expect(page.get_by_role("dialog")).to_contain_text(text)
+        page = visit(site.address("machine=default/server-39"), timezone_id="Asia/Tokyo")
+        expect(page.get_by_role("dialog")).to_contain_text("until Sat 11:20")
+        assert "2026-11-28T" not in page.get_by_role("dialog").inner_text()
+
+
 @long
 def test_the_timeline_shows_every_state_at_its_time(bank: Site, visit: Visit) -> None:
     page = visit(bank.address())

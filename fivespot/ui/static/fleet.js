@@ -73,7 +73,7 @@ function nextChanges(groups, { zone, now }) {
   return waves.map(entry);
 }
 
-function attention(groups, machines, chosen, { now }) {
+function attention(groups, machines, chosen, { zone, now }) {
   // The problem of a schedule shows in its machines, unless it has none.
   const rows = [...machines, ...groups.filter((group) => !group.machines.length).map((group) => group.schedule)];
   const kinds = PROBLEMS.map((kind) => [kind, withProblem(rows, kind)]).filter(([, found]) => found.length);
@@ -82,7 +82,7 @@ function attention(groups, machines, chosen, { now }) {
     h(
       "a.entry",
       { href: panelHref(row) },
-      h("span.name", h("b.clip", `${row.namespace}/${row.name}`), h("small.clip", sentence(text))),
+      h("span.name", h("b.clip", `${row.namespace}/${row.name}`), h("small.cause", sentence(zone.text(text, now)))),
       badge(state),
     );
   const entries = listed.slice(0, LISTED).map((row) => entry(row));

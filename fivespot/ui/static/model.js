@@ -45,6 +45,7 @@ export const followsSchedule = (machine) => !machine.pinned && !machine.held && 
 export function status(row) {
   const tone = row.problem?.kind ?? row.state;
   if (row.type === "schedule" && row.problem) return { tone, label: tone === "late" ? "Overdue" : "No verdict" };
+  if (tone === "inactive" && row.reason === "Frozen") return { tone, label: "Frozen" };
   return { tone, label: (tone === "down" && row.pinned) || LABELS[tone] };
 }
 

@@ -12,6 +12,7 @@ const VERDICTS = {
   NotAsWanted: ["late", "Not as wanted"],
   CannotTell: ["off", "Cannot tell"],
 };
+const BESIDES = { unlaunchable: ", but not launchable", held: ", and held" };
 
 const seconds = (text) => text && Date.parse(text) / 1000;
 // Cluster API lists the causes of a condition with asterisks.
@@ -45,15 +46,18 @@ function machine(row, { why, tree, events, eventsNote, error }, view) {
   if (!why) return h("p.notice", sentence(error));
   const { wanted, state, reported, schedule: source } = why;
   const [tone, verdict] = VERDICTS[why.verdict];
-  const note = (text) => text && h("small", sentence(text));
+  const but = why.verdict === "AsWanted" && BESIDES[row.problem?.kind];
+  const said = (text) => sentence(view.zone.text(text ?? "", view.now));
+  const note = (text) => text && h("small", said(text));
   const since = (text) => text && ` since ${moment(seconds(text), view)}`;
-  const says = source.resolved ? (source.active ? " is active" : " is inactive") : " gives no verdict";
+  const off = source.reason === "Frozen" ? "frozen" : "inactive";
+  const says = source.resolved ? ` is ${source.active ? "active" : off}` : " gives no verdict";
   const rung = ({ name, state, decides }) =>
     h(
       decides ? "li.decides" : "li",
       h("span", name),
       decides && badge({ tone: "active", label: "Decides" }),
-      h("span.muted", state),
+      h("span.muted", name === source.name && state === "not active" ? off : view.zone.text(state, view.now)),
     );
   const event = ({ at, warning, reason, message, times }) =>
     dated(
@@ -66,9 +70,9 @@ function machine(row, { why, tree, events, eventsNote, error }, view) {
       note(message),
     );
   return [
-    h(`div.callout.${row.problem?.kind ?? tone}`, h("b", verdict), h("p", bulleted(why.headline))),
+    h(`div.callout.${row.problem?.kind ?? tone}`, h("b", verdict, but), h("p", bulleted(view.zone.text(why.headline, view.now)))),
     section("What to do", "ul.remedies", [
-      ...why.remedies.map((remedy) => h("li", sentence(remedy.problem), command(remedy.command))),
+      ...why.remedies.map((remedy) => h("li", said(remedy.problem), command(remedy.command))),
       ...why.notRead.map((unread) => h("li", `Cannot read ${unread.resource}`, command(unread.command))),
     ]),
     section("Now", "dl", [
@@ -91,12 +95,12 @@ function machine(row, { why, tree, events, eventsNote, error }, view) {
         !why.headline.includes(state.message) && note(state.message),
       ),
       reported && fact("Reported", joined(reported.type, reported.reason) || "Nothing", note(reported.message)),
-      why.also.map((said) => fact(said.type, joined(said.status, said.reason), note(said.message))),
+      why.also.map((each) => fact(each.type, joined(each.status, each.reason), note(each.message))),
     ]),
     section("Who decides", "ol.ladder", wanted.precedence.map(rung)),
     section("What comes next", "ul.dated", [
-      ...why.due.map((step) => h("li", h("span.muted", "Now"), h("div", sentence(step)))),
-      ...why.next.map(({ at, what }) => dated(seconds(at), view, sentence(what))),
+      ...why.due.map((step) => h("li", h("span.muted", "Now"), h("div", said(step)))),
+      ...why.next.map(({ at, what }) => dated(seconds(at), view, said(what))),
     ]),
     section("Objects", "ul.tree", [branch(tree)]),
     events.length
@@ -128,13 +132,17 @@ function schedule(row, view) {
     );
   };
   return [
-    h(`div.callout.${tone}`, h("b", joined(label, row.reason)), h("p", sentence(row.problem?.text ?? row.message))),
+    h(
+      `div.callout.${tone}`,
+      h("b", joined(label, row.reason !== label && row.reason)),
+      h("p", sentence(zone.text(row.problem?.text ?? row.message, now))),
+    ),
     section("Now", "dl", [
       fact("Last change", row.since && moment(row.since, view)),
       fact("Next change", row.change && moment(row.change.at, view)),
       fact("Time zone", row.outlook?.zone),
       fact("Followed by", count(row.machines.length, "machine")),
-      fact("Forecast", end > now ? `Until ${zone.brief(end, now)}` : "None", h("small", sentence(beyond))),
+      fact("Forecast", end > now ? `Until ${zone.brief(end, now)}` : "None", h("small", sentence(zone.text(beyond, now)))),
     ]),
     section("Next windows", "ol.ladder", coming.map(window)),
     section(

@@ -6,6 +6,8 @@ export const DAY = 86400;
 export const LOCAL_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 const QUARTER = 15 * MINUTE;
+/** An instant in UTC. Before it there may be the same in the schedule's zone, and a remark. */
+const INSTANT = /(?:\w{3} \d{4}-\d\d-\d\d \d\d:\d\d [\w/+-]+( \([^)]*\))? = )?(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ)/g;
 const zones = new Map();
 
 class Zone {
@@ -54,6 +56,14 @@ class Zone {
     return days === 0 ? time : days < 7 ? `${weekday} ${time}` : `${day} ${month} ${time}`;
   }
 
+  /** A message with its instants, which controllers write in UTC or in two zones, as times of this zone. */
+  text(message = "", now) {
+    return message.replace(INSTANT, (written, remark = "", instant) => {
+      const at = Date.parse(instant) / 1000;
+      return Number.isNaN(at) ? written : this.brief(at, now) + remark;
+    });
+  }
+
   range({ start, end }) {
     if (start === -Infinity) return `until ${this.full(end)}`;
     if (end === Infinity) return `from ${this.full(start)}`;
@@ -87,7 +97,10 @@ export function duration(seconds) {
   const minutes = Math.round(seconds / MINUTE);
   if (minutes < 60) return `${minutes} min`;
   if (minutes < 600 && minutes % 60) return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
-  return seconds < 2 * DAY ? `${Math.round(seconds / HOUR)} h` : `${Math.round(seconds / DAY)} days`;
+  const hours = Math.round(seconds / HOUR);
+  if (hours < 48) return `${hours} h`;
+  if (hours < 240 && hours % 24) return `${Math.floor(hours / 24)} days ${hours % 24} h`;
+  return `${Math.round(seconds / DAY)} days`;
 }
 
 export const relative = (at, now) => (at > now ? `in ${duration(at - now)}` : `${duration(now - at)} ago`);

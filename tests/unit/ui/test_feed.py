@@ -22,6 +22,12 @@ def stored(name: str = "m", **fields: Any) -> Object:
     return Object.parse(json.dumps({"metadata": metadata, **fields}).encode())
 
 
+def test_a_long_message_keeps_its_cause() -> None:
+    status = {"phase": "Error", "message": f"creating the machine failed: {'and so on, ' * 80}the quota is used up"}
+    message = machine_row(stored(status=status)).message
+    assert (message[:8], message[-20:], len(message)) == ("creating", "the quota is used up", 320)
+
+
 def test_a_history_keeps_the_latest_changes() -> None:
     history = b""
     for at in range(1, 1001):
