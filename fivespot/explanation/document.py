@@ -7,6 +7,7 @@ from typing import Any
 
 from fivespot.explanation.explain import Explanation, Said
 from fivespot.explanation.remedies import right_to_read
+from fivespot.explanation.wording import stable_word
 from fivespot.runtime.objects import rfc3339
 
 __all__ = ["to_json"]
@@ -24,7 +25,10 @@ def to_json(e: Explanation) -> dict[str, Any]:
             "decidedBy": e.decided_by,
             "because": e.because,
             "since": _instant_json(e.since),
-            "precedence": [{"name": r.name, "state": r.state, "decides": r.decides} for r in e.precedence],
+            "precedence": [
+                {"name": r.name, "state": stable_word(r.state, "not active"), "decides": r.decides}
+                for r in e.precedence
+            ],
         },
         "schedule": {
             "name": e.schedule.name,

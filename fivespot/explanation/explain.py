@@ -9,6 +9,7 @@ from enum import StrEnum
 from typing import Any, Final
 
 from fivespot.api import ConditionType, Phase, Reason
+from fivespot.api.names import ProviderReason
 from fivespot.contract import PROVIDER_UNREADABLE, Unreadable, Unresolved, clean
 from fivespot.controllers.scheduledmachine.cluster_api import Known
 from fivespot.controllers.scheduledmachine.decide_down import deletion_limit, grace_period
@@ -27,6 +28,7 @@ from fivespot.controllers.scheduledmachine.snapshot import Slot, Snapshot
 from fivespot.explanation.judge import Evaluated
 from fivespot.explanation.live import Unread
 from fivespot.explanation.remedies import Remedy, remedies
+from fivespot.explanation.wording import verdict_word
 from fivespot.runtime import find_condition
 
 __all__ = ["Explanation", "Next", "Rung", "Said", "ScheduleFacts", "Settled", "explain"]
@@ -242,7 +244,7 @@ def _precedence(j: Evaluated, schedule: ScheduleFacts) -> Iterator[Rung]:
     yield Rung(f"Cluster {s.spec.cluster}", state, not deleting and want is Want.CLUSTER_DELETING)
     yield Rung("spec.enabled", "true" if s.spec.enabled else "false", not deleting and want is Want.DISABLED)
     if schedule.resolved:
-        state = "active" if schedule.active else "not active"
+        state = verdict_word(schedule.active, schedule.reason, "not active")
     elif schedule.resolved is None:
         state = "not read"
     elif j.plan.verdict.known:
@@ -303,14 +305,17 @@ def _by_the_schedule(j: Evaluated, schedule: ScheduleFacts) -> Iterator[Next]:
     at = schedule.next_change
     if not schedule.resolved or at is None or at <= s.now:
         return
+    # A freeze that begins closes the schedule, so its name must not be what begins or ends.
+    freeze = schedule.reason == (ProviderReason.NOT_FROZEN if schedule.active else ProviderReason.FROZEN)
+    begins, ends = ("opens", "closes") if freeze else ("begins", "ends")
     if schedule.active:
         grace, source = grace_period(s)
         kept = f"kept for {int(grace.total_seconds())} s ({source}), then " if grace else ""
-        yield Next(at, f"{schedule.name} ends: the machine is {kept}drained and deleted")
+        yield Next(at, f"{schedule.name} {ends}: the machine is {kept}drained and deleted")
     elif plan.next_cleanup is not None and at < plan.next_cleanup:
-        yield Next(at, f"{schedule.name} begins again before the grace period ends: the machine then stays as it is")
+        yield Next(at, f"{schedule.name} {begins} again before the grace period ends: the machine then stays as it is")
     else:
-        yield Next(at, f"{schedule.name} begins: the machine is created")
+        yield Next(at, f"{schedule.name} {begins}: the machine is created")
 
 
 def _reported(j: Evaluated, ready: Said, settled: Settled) -> Said | None:

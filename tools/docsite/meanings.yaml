@@ -17,6 +17,7 @@ conditions:
   CalendarProvisional: The exchange's data ends within 60 days or has ended, and its usual week goes on. Comes with a Warning event.
   CalendarChanged: New exchange data removed or shortened a future session. Comes with a Warning event.
   FeedWarnings: An event of a feed has no length, time zones disagree, or a filter selects nothing.
+  MemberWarnings: A composite has a change freeze under `not`, so its machines run only during the freeze. Comes with a Warning event.
 
 reasons:
   # ScheduledMachine

@@ -16,6 +16,7 @@ from fivespot.api import ConditionType, Phase, names
 from fivespot.contract import Resolved, clean, read_provider
 from fivespot.controllers.scheduledmachine.instants import read_instant
 from fivespot.controllers.scheduledmachine.pause import Pause, read_pause
+from fivespot.explanation.wording import verdict_word
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
 
@@ -36,7 +37,14 @@ __all__ = [
 
 PATIENCE: Final = timedelta(seconds=60)
 """The time that a working controller may take to report a change."""
-_WARNINGS: Final = ("SpecWarnings", "FeedWarnings", "CalendarEnding", "CalendarChanged", "CalendarProvisional")
+_WARNINGS: Final = (
+    "SpecWarnings",
+    "FeedWarnings",
+    "MemberWarnings",
+    "CalendarEnding",
+    "CalendarChanged",
+    "CalendarProvisional",
+)
 """Conditions that ask for attention while they are True."""
 _TEXT_BYTES: Final = 1024
 _MOST_REFERENCES: Final = 256
@@ -109,7 +117,7 @@ class ScheduleSummary:
 
     @property
     def state(self) -> str:
-        return {True: "active", False: "inactive", None: "no verdict"}[self.active]
+        return "no verdict" if self.active is None else verdict_word(self.active, self.reason)
 
     def problem(self, now: datetime) -> str:
         """The reason why machines cannot rely on it, as the rest of a sentence; "" if they can."""

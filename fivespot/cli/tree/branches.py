@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from datetime import datetime
+from typing import Any
 
 from fivespot.api import ConditionType
 from fivespot.cli.cluster.kinds import MACHINE
@@ -26,6 +27,7 @@ from fivespot.controllers.scheduledmachine.observe import named_kinds
 from fivespot.controllers.scheduledmachine.ownership import child_is_ours, machine_is_ours
 from fivespot.controllers.scheduledmachine.spec import read_references
 from fivespot.controllers.scheduledmachine.stored_status import read_stored_status
+from fivespot.explanation.wording import stable_word
 from fivespot.runtime import ApiError, ForbiddenError, Key, Object
 
 __all__ = ["Branch", "read_tree"]
@@ -45,6 +47,9 @@ class Branch:
     ok: bool = False
     detail: str = ""
     children: list[Branch] = field(default_factory=list)
+
+    def to_json(self) -> dict[str, Any]:
+        return asdict(self) | {"state": stable_word(self.state)}
 
 
 async def read_tree(session: Session, name: str | None, *, all_namespaces: bool) -> list[Branch]:

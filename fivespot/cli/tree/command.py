@@ -5,7 +5,6 @@ from __future__ import annotations
 import shutil
 import sys
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict
 from typing import TYPE_CHECKING, Final
 
 import click
@@ -51,7 +50,7 @@ def tree(*, name: str | None, all_namespaces: bool, output: str, cluster: Cluste
 
     roots = cluster.run(lambda session: read_tree(session, name, all_namespaces=all_namespaces), limit=FLEET_LIMIT)
     if output == "json":
-        echo_json([asdict(root) for root in roots])
+        echo_json([root.to_json() for root in roots])
     elif roots:
         text = _render(roots, all_namespaces)
         click.echo(text if shows(sys.stdout, "├") else text.translate(_ASCII), nl=False, color=colours())

@@ -15,6 +15,7 @@ from fivespot.cli.console import WIDEST, count
 from fivespot.explanation.document import to_json
 from fivespot.explanation.explain import Explanation, Next, Said, ScheduleFacts, Settled
 from fivespot.explanation.remedies import right_to_read
+from fivespot.explanation.wording import verdict_word
 from fivespot.runtime.objects import rfc3339
 
 from .ask import Answer
@@ -108,7 +109,7 @@ def _schedule(schedule: ScheduleFacts, at: datetime) -> str:
     if not schedule.resolved:
         return f"{schedule.name} gives no verdict ({schedule.reason}): {schedule.message}"
     said = ": ".join(part for part in (schedule.reason, schedule.message) if part)
-    state = "active" if schedule.active else "not active"
+    state = verdict_word(schedule.active, schedule.reason, "not active")
     since = f" since {_instant(schedule.since, at)}" if schedule.since is not None else ""
     return f"{schedule.name} is {state}{since}" + (f" ({said})" if said else "")
 

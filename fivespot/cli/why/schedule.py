@@ -20,6 +20,7 @@ from fivespot.cli.cluster.summaries import (
 )
 from fivespot.explanation.explain import Settled
 from fivespot.explanation.remedies import Remedy
+from fivespot.explanation.wording import stable_word
 from fivespot.runtime import ApiError, ConfigError, Object, Resource
 from fivespot.runtime.objects import rfc3339
 
@@ -68,7 +69,9 @@ class ScheduleExplanation:
             "nextTransition": schedule.next and rfc3339(schedule.next),
             "warnings": schedule.warnings,
             "overrides": list(self.overrides),
-            "sources": [{"schedule": str(source), "state": state} for source, state in self.sources.items()],
+            "sources": [
+                {"schedule": str(source), "state": stable_word(state)} for source, state in self.sources.items()
+            ],
             "machines": machines if self.machines is not None else None,
             "remedies": [{"problem": remedy.problem, "command": remedy.command} for remedy in self.remedies],
         }

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -16,6 +16,7 @@ from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime.objects import Key, rfc3339
 
 from .composition import Clause, CompositeEvaluation, Composition
+from .freezes import MEMBER_WARNINGS, frozen_members, inverted_freezes
 from .lookahead import MEMBER_LATE, Lookahead, Specs
 from .member_end import calendar_end
 from .members import LATE_SECONDS, Members, wait_for
@@ -82,7 +83,8 @@ def decide(rule: Composition, at: datetime, context: Context, *, specs: Specs) -
     return replace(
         verdict,
         reason=_reason(rule, evaluation, verdict.active, at),
-        message=_message(rule, outlooks, at),
+        message=_message(rule, outlooks, at, frozen_members(rule, context)),
+        conditions=inverted_freezes(rule, graph, namespace),
         again=at + timedelta(seconds=LATE_SECONDS) if late is not None or lookahead.timed_out else verdict.again,
         foreseen=False,
         status=status,
@@ -108,14 +110,19 @@ def _reason(rule: Composition, evaluation: CompositeEvaluation, active: bool, at
     return "LagTime" if evaluation.closed is not None and at - evaluation.closed < rule.lag else "LeadTime"
 
 
-def _message(rule: Composition, outlooks: Mapping[Reference, Outlook], at: datetime) -> str:
+def _message(
+    rule: Composition, outlooks: Mapping[Reference, Outlook], at: datetime, frozen: Collection[Reference]
+) -> str:
     """Name the members that decide: those of the first clause that fails, else of all clauses."""
     failed = [clause for clause in rule.clauses if clause.span(outlooks, at).state is False]
 
     def deciding(clause: Clause) -> str:
         state = clause.active != bool(failed)
         named = [member for member in clause.members if outlooks[member](at).state is state]
-        return _listed(named, "active" if state else "inactive")
+        if state:
+            return _listed(named, "active")
+        in_force, others = [each for each in named if each in frozen], [each for each in named if each not in frozen]
+        return "; ".join(filter(None, (_listed(in_force, "frozen"), _listed(others, "inactive"))))
 
     unresolved = [member for member, outlook in outlooks.items() if outlook(at).state is None]
     parts = [*map(deciding, failed[:1] or rule.clauses), _listed(unresolved, "unresolved")]
@@ -150,6 +157,7 @@ PROVIDER: Final = Provider(
     short_names=("composite",),
     description="A schedule that combines other schedules of its namespace: all, any, none or at least some of them.",
     reads=(SCHEDULES,),
+    conditions=(MEMBER_WARNINGS,),
 )
 
 

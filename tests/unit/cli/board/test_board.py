@@ -144,6 +144,15 @@ def test_the_picture_fills_the_screen_and_holds_what_matters(told: Told, width: 
         assert all(text in shown for text in ("Monday 08:00", "+ office-hours", "17:00", "Running  ready", "~ web-1"))
 
 
+def test_names_are_sorted_as_people_count(told: Told) -> None:
+    for number in (39, 4, 40):
+        told.see(SCHEDULED_MACHINES, f"m-{number}", status={"phase": "Active"})
+        told.see(HOURS, f"s-{number}", status={"active": True})
+    shown = picture(told)
+    for letter in "ms":
+        assert shown.index(f"{letter}-4 ") < shown.index(f"{letter}-39 ") < shown.index(f"{letter}-40 ")
+
+
 def test_of_a_fleet_the_failed_machines_come_first_and_keys_reach_the_rest(told: Told) -> None:
     for number in range(100):
         told.see(SCHEDULED_MACHINES, f"m-{number:02}", status={"phase": "Error" if number == 50 else "Active"})

@@ -255,10 +255,38 @@ def test_the_kind_of_a_template_cannot_control_the_terminal(terminal: Terminal) 
 
 @pytest.mark.parametrize("command", ["tree", "why --all", "override list manualschedule"])
 def test_names_are_sorted_as_people_count(terminal: Terminal, command: str) -> None:
-    until = "2999-01-01T00:00:00Z"
+    spec = {"enabled": False, "overrides": [{"name": "off", "active": False, "until": "2999-01-01T00:00:00Z"}]}
     for number in (39, 4, 40):
-        terminal.create(SWITCHES, f"server-{number}", {"overrides": [{"name": "off", "active": False, "until": until}]})
+        terminal.create(SWITCHES, f"server-{number}", spec)
         terminal.add_machine(f"server-{number}", f"server-{number}")
     terminal.wait(5)
     shown = re.findall(r"server-(\d+)", terminal.run(command).output)
     assert list(dict.fromkeys(shown)) == ["4", "39", "40"]
+
+
+def test_a_freeze_in_force_is_called_frozen_except_for_scripts(terminal: Terminal) -> None:
+    terminal.create(THIRD_PARTY, "christmas", {})
+    ready = {"type": "Ready", "status": "True", "reason": "Frozen", "message": "until January"}
+    terminal.patch(THIRD_PARTY, "christmas", status={"active": False, "conditions": [ready]})
+    terminal.add_machine("lent", "christmas", THIRD_PARTY.kind)
+    terminal.wait(5)
+    for command in ("why tide/christmas", "why lent", "tree lent"):
+        assert re.search(r"christmas( is|:| +) ?frozen", terminal.run(command).output), command
+    assert terminal.json("tree lent")[0]["state"] == "inactive"
+    assert terminal.json("why lent")["wanted"]["precedence"][-1]["state"] == "not active"
+
+
+def test_why_says_that_an_override_which_has_ended_is_what_a_schedule_without_a_verdict_holds(
+    terminal: Terminal,
+) -> None:
+    terminal.create(SWITCHES, "orphan", {"base": {"kind": SWITCHES.kind, "name": "missing"}})
+    terminal.add_machine("lent", "orphan")
+    terminal.run("override set manualschedule/orphan --name rush --on --for 10m")
+    terminal.wait(60)
+    assert terminal.json("why manualschedule/orphan")["active"] is True
+    terminal.wait(600)
+    assert terminal.machine("lent")["status"]["ready"] is True
+    for name in ("manualschedule/orphan", "lent"):
+        answer = terminal.run(f"why {name}")
+        assert answer.exit_code == 1
+        assert "held active as override rush left it" in " ".join(answer.output.split())

@@ -10,7 +10,7 @@ import pytest
 
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.registry import shipped_resource
-from fivespot.runtime import merge_patch
+from fivespot.runtime import find_condition, merge_patch
 from fivespot.runtime.objects import CRDS, Key
 from fivespot.testing.faults import Fail, Rule
 from harness.providers import provider_crd
@@ -61,6 +61,26 @@ async def test_an_unresolved_member_matters_only_while_it_could_change_the_verdi
         assert (await schedules.message(it)).endswith("create it, or correct spec.any[1].name")
         await schedules.create(MISSING)
         assert await schedules.state(it) == NOT_MET
+
+
+async def test_a_freeze_under_not_is_warned_of_until_it_is_active_during_freezes(schedules: Schedules) -> None:
+    freeze = body("ChangeFreezeSchedule", "always", {"freezes": [{"from": "2000-01-01", "until": "2999-12-31"}]})
+    wrong, right = composite("wrong", none=[MISSING, freeze]), composite("right", all=[freeze, MISSING])
+
+    async def warning(obj: Json) -> str:
+        found = find_condition((await schedules.status(obj, 5))["conditions"], "MemberWarnings")
+        return found["message"] if found else ""
+
+    await schedules.create(freeze, MISSING, wrong, right)
+    async with schedules.manager():
+        assert (await warning(wrong)).startswith("spec.not[1]: ChangeFreezeSchedule/always")
+        assert (await schedules.state(wrong), await warning(right)) == (MET, "")
+        assert (
+            await schedules.message(right)
+            == "ChangeFreezeSchedule/always is frozen; ManualSchedule/missing is inactive"
+        )
+        await schedules.edit(freeze, activeDuring=True)
+        assert (await warning(wrong), await schedules.state(wrong)) == ("", NOT_MET)
 
 
 async def test_a_member_that_cannot_be_read_is_reported_as_unknown_after_a_while(schedules: Schedules) -> None:
