@@ -94,8 +94,11 @@ class Writer:
             raise already_exists(kind.group, kind.plural, metadata["name"])
         if options.dry_run:
             return self._cluster.as_stored(kind, served, body)
-        self._cluster.put(kind, served, body, regular=tracked, emptied=emptied)
-        return body
+        # The default of a status that was dropped is not stored, but every read shows it, and so does the response.
+        status = served.node.properties.get("status") if kind.custom and served.status else None
+        defaulted = status is not None and status.default is not None
+        self._cluster.put(kind, served, body, regular=tracked and not defaulted, emptied=emptied)
+        return self._cluster.as_stored(kind, served, body) if defaulted else body
 
     def _place(self, kind: ServedKind, namespace: str, metadata: Object) -> None:
         given = metadata.get("namespace", "")

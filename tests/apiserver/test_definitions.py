@@ -251,6 +251,23 @@ def test_defaults_of_a_later_schema_are_seen_on_objects_from_before(target: Targ
     target.eventually(lambda: target.get(f"{path}/a").ok()["spec"] == {"size": 1, "mode": "A"})
 
 
+def test_the_default_of_a_status_is_read_until_one_is_written(target: Target, ns: str) -> None:
+    status = {"type": "object", "x-kubernetes-preserve-unknown-fields": True, "default": {"seen": -1}}
+    whole = {"openAPIV3Schema": {"type": "object", "properties": {"status": status}}}
+    version = {"name": "v1", "served": True, "storage": True, "schema": whole, "subresources": {"status": {}}}
+    defined = target.define({"type": "object"}, subresources={"status": {}})
+    step = [{"op": "replace", "path": "/spec/versions/0", "value": version}]
+    target.patch(f"{DEFINITIONS}/{defined.name}", step, "json").ok()
+    path, body = defined.path(ns), defined.body("a", status={"seen": 5})
+    target.eventually(lambda: target.create(path, body, dryRun="All").body.get("status") == {"seen": -1})
+    made = target.create(path, body).ok()
+    assert made["status"] == {"seen": -1}
+    assert target.get(f"{path}/a").ok() == made
+    patched = target.patch(f"{path}/a/status", {"status": {"on": True}}, "merge").ok()
+    assert patched["status"] == {"seen": -1, "on": True}
+    defined.remove()
+
+
 def _change_schema(target: Target, defined: Defined, properties: dict[str, Any]) -> None:
     path = "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties"
     step = [{"op": "replace", "path": path, "value": properties}]
