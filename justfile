@@ -126,6 +126,10 @@ exchanges *ARGS:
     @uv pip sync --quiet --require-hashes --python .cache/exchanges requirements/runtime.txt requirements/exchanges.txt
     @.cache/exchanges/bin/python -m exchanges "$@"
 
+# Record the release in tests/releases, which all later ones are held to (--help for options)
+record *ARGS:
+    @exec python -m compat "$@"
+
 # Build the source distribution and the wheel into dist/ (FIVESPOT_SOURCE_URL adds the project's URLs)
 package:
     python -m hatchling build

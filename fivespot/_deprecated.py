@@ -116,6 +116,25 @@ def renamed(**names: str) -> Callable[[T], T]:
     return cast("Callable[[T], T]", decorate)
 
 
+def reordered(old_order: str, *, position: int, was: Any) -> Callable[[type[T]], type[T]]:
+    """Keep a class's old order of arguments for the calls whose argument at ``position`` has the type ``was``."""
+
+    def decorate(target: Any) -> Any:
+        init = target.__init__
+
+        @wraps(init)
+        def either(self: object, *arguments: Any, **keywords: Any) -> None:
+            if len(arguments) > position and isinstance(arguments[position], was):
+                deprecated(f"the order {target.__name__}({old_order})", "keywords")
+                keywords, arguments = dict(zip(old_order.split(", "), arguments, strict=False), **keywords), ()
+            init(self, *arguments, **keywords)
+
+        target.__init__ = either
+        return target
+
+    return decorate
+
+
 def was_dataclass(struct: type[T]) -> type[T]:
     """Keep ``dataclasses.replace``, ``fields`` and ``asdict`` working on a class that has become a msgspec Struct."""
     cast("Any", struct).__dataclass_fields__ = _DataclassFields()

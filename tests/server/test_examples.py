@@ -12,6 +12,8 @@ from typing import Any
 import pytest
 import yaml
 
+from compat import RELEASES
+from compat.programs import write_programs
 from controlplane import Api, ApiError, ControlPlane
 from support import eventually, make_namespace
 from support.doc_pages import python_files
@@ -34,7 +36,7 @@ def start(control_plane: ControlPlane, tmp_path: Path, place: str) -> Iterator[S
 
     def begin(file: Path, *arguments: str) -> Program:
         log = tmp_path / f"{len(started)}.log"
-        given = () if file.parent == tmp_path else ("--kubeconfig", str(kubeconfig), "--namespace", place)
+        given = ("--kubeconfig", str(kubeconfig), "--namespace", place) if "--namespace" in file.read_text() else ()
         started.append(Program(file, log, *given, *arguments, kubeconfig=kubeconfig))
         return started[-1]
 
@@ -46,6 +48,18 @@ def start(control_plane: ControlPlane, tmp_path: Path, place: str) -> Iterator[S
     finally:
         for program in started:
             program.kill()
+
+
+@pytest.fixture(scope="module", params=["today", *RELEASES])
+def programs(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A folder with the examples and the tutorial's program, of this checkout or unchanged from a release."""
+    folder = tmp_path_factory.mktemp("programs")
+    if request.param in RELEASES:
+        return write_programs(request.param, folder)
+    (folder / "examples").symlink_to(EXAMPLES)
+    (folder / "pages").mkdir()
+    (folder / "pages" / "roster.py").write_text(python_files(TUTORIAL)["roster.py"])
+    return folder
 
 
 @pytest.fixture
@@ -144,10 +158,9 @@ def test_hello_world_owns_a_child_and_reports_what_the_server_refuses(
 
 
 def test_the_tutorial_makes_a_controller_that_does_what_the_page_says(
-    api: Api, kubectl: Callable[..., str], place: str, start: Start, tmp_path: Path
+    api: Api, kubectl: Callable[..., str], place: str, start: Start, programs: Path
 ) -> None:
-    program = tmp_path / "roster.py"
-    program.write_text(python_files(TUTORIAL)["roster.py"])
+    program = programs / "pages" / "roster.py"
     manifest = re.findall(r"^```yaml\n(.*?)^```$", TUTORIAL.read_text(), re.MULTILINE | re.DOTALL)
     crew = yaml.safe_load(manifest[0])
     crew["metadata"]["namespace"] = place
@@ -182,17 +195,17 @@ def test_every_example_is_tested_and_short() -> None:
     files = sorted(EXAMPLES.glob("*.py"))
     text = Path(__file__).read_text()
     assert len(files) == 5
-    assert [file.name for file in files if f'EXAMPLES / "{file.name}"' not in text] == []
+    assert [file.name for file in files if f'"examples/{file.name}"' not in text] == []
     assert [file.name for file in files if len(file.read_text().splitlines()) > 120] == []
 
 
-def test_owned_objects_come_back_and_go_with_the_size(api: Api, place: str, start: Start) -> None:
+def test_owned_objects_come_back_and_go_with_the_size(api: Api, place: str, start: Start, programs: Path) -> None:
     def ships() -> set[str]:
         found = api.list("v1", "ConfigMap", place, selector="example.com/fleet=north")
         return {ship["metadata"]["name"] for ship in found}
 
     with kind_of_ours(api, "fleets.example.com"):
-        start(EXAMPLES / "owned_objects.py")
+        start(programs / "examples/owned_objects.py")
         metadata = {"name": "north", "namespace": place}
         create_when_served(
             api, {"apiVersion": "example.com/v1", "kind": "Fleet", "metadata": metadata, "spec": {"size": 3}}
@@ -204,11 +217,11 @@ def test_owned_objects_come_back_and_go_with_the_size(api: Api, place: str, star
         eventually(lambda: ships() == {"north-0"})
 
 
-def test_mapped_watches_follow_both_ends_of_a_reference(api: Api, place: str, start: Start) -> None:
+def test_mapped_watches_follow_both_ends_of_a_reference(api: Api, place: str, start: Start, programs: Path) -> None:
     refers = {"annotations": {"example.com/template": "hello"}}
     for name in ("world", "moon"):
         config_map(api, place, name, {"example.com/role": "page"}, data={"who": name}, metadata=refers)
-    start(EXAMPLES / "mapped_watches.py")
+    start(programs / "examples/mapped_watches.py")
     config_map(api, place, "hello", {"example.com/role": "template"}, data={"text": "Hello, $who!"})
     eventually(lambda: data_of(api, place, "world").get("rendered") == "Hello, world!", 30)
     eventually(lambda: data_of(api, place, "moon").get("rendered") == "Hello, moon!")
@@ -220,11 +233,11 @@ def test_mapped_watches_follow_both_ends_of_a_reference(api: Api, place: str, st
     eventually(lambda: data_of(api, place, "world") == {"who": "sun"})
 
 
-def test_dynamic_kinds_are_counted_while_they_come_and_go(api: Api, place: str, start: Start) -> None:
+def test_dynamic_kinds_are_counted_while_they_come_and_go(api: Api, place: str, start: Start, programs: Path) -> None:
     group = f"{place}.example.com"
     with kind_of_ours(api, f"apples.{group}"), kind_of_ours(api, f"pears.{group}"):
         api.create(definition(group, "Apple"))
-        start(EXAMPLES / "dynamic_kinds.py", "--group", group)
+        start(programs / "examples/dynamic_kinds.py", "--group", group)
         eventually(lambda: data_of(api, place, "inventory") == {"Apple": "0"}, 30)
         api.create(definition(group, "Pear"))
         pear = {"apiVersion": f"{group}/v1", "kind": "Pear", "metadata": {"name": "one", "namespace": place}}
@@ -234,11 +247,13 @@ def test_dynamic_kinds_are_counted_while_they_come_and_go(api: Api, place: str, 
         eventually(lambda: data_of(api, place, "inventory") == {"Apple": "0"}, 30)
 
 
-def test_periodic_work_is_done_when_it_is_due_and_not_before(api: Api, place: str, start: Start) -> None:
+def test_periodic_work_is_done_when_it_is_due_and_not_before(
+    api: Api, place: str, start: Start, programs: Path
+) -> None:
     label = "example.com/ttl-seconds"
     for name, seconds in (("old", "0"), ("young", "3600"), ("odd", "soon")):
         config_map(api, place, name, {label: seconds})
-    program = start(EXAMPLES / "periodic_work.py", "--report-every", "0.2")
+    program = start(programs / "examples/periodic_work.py", "--report-every", "0.2")
     eventually(lambda: api.find("v1", "ConfigMap", "old", place) is None, 30)
     config_map(api, place, "brief", {label: "2"})
     born = api.get("v1", "ConfigMap", "brief", place)["metadata"]["creationTimestamp"]
@@ -256,8 +271,10 @@ def test_periodic_work_is_done_when_it_is_due_and_not_before(api: Api, place: st
     assert len([line for line in program.lines if "it must be a number of seconds" in line]) == 1
 
 
-def test_leader_only_work_is_taken_over_without_counting_twice(api: Api, place: str, start: Start) -> None:
-    file = EXAMPLES / "leader_only.py"
+def test_leader_only_work_is_taken_over_without_counting_twice(
+    api: Api, place: str, start: Start, programs: Path
+) -> None:
+    file = programs / "examples/leader_only.py"
     processes = {name: start(file, "--identity", name, "--every", "0.1") for name in ("one", "two")}
     first = eventually(lambda: data_of(api, place, "tally")["by"], 30)
     other = "two" if first == "one" else "one"

@@ -16,13 +16,24 @@ import pytest
 from fivespot._deprecated import MOVED
 from fivespot.controllers.scheduledmachine import MachineSettings, build
 from fivespot.providers import sdk
-from fivespot.runtime import DONE, ElectionSettings, ManagerSettings, Resource, Result, Selector, connect
+from fivespot.runtime import (
+    DONE,
+    ElectionSettings,
+    ManagerSettings,
+    Resource,
+    Result,
+    Selector,
+    ServingSettings,
+    connect,
+)
 from fivespot.runtime.client import REQUEST_LIMITS, Request
 from fivespot.runtime.clock import LoopClock
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.runtime.objects import Exists, In
+from fivespot.runtime.telemetry import CounterFamily
 from fivespot.runtime.workqueue import Backoff
 from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.conformance import Samples
 from fivespot.testing.system import EmbeddedSystem
 
 CONFIG_MAPS = Resource("", "v1", "configmaps", "ConfigMap")
@@ -102,6 +113,23 @@ def test_a_selector_takes_equals_and_exists_by_name_and_position() -> None:
         assert (wanted.equals, wanted.exists) == ((("tier", "web"),), ("team",))
     with warnings.catch_warnings(action="ignore"), pytest.raises(TypeError, match="takes requirements"):
         Selector("tier=web")
+
+
+def test_settings_take_their_arguments_in_the_order_of_either_release() -> None:
+    serving = ServingSettings()
+    with warns("keywords"):
+        assert ManagerSettings(1, 2, 3, serving, None, True) == ManagerSettings(1, 2, 3, 10, serving, None, True)
+    with warns("keywords"):
+        assert ControllerSettings(None, True, False, None, None, "one") == ControllerSettings(None, True, "one")
+    with warns("keywords"):
+        assert Samples({}, {}, {}, (PAGE,)) == Samples({}, {}, {}, None, (PAGE,))
+
+
+def test_a_family_of_metrics_collects_its_own_samples() -> None:
+    family = CounterFamily("ships_total", "Ships.", ["fleet"])
+    family.child("north").inc(2)
+    with warns("Metrics.collect"):
+        assert [(each.labels, each.value) for each in family.collect().samples] == [({"fleet": "north"}, 2)]
 
 
 def test_values_that_were_dataclasses_can_be_copied_as_such() -> None:

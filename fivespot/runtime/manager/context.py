@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
 
-from fivespot._deprecated import deprecated, renamed
+from fivespot._deprecated import deprecated, renamed, reordered
 from fivespot.runtime.clock import Clock, Offload, Random
 from fivespot.runtime.telemetry import NULL_TRACER, Tracer
 
@@ -24,6 +24,11 @@ if TYPE_CHECKING:
 __all__ = ["ControllerFactory", "ControllerSettings", "ManagerContext"]
 
 
+@reordered(
+    "namespaces, dry_run, force_finalizer_on_timeout, capi_version, max_deletions_per_minute, instance",
+    position=2,
+    was=bool,
+)
 @dataclass(frozen=True, slots=True)
 class ControllerSettings:
     """Settings of a manager that apply to all of its controllers.
@@ -43,7 +48,7 @@ class ControllerSettings:
 
     def __post_init__(self) -> None:
         if self.force_finalizer_on_timeout or self.capi_version or self.max_deletions_per_minute:
-            deprecated("a setting of machines in ControllerSettings", "MachineSettings", depth=2)
+            deprecated("a setting of machines in ControllerSettings", "MachineSettings", depth=3)
         if self.namespaces is not None and not self.namespaces:
             raise ValueError("namespaces is empty; name at least one, or None for all")
 

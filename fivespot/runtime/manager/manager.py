@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 import structlog
 
+from fivespot._deprecated import reordered
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.telemetry.logs import LogLimiter, traceback_text
 
@@ -49,6 +50,9 @@ _LAG_BOUNDS = (0.005, 0.025, 0.1, 0.25, 1.0, 5.0)
 _log = structlog.get_logger(__name__)
 
 
+@reordered(
+    "grace, stale_after, look_interval, serving, election, tune_collector", position=3, was=ServingSettings | None
+)
 @dataclass(frozen=True, slots=True)
 class ManagerSettings:
     """Settings of a manager.

@@ -66,7 +66,8 @@ class Scrape:
         return self.encoder(self)
 
 
-def _metric(family: MetricFamily) -> Metric:
+def metric_of(family: MetricFamily) -> Metric:
+    """Return the samples of a family."""
     name, documentation, labels = family.name, family.documentation, family.labels
     if isinstance(family, HistogramFamily):
         histogram = HistogramMetricFamily(name, documentation, labels=labels)
@@ -99,6 +100,6 @@ class _Families(Collector):
         leading = self._source.leading
         for family in self._source.families():
             if leading or not family.leader_only:
-                metric = _metric(family)
+                metric = metric_of(family)
                 if metric.samples:
                     yield metric
