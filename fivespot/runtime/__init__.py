@@ -73,6 +73,7 @@ __all__ = [
     "Projection",
     "Random",
     "Reconciler",
+    "Records",
     "Resource",
     "Result",
     "Selector",

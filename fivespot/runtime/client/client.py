@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import enum
+from collections import deque
 from collections.abc import Callable, Mapping
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, Protocol
@@ -27,14 +28,30 @@ from .transport import Limits, Request, Transport
 if TYPE_CHECKING:
     from kubernetes_asyncio.client import ApiClient
 
-__all__ = ["Client", "Getter", "WriteResult", "status_writes"]
+__all__ = ["Client", "Getter", "RunWrites", "WriteResult", "run_writes"]
 
 _APPLY: Final = "application/apply-patch+yaml"
 _JSON: Final = "application/json"
 _IDENTITY: Final = ("name", "namespace", "uid")
 
-status_writes: ContextVar[dict[Key, Resource] | None] = ContextVar("status_writes", default=None)
-"""Collects the objects whose status the current run has tried to write; None outside of a run."""
+
+class RunWrites:
+    """What the run of a controller has written.
+
+    :ivar statuses: the objects whose status it has tried to write.
+    :ivar states: uid and resourceVersion of the last states that its conditional writes made.
+    """
+
+    def __init__(self) -> None:
+        self.statuses: dict[Key, Resource] = {}
+        self.states: deque[tuple[str, int]] = deque(maxlen=32)
+
+    def clear(self) -> None:
+        self.statuses.clear()
+        self.states.clear()
+
+
+run_writes: ContextVar[RunWrites | None] = ContextVar("run_writes", default=None)
 
 
 class WriteResult(enum.Enum):
@@ -417,8 +434,8 @@ class Client(Reader):
     async def _update(
         self, resource: Resource, key: Key, request: Request, repeat: Repeat, subresource: str, dry_run: bool
     ) -> Object:
-        if subresource == "status" and (written := status_writes.get()) is not None:
-            written[key] = resource
+        if subresource == "status" and (run := run_writes.get()) is not None:
+            run.statuses[key] = resource
         write = Write(current_writer.get(), demanded_version(request))
         return await self._send_write(resource, key, request, repeat, write, subresource=subresource, dry_run=dry_run)
 
@@ -439,6 +456,8 @@ class Client(Reader):
         response = await self._sender.send(request, repeat)
         obj = decode_object(response.body, request.description, dry_run=dry_run)
         if not dry_run and (subresource in {"", "status"} or is_kind(obj, resource)):
+            if write.demanded not in (None, obj.head.version) and (run := run_writes.get()) is not None:
+                run.states.append((obj.head.uid, obj.head.version))
             self._notify(resource, obj.key, obj.head.uid, None if is_removed(obj) else obj, write)
             if obj.head.version < known and obj.head.version != write.demanded:
                 for observer in self._observers:

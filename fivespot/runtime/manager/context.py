@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from fivespot._deprecated import deprecated, renamed, reordered
 from fivespot.runtime.clock import Clock, Offload, Random
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from fivespot.runtime.cache import Cache
     from fivespot.runtime.client import Client
     from fivespot.runtime.objects import Key
-    from fivespot.runtime.reconcile import Controller, Reconciler
+    from fivespot.runtime.reconcile import Controller, Reconciler, Records
     from fivespot.runtime.telemetry import EventRecorder, Metrics
     from fivespot.runtime.workqueue import Backoff
 
@@ -89,6 +89,7 @@ class ManagerContext:
         priority: Callable[[Key], int] | None = None,
         order: int = 0,
         start_within: float = math.inf,
+        records: Records[Any] | None = None,
     ) -> Controller:
         """Make a controller with this context's clock, tracer and metrics, and without sources.
 
@@ -108,6 +109,7 @@ class ManagerContext:
             priority=priority,
             order=order,
             start_within=start_within,
+            records=records,
             metrics=self.metrics.controller(name),
             queue_metrics=self.metrics.queue(name),
             tracer=self.tracer,

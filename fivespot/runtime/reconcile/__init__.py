@@ -5,6 +5,7 @@ from fivespot._deprecated import keep_old_names
 from .controller import Controller
 from .finalizers import ensure_finalizer, remove_finalizer
 from .reconciler import DONE, Reconciler, Result, reconcile_id
+from .records import Records
 from .runner import ControllerMetrics
 from .sources import InformerSource, KindSource, Source
 from .triggers import (
@@ -28,6 +29,7 @@ __all__ = [
     "Mapper",
     "Predicate",
     "Reconciler",
+    "Records",
     "Result",
     "Source",
     "all_of",

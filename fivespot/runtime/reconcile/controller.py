@@ -6,26 +6,28 @@ import asyncio
 import math
 from collections.abc import Callable
 from contextvars import Context, copy_context
-from typing import Final
+from functools import partial
+from typing import Any, Final
 
 import structlog
 
 from fivespot._deprecated import renamed
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
-from fivespot.runtime.client.client import status_writes
+from fivespot.runtime.client.client import RunWrites, run_writes
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import (
     QueueShutDownError,
 )
-from fivespot.runtime.objects import Change, GroupKind, Key, KindState, Resource, current_writer
+from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key, KindState, Object, Resource, current_writer
 from fivespot.runtime.telemetry import NULL_TRACER, Tracer
 from fivespot.runtime.telemetry.logs import traceback_text
 from fivespot.runtime.workqueue import Backoff, QueueMetrics, WorkQueue
 
+from .echoes import Echoes
 from .reconciler import Reconciler
+from .records import Records
 from .runner import ControllerMetrics, ReconcileRunner
 from .sources import InformerSource, KindSource, Source, SourceInformer, SourceKinds
-from .status_echoes import StatusEchoes
 from .triggers import Mapper, Predicate, enqueue_self
 
 __all__ = ["Controller"]
@@ -46,7 +48,14 @@ class Controller:
 
     Gating sources (the default) hold back the start until each has delivered all its objects, so that a start costs one
     run per key regardless of the number of sources. After that every change leads to a run, a failed run is retried
-    after a back-off, and a result with ``requeue_after`` schedules another run.
+    after a back-off, and a result with ``requeue_after`` schedules another run::
+
+        def build(context: ManagerContext) -> Controller:
+            widgets, pods = context.cache.informer(WIDGETS), context.cache.informer(PODS)
+            controller = context.controller("widgets", WidgetReconciler(context.client, widgets, pods))
+            controller.watches(widgets, predicate=not_written_by("widgets"))
+            controller.watches(pods, owner_of(WIDGETS.group_kind))
+            return controller
 
     A change runs a failing key at once, with one exception: after a run that wrote the status of its own object and
     failed, changes of that status wait for the retry, because they may be the echo of that write.
@@ -68,6 +77,7 @@ class Controller:
     :param order: a manager starts it once controllers of lower orders have made their first pass.
     :param start_within: seconds after which it starts though gating sources cannot be read, for a reconciler that can
         tell what is not read yet from what does not exist; by default it waits for ever.
+    :param records: what the reconciler remembers between runs; the controller drops what is outdated.
     :param metrics: receives the results of runs.
     :param queue_metrics: receives the events of the queue.
     :param tracer: opens a span for every run.
@@ -91,6 +101,7 @@ class Controller:
         priority: Callable[[Key], int] | None = None,
         order: int = 0,
         start_within: float = math.inf,
+        records: Records[Any] | None = None,
         metrics: ControllerMetrics | None = None,
         queue_metrics: QueueMetrics | None = None,
         tracer: Tracer = NULL_TRACER,
@@ -122,7 +133,10 @@ class Controller:
         self._busy = self._started = 0
         self._first_pass: set[Key] | None = None
         self._first_pass_over = False
-        self._echoes = StatusEchoes()
+        self._echoes = Echoes(name)
+        self._records = records
+        # For each running key, the objects that were deleted during the run.
+        self._deleted: dict[Key, list[str]] = {}
         self._source_changed = asyncio.Event()
         if metrics is not None:
             metrics.workers(workers)
@@ -150,7 +164,7 @@ class Controller:
 
         :param gate: whether start and readiness wait for it; False for kinds that are named in users' objects.
         """
-        deliver = self._deliver_to(informer.resource.group_kind, mapper, predicate)
+        deliver = partial(self.deliver, informer.resource.group_kind, mapper=mapper, predicate=predicate)
         source = InformerSource(informer, deliver, self._source_changed.set, self._drop, gate=gate)
         self._adopt(source)
         return source
@@ -179,7 +193,7 @@ class Controller:
             kinds,
             gk,
             open_,
-            self._deliver_to(gk, mapper, predicate),
+            partial(self.deliver, gk, mapper=mapper, predicate=predicate),
             self._source_changed.set,
             self._drop,
             gate=gate,
@@ -189,6 +203,24 @@ class Controller:
         )
         self._adopt(source)
         return source
+
+    def deliver(
+        self, kind: GroupKind, change: Change, *, mapper: Mapper = enqueue_self, predicate: Predicate | None = None
+    ) -> None:
+        """Take a change as a source does, from an informer to which you have subscribed yourself."""
+        if change.type is ChangeType.DELETED and self._records is not None:
+            if change.key in self._deleted:
+                self._deleted[change.key].append(change.head.uid)
+            else:
+                self._records.drop(change.key, change.head.uid)
+        if predicate is None or predicate(change):
+            for key in mapper(change):
+                if not self._echoes.hold(key, kind, change, predicate):
+                    self.queue.add(key, priority=self._priority_of(key) or (INITIAL_PRIORITY if change.initial else 0))
+
+    def caught_up(self, obj: Object) -> None:
+        """Say that the run for ``obj`` reads the caches again, so earlier changes of other objects need no more run."""
+        self._echoes.keep_only(obj.key, obj.head.uid)
 
     def enqueue(self, key: Key, *, after: float = 0.0, priority: int | None = None) -> None:
         """Enqueue a key, now or after a delay in seconds. Does nothing between two runs of the controller.
@@ -239,8 +271,8 @@ class Controller:
     async def run(self) -> None:
         """Run until cancelled. Cancelling it cancels the runs in progress and waits for them to end.
 
-        It may be run again afterwards, as after a lease was lost and regained: queue and back-offs then start empty,
-        and every key runs once.
+        It may be run again afterwards, as after a lease was lost and regained: queue, back-offs and records then
+        start empty, and every key runs once.
 
         :raises RuntimeError: it is already running.
         """
@@ -254,6 +286,8 @@ class Controller:
             for source in list(self._sources):
                 source.attach()
             await self._wait_for_sources()
+            if self._records is not None:
+                self._records.clear()
             for begin in self._at_start:
                 begin()
             self._first_pass = set(self.queue.ready_keys())
@@ -271,7 +305,8 @@ class Controller:
         finally:
             self._attached = False
             self._first_pass, self._first_pass_over = None, False
-            self._echoes.clear()
+            self._echoes = Echoes(self.name)
+            self._deleted.clear()
             for source in self._sources:
                 source.detach()
             self.queue.shut_down()
@@ -303,8 +338,8 @@ class Controller:
         assert task is not None
         structlog.contextvars.bind_contextvars(controller=self.name)
         current_writer.set(self.name)
-        written: dict[Key, Resource] = {}
-        status_writes.set(written)
+        writes = RunWrites()
+        run_writes.set(writes)
         try:
             while True:
                 key = await self.queue.get()
@@ -313,11 +348,7 @@ class Controller:
                     # Workers start on demand: one for each waiting key, and one to wait for the next.
                     while self._started < self.workers and self._started <= self._busy + len(self.queue):
                         _ = self._start_worker(group, context)
-                    written.clear()
-                    self._echoes.begin_run(key)
-                    await self._runner.run(key)
-                    if self._echoes.end_run(key, written.get(key) if self.queue.failures(key) else None):
-                        self.enqueue(key)
+                    await self._run_key(key, writes)
                 finally:
                     self._busy -= 1
                     self.queue.done(key)
@@ -334,6 +365,17 @@ class Controller:
             # When one worker dies of a BaseException, the others stop too, as in a stop from outside.
             self.queue.shut_down()
 
+    async def _run_key(self, key: Key, writes: RunWrites) -> None:
+        writes.clear()
+        self._echoes.begin_run(key)
+        self._deleted[key] = []
+        await self._runner.run(key)
+        for uid in self._deleted.pop(key):
+            assert self._records is not None
+            self._records.drop(key, uid)
+        if self._echoes.end_run(key, writes, failed=self.queue.failures(key) > 0):
+            self.enqueue(key)
+
     def _check_first_pass(self, key: Key | None = None) -> None:
         if self._first_pass is None:
             return
@@ -344,16 +386,6 @@ class Controller:
             self._first_pass, self._first_pass_over = None, True
 
     # Internals
-
-    def _deliver_to(self, kind: GroupKind, mapper: Mapper, predicate: Predicate | None) -> Callable[[Change], None]:
-        def deliver(change: Change) -> None:
-            if predicate is None or predicate(change):
-                for key in mapper(change):
-                    if self._echoes.hold(key, kind, change):
-                        continue
-                    self.queue.add(key, priority=self._priority_of(key) or (INITIAL_PRIORITY if change.initial else 0))
-
-        return deliver
 
     def _priority_of(self, key: Key) -> int:
         if self._priority is None:

@@ -95,7 +95,8 @@ def not_written_by(controller: str) -> Predicate:
     Dropped is only the answer to a write that demanded the state before it: a create, or an update with the
     resourceVersion that the informer held (``merge_patch(change, head)``, ``finalizer_patch``). Such an answer cannot
     carry a change of anybody else. Writes of other controllers of the process pass, and so does the answer to a write
-    without resourceVersion, which may be the first sight of somebody else's change.
+    without resourceVersion, which may be the first sight of somebody else's change. It makes no difference whether the
+    watch or the response reports the write first.
 
     :param controller: the name of the controller.
     """

@@ -1,4 +1,4 @@
-"""The status that a failing run writes does not end its back-off: a library controller and a provider, embedded."""
+"""The echoes of a run's own writes cause no run and end no back-off; all other changes do."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import pytest
 from fivespot.providers.sdk import ApiModel, Provider, Verdict, build_controller
 from fivespot.runtime import DONE, Controller, Key, ManagerContext, Resource, Result, merge_patch, not_written_by
 from fivespot.testing.cluster import EmbeddedCluster
-from fivespot.testing.faults import Reset, Rule
+from fivespot.testing.faults import Latency, Reset, Rule
 
 KEY = Key("default", "a")
 LOST_RESPONSES = Rule(Reset(after=True), verb="patch")
@@ -138,3 +138,58 @@ async def test_a_change_of_status_during_the_run_that_succeeds_leads_to_another(
         assert reporter.runs == before + 2
         await change(cluster, status={"active": True})
         assert reporter.runs == before + 3
+
+
+@pytest.mark.parametrize(
+    ("filtered", "conditional", "runs"),
+    [(True, True, 1), (True, False, 2), (False, True, 2)],
+    ids=["not_written_by", "no precondition", "no predicate"],
+)
+async def test_an_echo_that_overtakes_its_response_counts_as_the_runs_own_write(cluster, filtered, conditional, runs):
+    class Labeller(Reporter):
+        async def reconcile(self, key):
+            self.runs += 1
+            head = self.informer.get(key).head
+            if not head.labels:
+                patch = merge_patch({"metadata": {"labels": {"a": "b"}}}, head if conditional else None)
+                await self.client.patch(GAUGES, key, patch)
+            return DONE
+
+    labeller = Labeller(filtered=filtered)
+    async with cluster.manager(labeller.build):
+        await asyncio.sleep(5)
+        cluster.faults.add(Rule(Latency(2.0, answer=True), verb="patch"))
+        labeller.runs = 0
+        await change(cluster, metadata={"labels": None})
+        await asyncio.sleep(20)
+    assert labeller.runs == runs
+
+
+@pytest.mark.parametrize(
+    ("resource", "after", "runs"),
+    [(PARTS, 0.0, 1), (PARTS, 1.0, 2), (GAUGES, 0.0, 2)],
+    ids=["another object before", "another object afterwards", "the object itself"],
+)
+async def test_a_run_that_has_caught_up_needs_no_other_for_what_it_has_read(cluster, resource, after, runs):
+    class Rereader(Reporter):
+        def build(self, context):
+            self.controller = super().build(context)
+            return self.controller
+
+        async def reconcile(self, key):
+            self.runs += 1
+            obj = self.informer.get(key)
+            await asyncio.sleep(1)
+            self.controller.caught_up(obj)
+            await asyncio.sleep(1)
+            return DONE
+
+    rereader = Rereader()
+    async with cluster.manager(rereader.build):
+        await asyncio.sleep(10)
+        rereader.runs = 0
+        await change(cluster, spec={"size": 1})
+        await asyncio.sleep(after)
+        await change(cluster, resource, spec={"size": 2})
+        await asyncio.sleep(10)
+    assert rereader.runs == runs
