@@ -9,7 +9,17 @@ from typing import Any, Final
 
 import structlog
 
-from fivespot.runtime import Change, ChangeType, Controller, Informer, Key, ManagerContext, Object, Resource, Result
+from fivespot.runtime import (
+    Controller,
+    Informer,
+    Key,
+    ManagerContext,
+    Object,
+    Records,
+    Resource,
+    Result,
+    not_written_by,
+)
 from fivespot.runtime.clock import LoopClock
 from fivespot.runtime.workqueue import Backoff
 
@@ -17,6 +27,7 @@ from .context import Poller
 from .definition import PURE_WORKERS, Provider
 from .dependencies import Dependencies
 from .long_turns import LongTurns
+from .object_state import ObjectState
 from .reconciler import ProviderReconciler
 from .worker_quota import WorkerQuota
 
@@ -38,7 +49,7 @@ _log = structlog.get_logger("fivespot.provider")
 def build_controller(provider: Provider[Any], context: ManagerContext) -> Controller:
     """The controller of one kind of schedule. Its CRD may be installed later; it is waited for."""
     controller = _ProviderController(provider.name, lambda: provider, context, provider.workers, provider.timeout)
-    controller.watches(controller.open(provider.resource), predicate=controller.needs_a_run)
+    controller.watches(controller.open(provider.resource), predicate=not_written_by(controller.name))
     controller.reconciler()
     return controller
 
@@ -55,7 +66,7 @@ def build_optional_controller(
         context.cache.kinds,
         resource.group_kind,
         controller.open,
-        predicate=controller.needs_a_run,
+        predicate=not_written_by(controller.name),
         version=lambda state: resource.version if resource.version in state.served else "",
     )
     return controller
@@ -70,6 +81,7 @@ class _ProviderController(Controller):
     def __init__(
         self, name: str, load: Callable[[], Provider[Any]], context: ManagerContext, workers: int, timeout: float
     ) -> None:
+        self._states = Records(ObjectState, dropped=lambda key, _: self.reconciler().forget(key))
         super().__init__(
             name,
             self,
@@ -78,6 +90,7 @@ class _ProviderController(Controller):
             workers=workers,
             timeout=120.0 + timeout,
             backoff=RETRIES,
+            records=self._states,
             metrics=context.metrics.controller(name),
             queue_metrics=context.metrics.queue(name),
         )
@@ -92,7 +105,7 @@ class _ProviderController(Controller):
         self._turns = LongTurns(self.enqueue)
         self._has_poller = asyncio.Event()
         self._reconciling = 0
-        self.at_start(self._begin_term)
+        self.at_start(self._turns.reset)
 
     def open(self, resource: Resource) -> Informer:
         """Open the informer of the kind; again after its CRD was removed and installed."""
@@ -112,7 +125,9 @@ class _ProviderController(Controller):
                 self._dependencies = Dependencies(
                     context.cache, provider.reads, self.enqueue, self._poller, context.settings.namespaces
                 )
-            self._loaded = ProviderReconciler(provider, self._cached, context, self._dependencies, self._turns.take)
+            self._loaded = ProviderReconciler(
+                provider, self._cached, self._states, context, self._dependencies, self._turns.take
+            )
         return self._loaded
 
     async def reconcile(self, key: Key) -> Result:
@@ -146,11 +161,6 @@ class _ProviderController(Controller):
                 for task in tasks:
                     task.cancel()
 
-    def _begin_term(self) -> None:
-        self._turns.reset()
-        if self._loaded is not None:
-            self._loaded.begin_term()
-
     def _cached(self, key: Key) -> Object | None:
         return self._informer.get(key) if self._informer is not None else None
 
@@ -181,8 +191,3 @@ class _ProviderController(Controller):
         wall = self._wall.now().timestamp()
         taken = self._wall.monotonic() - before
         return wall - before if taken < CLOCK_STEP / 4 else None
-
-    def needs_a_run(self, change: Change) -> bool:
-        """Whether a change calls for a run: any but the controller's own status write. Others' writes are corrected."""
-        own = change.writer == self.name and change.type is ChangeType.MODIFIED
-        return not own and not (self._loaded is not None and self._loaded.is_echo(change))

@@ -2,23 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Final
+from typing import Final
+
+from fivespot.runtime.status_writer import StatusRecord
 
 from .decider import PreparedSpec
 from .verdict import Verdict
-from .write_trouble import Contest, UnwrittenStatus
 
-__all__ = ["MESSAGE_WRITE_BURST", "MESSAGE_WRITE_INTERVAL", "Decision", "ObjectState"]
-
-MESSAGE_WRITE_BURST: Final = 10.0
-MESSAGE_WRITE_INTERVAL: Final = 300.0
-"""Writes of an object that change nothing but a message: this many at once, and one more per this many seconds."""
+__all__ = ["Decision", "ObjectState"]
 
 DECISION_SECONDS: Final = 60.0
 """Seconds for which a decision serves later runs, such as those that a write by somebody else causes."""
+_UNPREPARED: Final = PreparedSpec("", 0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,26 +47,17 @@ class ObjectState:
     :ivar last_verdict: what the provider last decided, and since when; None before its first decision.
     :ivar failing: the reason for which decisions fail, and since when on the monotonic clock; None while they do not.
     :ivar failures: the number of decisions that failed in a row.
-    :ivar message_budget: writes of mere messages that are allowed, and when that was computed.
-    :ivar message_pending: whether a changed message waits to be written.
-    :ivar in_flight: the status that is being written.
-    :ivar held_until: on the monotonic clock, when a status is written that another writer has undone.
     """
 
-    prepared: PreparedSpec
+    prepared: PreparedSpec = _UNPREPARED
     size: int = 0
-    checksum: int = 0
+    checksum: int | None = None
     decision: Decision | None = None
     looked_ahead: dict[datetime, Verdict] | None = None
     last_verdict: tuple[bool, datetime] | None = None
     failing: tuple[tuple[str, str], float] | None = None
     failures: int = 0
-    message_budget: tuple[float, float] = (MESSAGE_WRITE_BURST, 0.0)
-    message_pending: bool = False
-    in_flight: Mapping[str, Any] | None = None
-    held_until: float | None = None
-    contest: Contest = field(default_factory=Contest)
-    unwritten: UnwrittenStatus = field(default_factory=UnwrittenStatus)
+    status: StatusRecord = field(default_factory=StatusRecord)
 
     def decided(self, active: bool, since: datetime) -> None:
         """Record a verdict. :param since: since when it holds, if it differs from the last."""
@@ -84,11 +72,3 @@ class ObjectState:
             return False
         self.failing = (reason, moment)
         return True
-
-    def take_message_write(self, moment: float) -> bool:
-        """Use one write of a mere message, if one is allowed now."""
-        left, computed = self.message_budget
-        left = min(MESSAGE_WRITE_BURST, left + (moment - computed) / MESSAGE_WRITE_INTERVAL)
-        allowed = left >= 1.0
-        self.message_budget = (left - allowed, moment)
-        return allowed

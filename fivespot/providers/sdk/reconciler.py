@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final, Generic, TypeVar
 
@@ -13,16 +15,19 @@ from pydantic import BaseModel
 
 from fivespot.runtime import (
     DONE,
-    Change,
     Key,
     ManagerContext,
+    NotFoundError,
     Object,
+    Records,
     Result,
     find_condition,
     merge_diff,
 )
-from fivespot.runtime.errors import ProtocolError
+from fivespot.runtime.backoff import Backoff
+from fivespot.runtime.errors import ProtocolError, StaleReadError
 from fivespot.runtime.objects import decode, members
+from fivespot.runtime.status_writer import StatusRules, StatusWriter, Written
 from fivespot.runtime.turn_budget import TurnBudget
 from fivespot.schedule.work import SliceOver, work_slice
 
@@ -32,6 +37,7 @@ from .decider import Decider, DecisionFailure, PreparedSpec
 from .definition import Provider
 from .dependencies import Dependencies
 from .due_batch import DueBatch
+from .events import ScheduleEvents, with_setter, with_switch
 from .object_state import Decision, ObjectState
 from .override_spec import read_records
 from .overrides import OverrideOutcome, apply_overrides
@@ -41,22 +47,32 @@ from .status import (
     OVERRIDE_HELD,
     broken_status,
     decided_status,
+    only_generations_differ,
+    only_messages_differ,
     override_patience,
     stored_active,
     stored_overridden,
     stored_since,
+    summary,
     with_conditions,
 )
-from .status_updater import StatusUpdater, Written
-from .status_writer import StatusWriter, with_setter, with_switch
 from .verdict import EventNote, Verdict
-from .write_trouble import Contest, UnwrittenStatus
 
 __all__ = ["ProviderReconciler"]
 
 _TURN_BYTES: Final = 65_536
 """Bytes of objects that are evaluated in one turn of the loop: some tens of ordinary schedules, or one of the largest
 that the definitions admit, whose evaluation takes a few hundredths of a second."""
+_MESSAGE_INTERVAL: Final = 300.0
+"""Seconds between writes that change nothing but a message, such as one with a measured value."""
+_STATUS: Final = StatusRules(
+    summary=summary,
+    corrections=Backoff(base=5.0, cap=300.0),  # C13
+    prompt_corrections=2,
+    spare_writes=9,
+    always=("active",),  # C9
+    unwritten_reason="StatusNotWritten",
+)
 
 _log = structlog.get_logger("fivespot.provider")
 
@@ -83,6 +99,7 @@ class ProviderReconciler(Generic[Spec]):
         self,
         provider: Provider[Spec],
         get: Callable[[Key], Object | None],
+        states: Records[ObjectState],
         context: ManagerContext,
         dependencies: Dependencies | None,
         take_turn: Callable[[Key], bool] = lambda key: True,
@@ -95,8 +112,10 @@ class ProviderReconciler(Generic[Spec]):
         self._plans = context.plans if context.settings.dry_run else None
         self._dependencies = dependencies
         self._decider = Decider(provider)
-        self._writer = StatusWriter(provider.resource, context, provider.reporter or "")
-        self._states: dict[Key, ObjectState] = {}
+        reporter = provider.reporter or ""
+        self._writer = StatusWriter(context, provider.resource, get, replace(_STATUS, reporter=reporter))
+        self._events = ScheduleEvents(provider.resource, context.events, reporter)
+        self._states = states
         # Decisions that wait for answers or read other objects cannot be made in a batch.
         self._due = DueBatch(context.clock, self._decide_due, self._spend) if provider.pure else None
         self._budget = TurnBudget(context.clock.monotonic, _TURN_BYTES)
@@ -113,20 +132,10 @@ class ProviderReconciler(Generic[Spec]):
             ("kind", *labels),
             leader_only=True,
         )
-        self._updater = StatusUpdater(provider, get, context, self._writer)
-
-    def begin_term(self) -> None:
-        """Start to work, perhaps after another process did, whose writes are no contest."""
-        for key in [key for key in self._states if self._get(key) is None]:
-            self._forget(key)
-        for state in self._states.values():
-            state.contest, state.unwritten = Contest(), UnwrittenStatus()
-            state.failing = None
 
     async def reconcile(self, key: Key) -> Result:
         obj = self._get(key)
         if obj is None:
-            self._forget(key)
             return DONE
         # An object that is being deleted stays a schedule until it is gone: a finalizer must not freeze its verdict.
         body, undecodable = _read(obj)
@@ -138,8 +147,8 @@ class ProviderReconciler(Generic[Spec]):
         if failure is not None:
             if self._dependencies is not None:
                 self._dependencies.forget(key)
-            written = await self._not_ready(key, obj, status, failure, now)
-            waits = [self._delays.after_outdated_write()] if written is Written.OUTDATED else self._delays.held(state)
+            current = await self._not_ready(obj, state, status, failure, now)
+            waits = self._delays.held(state) if current else [self._delays.after_outdated_write()]
             return Result(requeue_after=min(waits, default=None), phase="Invalid")
         try:
             base, now = await self._base(key, state, status, now)
@@ -157,10 +166,10 @@ class ProviderReconciler(Generic[Spec]):
                 return Result(requeue_after=wait, phase="Failed")
         if outcome.verdict is None:
             assert isinstance(base, DecisionFailure)
-            await self._not_ready(key, obj, status, base, now, outcome)
+            await self._not_ready(obj, state, status, base, now, outcome)
             return Result(requeue_after=self._delays.after_failure(state, base, outcome, now), phase="Failed")
         verdict = outcome.verdict
-        if await self._decided(key, obj, status, verdict, outcome, now, base) is Written.OUTDATED:
+        if not await self._decided(obj, state, status, verdict, outcome, now, base):
             return Result(requeue_after=self._delays.after_outdated_write())
         if self._due is not None and isinstance(base, Verdict):
             self._due.add(key, base.until)
@@ -169,25 +178,13 @@ class ProviderReconciler(Generic[Spec]):
             phase="Active" if verdict.active else "Inactive",
         )
 
-    def is_echo(self, change: Change) -> bool:
-        """Whether a change is the event of a write in flight, which has overtaken the answer.
-
-        If somebody else wrote the same, our write fails on it, and the key runs again.
-        """
-        state = self._states.get(change.key)
-        if state is None or state.in_flight is None:
-            return False
-        head, prepared = change.head, state.prepared
-        same = (head.uid, head.generation) == (prepared.uid, prepared.generation)
-        return same and not merge_diff(_read(change.object)[0].status or {}, state.in_flight)
-
     # One run -----------------------------------------------------------------------------------------------------
 
     async def _state_of(self, key: Key, obj: Object, spec: msgspec.Raw) -> ObjectState:
-        found = self._states.get(key)
+        found = self._states.of(obj)
         head = obj.head
         checksum = zlib.crc32(spec, head.generation)
-        if found is not None and (found.prepared.uid, found.checksum) == (head.uid, checksum):
+        if found.checksum == checksum:
             return found
         await self._budget.spend(len(obj.raw))
         try:
@@ -198,12 +195,9 @@ class ProviderReconciler(Generic[Spec]):
             self._horizon.child(self._provider.kind, key.namespace, key.name).set(prepared.almanac.horizon.timestamp())
         else:
             self._horizon.remove(self._provider.kind, key.namespace, key.name)
-        if found is None or found.prepared.uid != head.uid:
-            found = self._states[key] = ObjectState(prepared, len(obj.raw), checksum)
-        else:
-            # Failures of an earlier spec say nothing about this one.
-            found.prepared, found.size, found.checksum = prepared, len(obj.raw), checksum
-            found.failures, found.failing, found.looked_ahead = 0, None, None
+        found.prepared, found.size, found.checksum = prepared, len(obj.raw), checksum
+        # Failures of an earlier spec say nothing about this one.
+        found.failures, found.failing, found.looked_ahead = 0, None, None
         return found
 
     async def _spend(self, key: Key) -> None:
@@ -301,16 +295,16 @@ class ProviderReconciler(Generic[Spec]):
 
     async def _decided(
         self,
-        key: Key,
         obj: Object,
+        state: ObjectState,
         status: Mapping[str, Any],
         verdict: Verdict,
         outcome: OverrideOutcome,
         now: datetime,
         base: Verdict | DecisionFailure,
-    ) -> Written:
-        generation = obj.head.generation
-        prepared = self._states[key].prepared
+    ) -> bool:
+        """Report a verdict; False if the object has changed since it was read."""
+        key, generation, prepared = obj.key, obj.head.generation, state.prepared
         wanted = decided_status(
             status, verdict, generation=generation, now=now, records=outcome.records, advice=prepared.advice
         )
@@ -318,38 +312,39 @@ class ProviderReconciler(Generic[Spec]):
         conditions = base.conditions if isinstance(base, Verdict) else ()
         wanted = with_conditions(wanted, self._provider.conditions, conditions, now)
         before = stored_active(status)
-        written = await self._updater.update(obj, self._states[key], status, {**wanted, **(base.status or {})})
-        answer = self._writer.take_answer(obj)
-        if written is Written.OUTDATED:
-            return written
+        written = await self._write(obj, state, status, {**wanted, **(base.status or {})})
+        if written is None:
+            return False
         self._active.child(key.namespace, key.name).set(float(verdict.active))
-        if written is Written.HELD:
-            return written
+        if written.undone:
+            return True
+        answer = written.answer
         if before is not None and before is not verdict.active:
             self._transitions.child(key.namespace, key.name).inc()
             edited = answer if status.get("observedGeneration") != generation else None
             message = with_switch(verdict.message, edited, now)
-            self._writer.record(obj, EventNote(reason=verdict.reason, message=message, warning=False))
+            self._events.record(obj, EventNote(reason=verdict.reason, message=message, warning=False))
             _log.info(
                 "the verdict changed", kind=self._provider.kind, object=str(key), active=verdict.active,
                 reason=verdict.reason, message=verdict.message,
             )  # fmt: skip
-        for condition in conditions if written is not Written.NOTHING else ():
+        for condition in conditions if answer is not None else ():
             if (find_condition(status.get("conditions"), condition.type) or {}).get("message") != condition.message:
-                self._writer.record(obj, EventNote(reason=condition.reason, message=condition.message, warning=True))
+                self._events.record(obj, EventNote(reason=condition.reason, message=condition.message, warning=True))
         for note in (*verdict.notes, *(with_setter(note, answer) for note in outcome.notes)):
-            self._writer.record(obj, note)
-        return written
+            self._events.record(obj, note)
+        return True
 
     async def _not_ready(
         self,
-        key: Key,
         obj: Object,
+        state: ObjectState,
         status: Mapping[str, Any],
         failure: DecisionFailure,
         now: datetime,
         outcome: OverrideOutcome | None = None,
-    ) -> Written:
+    ) -> bool:
+        """Report a failure; False if the object has changed since it was read."""
         wanted = broken_status(
             status,
             failure.reason,
@@ -360,19 +355,38 @@ class ProviderReconciler(Generic[Spec]):
             records=outcome.records if outcome is not None else None,
         )
         wanted = with_conditions(wanted, self._provider.conditions, (), now)
-        written = await self._updater.update(obj, self._states[key], status, {**wanted, **(failure.status or {})})
-        if written is Written.YES:
-            self._writer.record(obj, EventNote(reason=failure.reason, message=failure.message, warning=True))
+        wanted = {**wanted, **(failure.status or {})}
+        written = await self._write(obj, state, status, wanted)
+        if written is None:
+            return False
+        if written.answer is not None and not only_messages_differ(status, wanted):
+            self._events.record(obj, EventNote(reason=failure.reason, message=failure.message, warning=True))
             held = find_condition(wanted["conditions"], OVERRIDE_HELD)
             if held is not None and stored_overridden(status):
-                self._writer.record(obj, EventNote(reason=OVERRIDE_HELD, message=held["message"], warning=True))
-        if written is not Written.OUTDATED and outcome is not None:
-            for note in outcome.notes:
-                self._writer.record(obj, note)
-        return written
+                self._events.record(obj, EventNote(reason=OVERRIDE_HELD, message=held["message"], warning=True))
+        for note in outcome.notes if outcome is not None else ():
+            self._events.record(obj, note)
+        return True
 
-    def _forget(self, key: Key) -> None:
-        self._states.pop(key, None)
+    async def _write(
+        self, obj: Object, state: ObjectState, status: Mapping[str, Any], wanted: Mapping[str, Any]
+    ) -> Written | None:
+        """Write the status; None if the object has changed or is gone, which causes another run."""
+        if obj.head.deleting and only_generations_differ(status, wanted):
+            # The deletion is what made the new generation; the verdict is as true as it was.
+            wanted = status
+        if self._plans is not None:
+            self._plans.note(self._provider.name, obj.key, {"status": merge_diff(status, wanted)})
+
+        def interval() -> float:
+            return _MESSAGE_INTERVAL if only_messages_differ(status, wanted) else 0.0
+
+        with self._events.kept_back(), suppress(StaleReadError, NotFoundError):
+            return await self._writer.write(obj, state.status, status, wanted, interval=interval)
+        return None
+
+    def forget(self, key: Key) -> None:
+        """Remove what is kept of an object outside its record."""
         if self._due is not None:
             self._due.forget(key)
         if self._dependencies is not None:

@@ -9,7 +9,7 @@ from fivespot.runtime import Clock, Random
 from fivespot.runtime.workqueue import Backoff
 
 from .decider import DecisionFailure
-from .object_state import MESSAGE_WRITE_INTERVAL, ObjectState
+from .object_state import ObjectState
 from .overrides import OverrideOutcome
 from .verdict import Verdict
 
@@ -52,8 +52,6 @@ class RequeueDelays:
             if outcome.overridden:
                 waits += _seconds(now, base.until)
         waits += self.held(state)
-        if state.message_pending:
-            waits.append((1.0 - state.message_budget[0]) * MESSAGE_WRITE_INTERVAL + _MARGIN)
         if self._poll is not None:
             waits.append(self._poll * self._rng.uniform(0.9, 1.1))
         return min(waits)
@@ -81,7 +79,7 @@ class RequeueDelays:
 
     def held(self, state: ObjectState) -> list[float]:
         """Return the delay until a status that was held back is written; empty if none was."""
-        until = state.held_until
+        until = state.status.due
         return [max(until - self._clock.monotonic(), 0.0) + _MARGIN] if until is not None else []
 
     def _retry(self, state: ObjectState, failure: DecisionFailure) -> float:

@@ -36,6 +36,7 @@ __all__ = [
     "stored_instant",
     "stored_overridden",
     "stored_since",
+    "summary",
     "with_conditions",
 ]
 
@@ -196,6 +197,13 @@ def _held_override(status: Mapping[str, Any]) -> str:
     name = next((f" {clean(each.name, 63)}" for each in records if each.state is OverrideState.IN_FORCE), "")
     state = "active" if status.get("active") is True else "inactive"
     return f"held {state} as override{name} left it, which no longer decides"
+
+
+def summary(status: Mapping[str, Any]) -> str:
+    """State the verdict in a status, and the spec that it is for."""
+    ready = find_condition(status.get("conditions"), "Ready") or {}
+    active, generation = str(status.get("active")).lower(), status.get("observedGeneration")
+    return f"active {active}, Ready {ready.get('status')}, {ready.get('reason')}, generation {generation}"
 
 
 def only_messages_differ(status: Mapping[str, Any], wanted: Mapping[str, Any]) -> bool:

@@ -11,7 +11,6 @@ from fivespot.providers.sdk import Context, NoVerdict, Provider, Verdict, build_
 from fivespot.providers.sdk.context import SCHEDULES, Index
 from fivespot.providers.sdk.controller import _ProviderController
 from fivespot.providers.sdk.dependencies import Dependencies
-from fivespot.providers.sdk.object_state import MESSAGE_WRITE_BURST, MESSAGE_WRITE_INTERVAL
 from fivespot.runtime import Key, Resource
 from unit.runtime.reconcile.test_controller import running
 
@@ -130,7 +129,7 @@ async def test_an_event_names_its_provider_and_no_author_that_is_unknown(stage: 
 
 
 async def test_the_event_of_an_override_names_who_set_it(stage: Stage, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("fivespot.providers.sdk.status_writer.field_writer", lambda *path: "set by alice")
+    monkeypatch.setattr("fivespot.providers.sdk.events.field_writer", lambda *path: "set by alice")
     stage.apply(BELLS, "a", {**rings(hours=3), "overrides": [{"name": "now", "active": True}]})
     async with on_stage(stage, BELL):
         await asyncio.sleep(1)
@@ -144,12 +143,12 @@ async def test_a_message_that_was_held_back_is_written_as_soon_as_the_budget_all
     async with on_stage(stage) as context:
         controller = build_controller(Provider("Gauge", spec=GaugeSpec, decide=decide, poll=3600), context)
         async with running(controller):
-            runs = int(MESSAGE_WRITE_BURST) + 3
+            runs, interval = 13, 300
             for _ in range(runs):
-                await asyncio.sleep(MESSAGE_WRITE_INTERVAL / 2 / runs)
+                await asyncio.sleep(interval / 2 / runs)
                 controller.enqueue(KEY)
             written = len(stage.writes)
-            await asyncio.sleep(MESSAGE_WRITE_INTERVAL * 0.75)
+            await asyncio.sleep(interval * 0.75)
             assert len(stage.writes) == written + 1
 
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
 
-import pytest
-
 from fivespot.providers.sdk import (
     Verdict,
 )
@@ -28,15 +26,6 @@ def test_a_decision_is_good_until_something_may_be_different() -> None:
     assert endless.holds(spec, NOON + 29 * SECOND)
     assert not endless.holds(spec, NOON + 30 * SECOND), "it wants to look again"
     assert not Decision(spec, NOON, Verdict(True)).holds(spec, NOON + HOUR)
-
-
-@pytest.mark.parametrize("quiet", [0.0, 86_400.0])
-def test_after_a_quiet_day_no_more_messages_are_written_at_once_than_at_the_start(quiet: float) -> None:
-    state = ObjectState(PreparedSpec("uid", 1))
-    assert [state.take_message_write(quiet) for _ in range(12)] == [True] * 10 + [False] * 2
-    assert not state.take_message_write(quiet + 299)
-    assert state.take_message_write(quiet + 301)
-    assert not state.take_message_write(quiet + 302)
 
 
 def test_a_failure_is_new_once_until_it_has_another_reason_or_a_verdict_came_between() -> None:

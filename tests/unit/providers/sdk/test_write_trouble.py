@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import random
 import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -15,7 +14,6 @@ import pytest
 import structlog.testing
 
 from fivespot.providers.sdk import ApiModel, Provider, Verdict, build_controller
-from fivespot.providers.sdk.write_trouble import Contest
 from fivespot.runtime.client import Request, Response
 from fivespot.runtime.errors import DeadlineError, TransportError
 from unit.runtime.cache.fakes import TEXT_404, encode, failing
@@ -238,23 +236,6 @@ async def test_corrections_become_rare_if_the_other_writer_agrees_with_the_verdi
             assert stage.told().count("AnotherWriter") == 1
             await asyncio.sleep(600)
             assert stage.status(GATES, "noon")["conditions"] == [ours]
-
-
-@pytest.mark.contract("C13")
-@pytest.mark.parametrize(
-    ("stored", "version"),
-    [
-        ({"active": True, "price": 1, "conditions": [{"type": "Audited"}]}, 9),
-        ({"active": True}, 2),
-        ({"active": True, "price": 0}, 1),
-    ],
-    ids=["added condition", "field dropped by the server", "lagging cache"],
-)
-def test_a_change_of_our_own_never_waits(stored: dict[str, Any], version: int) -> None:
-    contest = Contest()
-    for second in range(10):
-        contest.wrote({"active": True, "price": 1}, 1, 2)
-        assert contest.wait(stored, version, {**stored, "price": 2}, second, random.Random(1)) == 0
 
 
 @pytest.mark.contract("C13")
