@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.children import build_embedded, build_machine
+from fivespot.controllers.scheduledmachine.decide.children import build_embedded, build_machine
 
 from ._bodies import encoded_machine
 

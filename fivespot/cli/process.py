@@ -45,8 +45,7 @@ from .options import MACHINE_CONTROLLER, ManagerOptions
 __all__ = ["assemble", "controller_factory", "machine_settings", "run_process"]
 
 if TYPE_CHECKING:
-    from fivespot.controllers.scheduledmachine import MachineSettings
-    from fivespot.controllers.scheduledmachine.holds import Holds
+    from fivespot.controllers.scheduledmachine import Holds, MachineSettings
 
 FIELD_MANAGER = "5spot-controller"
 
@@ -159,8 +158,10 @@ def assemble(
 
 def _administrators_holds(options: ManagerOptions, manager: Manager) -> Holds:
     """Make the holds by administrators, kept up to date and shown while the manager runs."""
-    from fivespot.controllers.scheduledmachine.holds import Holds  # noqa: PLC0415 - only where it runs
-    from fivespot.controllers.scheduledmachine.policy_check import PolicyCheck  # noqa: PLC0415
+    from fivespot.controllers.scheduledmachine import (  # noqa: PLC0415 - only where it runs
+        Holds,
+        PolicyCheck,
+    )
 
     holds = Holds(require_policy=options.require_admission_policy)
     context = manager.context
@@ -206,8 +207,10 @@ def controller_factory(name: str, options: ManagerOptions, holds: Holds | None =
 
 def machine_settings(options: ManagerOptions) -> MachineSettings:
     """The settings of the machine controller that the command line chose."""
-    from fivespot.controllers.scheduledmachine import MachineSettings  # noqa: PLC0415 - only where it runs
-    from fivespot.controllers.scheduledmachine.activation_limiter import ActivationLimits  # noqa: PLC0415
+    from fivespot.controllers.scheduledmachine import (  # noqa: PLC0415 - only where it runs
+        ActivationLimits,
+        MachineSettings,
+    )
 
     return MachineSettings(
         capi_version=options.capi_version,

@@ -11,20 +11,22 @@ from typing import Any, Final
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.api.names import ProviderReason
 from fivespot.contract import PROVIDER_UNREADABLE, Unreadable, Unresolved, clean
-from fivespot.controllers.scheduledmachine.cluster_api import Known
-from fivespot.controllers.scheduledmachine.decide_down import deletion_limit, grace_period
-from fivespot.controllers.scheduledmachine.instants import read_instant
-from fivespot.controllers.scheduledmachine.plan import (
+from fivespot.controllers.scheduledmachine import (
     CreateChildren,
     CreateReleasingMachine,
     DeleteChildren,
     DeleteMachine,
     DropFinalizer,
+    Known,
     PatchMachine,
+    Slot,
+    Snapshot,
     Step,
     Want,
+    deletion_limit,
+    grace_period,
+    read_instant,
 )
-from fivespot.controllers.scheduledmachine.snapshot import Slot, Snapshot
 from fivespot.explanation.judge import Evaluated
 from fivespot.explanation.live import Unread
 from fivespot.explanation.remedies import Remedy, remedies

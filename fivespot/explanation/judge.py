@@ -10,21 +10,34 @@ from typing import Any, Final, Protocol
 
 from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import due_wait
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.evaluate import MachineEvaluation, evaluate, observe_machine
-from fivespot.controllers.scheduledmachine.holds import CreationHold
-from fivespot.controllers.scheduledmachine.instants import read_instant
-from fivespot.controllers.scheduledmachine.large_objects import abridged
-from fivespot.controllers.scheduledmachine.launchable import launch_inputs
-from fivespot.controllers.scheduledmachine.live_lookup import LiveLookup
-from fivespot.controllers.scheduledmachine.plan import CreateChildren, DeleteMachine, Plan, Question, Want
-from fivespot.controllers.scheduledmachine.protocols import Inputs
-from fivespot.controllers.scheduledmachine.snapshot import Answers, Refusal, Snapshot
-from fivespot.controllers.scheduledmachine.sources import SCHEDULED_MACHINES
-from fivespot.controllers.scheduledmachine.spec import SpecView, read_spec
-from fivespot.controllers.scheduledmachine.status import build_status
-from fivespot.controllers.scheduledmachine.stored_status import StoredStatus, read_shortest_grace, read_stored_status
-from fivespot.controllers.scheduledmachine.timings import Timings
+from fivespot.controllers.scheduledmachine import (
+    SCHEDULED_MACHINES,
+    Answers,
+    CreateChildren,
+    CreationHold,
+    DeleteMachine,
+    Inputs,
+    LiveLookup,
+    MachineEvaluation,
+    Plan,
+    Question,
+    Refusal,
+    Snapshot,
+    SpecView,
+    StoredStatus,
+    Timings,
+    Want,
+    abridged,
+    build_status,
+    decide_machine,
+    evaluate,
+    launch_inputs,
+    observe_machine,
+    read_instant,
+    read_shortest_grace,
+    read_spec,
+    read_stored_status,
+)
 from fivespot.explanation.live import LiveInputs, ReadRefused, Unread
 from fivespot.runtime import (
     Client,
@@ -195,7 +208,7 @@ class _Judge:
         deletes = any(isinstance(step, DeleteMachine) for step in plan.steps)
         if reason == Reason.DELETION_RATE_LIMITED and deletes and plan.want in (Want.INACTIVE, Want.DISABLED):
             turn = read_instant(s.stored.raw.get("nextCleanup")) or s.now
-            return decide(replace(s, deletion_wait=max(1.0, (turn - s.now).total_seconds()))), True
+            return decide_machine(replace(s, deletion_wait=max(1.0, (turn - s.now).total_seconds()))), True
         current = s.stored.raw.get("observedGeneration") == s.head.generation
         # Observed problems are found again; refusals by the server are taken from status.
         by_server = reason == Reason.NODE_TAINTS_UNSUPPORTED or REQUEST.match(message) is not None
@@ -203,7 +216,7 @@ class _Judge:
             return plan, False
         due = s.monotonic + s.timings.refusal_cap
         refusal = Refusal(fingerprint="", attempt=1, due=due, reason=reason, message=message, stalled=stalled)
-        refused = decide(replace(s, refusal=refusal))
+        refused = decide_machine(replace(s, refusal=refusal))
         return (refused, True) if refused.phase is Phase.ERROR else (plan, False)
 
     def _provider(self, spec: SpecView) -> Object | None:
@@ -217,11 +230,11 @@ def _as_held(s: Snapshot, plan: Plan) -> tuple[Snapshot, Plan]:
     stopped = find_condition(s.stored.raw.get("conditions"), ConditionType.PAUSED)
     if stopped is not None and stopped.get("reason") == Reason.STOPPED:
         s = replace(s, stopped=str(stopped.get("message", "")))
-        return s, decide(s)
+        return s, decide_machine(s)
     problem = _reported_problem(s.stored)
     if problem is not None and problem[0] in _HELD and any(isinstance(step, CreateChildren) for step in plan.steps):
         s = replace(s, creation_hold=CreationHold(problem[0], problem[1]))
-        return s, decide(s)
+        return s, decide_machine(s)
     return s, plan
 
 

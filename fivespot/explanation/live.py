@@ -11,8 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.observe import CLUSTER_KIND, MACHINE_KIND, machine_version
-from fivespot.controllers.scheduledmachine.protocols import NamedKind
+from fivespot.controllers.scheduledmachine import CLUSTER_KIND, MACHINE_KIND, NamedKind, machine_version
 from fivespot.runtime import (
     CRDS,
     ApiError,
@@ -150,7 +149,7 @@ class LiveReaders:
 
 
 class LiveInputs:
-    """The inputs of an evaluation (:class:`~fivespot.controllers.scheduledmachine.protocols.Inputs`), read on demand.
+    """The inputs of an evaluation (:class:`~fivespot.controllers.scheduledmachine.Inputs`), read on demand.
 
     :param capi_version: the version of Machines that the controller is configured to use, if any.
     """

@@ -17,8 +17,7 @@ from fivespot.contract import (
     Resolved,
     Unresolved,
 )
-from fivespot.controllers.scheduledmachine.cluster_api import Known
-from fivespot.controllers.scheduledmachine.plan import Want
+from fivespot.controllers.scheduledmachine import Known, Want
 from fivespot.explanation.judge import REQUEST, Evaluated
 from fivespot.explanation.live import Unread
 from fivespot.providers.registry import SHIPPED

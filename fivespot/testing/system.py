@@ -11,8 +11,7 @@ from typing import Any, Final, Self
 
 from fivespot.api import scheduledmachine
 from fivespot.controllers import scheduledmachine as machine_controller
-from fivespot.controllers.scheduledmachine import MachineSettings, Timings
-from fivespot.controllers.scheduledmachine.holds import Holds
+from fivespot.controllers.scheduledmachine import Holds, MachineSettings, Timings
 from fivespot.providers.registry import REQUIRED, shipped_provider
 from fivespot.providers.sdk import Provider, build_controller
 from fivespot.runtime import Key, Manager, ManagerSettings, Object

@@ -7,10 +7,16 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from fivespot.controllers.scheduledmachine.cluster_api import CLUSTER, MACHINE
-from fivespot.controllers.scheduledmachine.observe import CLUSTER_KIND, MACHINE_KIND, machine_version
-from fivespot.controllers.scheduledmachine.protocols import NamedKind, ObjectReader
-from fivespot.controllers.scheduledmachine.sources import CHILDREN
+from fivespot.controllers.scheduledmachine import (
+    CHILDREN,
+    CLUSTER,
+    CLUSTER_KIND,
+    MACHINE,
+    MACHINE_KIND,
+    NamedKind,
+    ObjectReader,
+    machine_version,
+)
 from fivespot.explanation.live import LiveObjects
 from fivespot.runtime import Cache, GroupKind, Informer, KindAbsent, KindUnknown, Projection, Resource
 from fivespot.runtime.objects import KindState

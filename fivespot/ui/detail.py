@@ -7,7 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.snapshot import Answers, Snapshot
+from fivespot.controllers.scheduledmachine import Answers, Snapshot
 from fivespot.explanation.document import to_json
 from fivespot.explanation.explain import explain
 from fivespot.explanation.judge import judge_object

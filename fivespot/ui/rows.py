@@ -13,9 +13,7 @@ import msgspec
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import Resolved, clean, cut_provider, read_provider
-from fivespot.controllers.scheduledmachine.instants import read_instant
-from fivespot.controllers.scheduledmachine.spec import read_duration
-from fivespot.controllers.scheduledmachine.stored_status import read_shortest_grace
+from fivespot.controllers.scheduledmachine import read_duration, read_instant, read_shortest_grace
 from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import Key, Object, Projection, find_condition
 from fivespot.runtime.errors import ProtocolError

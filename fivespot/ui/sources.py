@@ -10,7 +10,7 @@ from functools import partial
 from typing import Final
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.sources import SCHEDULED_MACHINES
+from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.runtime import Cache, Change, ChangeType, Clock, ForbiddenError, Informer, KindUnknown, Resource
 from fivespot.runtime.cache import InformerStatus
 from fivespot.runtime.errors import KindNotServedError, NotServedError

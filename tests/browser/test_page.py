@@ -14,7 +14,7 @@ from playwright.sync_api import Error, expect
 from browser.pages import PHONE, Visit, expect_at, report, row, screenshot, violations
 from browser.site import Site, open_site
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.sources import SCHEDULED_MACHINES
+from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
 from support.ui_fleet import (
     MANUAL,
     MARKET,

@@ -14,44 +14,35 @@ import pytest
 
 from fivespot.api import names
 from fivespot.contract import EffectiveVerdict, Resolved, effective_verdict
-from fivespot.controllers.scheduledmachine import (
-    act,
-    children,
-    create,
-    decide_down,
-    decide_up,
-    limits,
-    observe,
-    reconciler,
-    status_writer,
-)
-from fivespot.controllers.scheduledmachine import decide as deciding
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.drain import DRAIN_AGAIN
-from fivespot.controllers.scheduledmachine.orphans import OrphanSearch
-from fivespot.controllers.scheduledmachine.plan import (
+from fivespot.controllers.scheduledmachine import reconciler
+from fivespot.controllers.scheduledmachine.act import actor, create, steps
+from fivespot.controllers.scheduledmachine.act.orphans import OrphanSearch
+from fivespot.controllers.scheduledmachine.decide import children, decision, down, up
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.drain import DRAIN_AGAIN
+from fivespot.controllers.scheduledmachine.decide.plan import (
     DeleteChildren,
     DeleteMachine,
     DropFinalizer,
     PatchMachine,
     Plan,
 )
-from fivespot.controllers.scheduledmachine.refusals import Refusals
-from fivespot.controllers.scheduledmachine.snapshot import Snapshot
-from fivespot.controllers.scheduledmachine.status import build_status
-from fivespot.controllers.scheduledmachine.status_writer import MachineStatusWriter
+from fivespot.controllers.scheduledmachine.limits import limits, refusals
+from fivespot.controllers.scheduledmachine.observe import world
+from fivespot.controllers.scheduledmachine.observe.snapshot import Snapshot
+from fivespot.controllers.scheduledmachine.report import reporter
+from fivespot.controllers.scheduledmachine.report.reporter import Reporter
+from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.providers.sdk import Verdict, broken_status
 from fivespot.providers.sdk import reconciler as provider_reconciler
 from fivespot.providers.sdk.decider import Decider
-from fivespot.providers.sdk.status_writer import StatusWriter
 from fivespot.runtime import (
     Client,
-    Key,
-    Object,
     Resource,
     ensure_finalizer,
     merge_patch,
     remove_finalizer,
+    status_writer,
 )
 from fivespot.runtime.client import Request, Response, client
 from fivespot.runtime.client.requests import delete_request
@@ -77,16 +68,16 @@ def unresolved_is_inactive(patch: pytest.MonkeyPatch) -> None:
         found = effective_verdict(resolution, *rest, **more)
         return found if isinstance(resolution, Resolved) else replace(found, active=False, may_begin=True)
 
-    patch.setattr(deciding, "effective_verdict", forget)
+    patch.setattr(decision, "effective_verdict", forget)
 
 
 def _wanted_as_if(patch: pytest.MonkeyPatch, **spec: Any) -> None:
-    want = deciding._want
+    want = decision._want
 
     def ignore(s: Snapshot, verdict: EffectiveVerdict) -> Any:
         return want(replace(s, spec=replace(s.spec, **spec)), verdict)
 
-    patch.setattr(deciding, "_want", ignore)
+    patch.setattr(decision, "_want", ignore)
 
 
 def disabled_is_ignored(patch: pytest.MonkeyPatch) -> None:
@@ -94,20 +85,20 @@ def disabled_is_ignored(patch: pytest.MonkeyPatch) -> None:
 
 
 def grace_is_skipped(patch: pytest.MonkeyPatch) -> None:
-    grace = decide_down._grace
+    grace = down._grace
 
     def skip(s: Snapshot, *rest: Any) -> Plan:
         return grace(replace(s, spec=replace(s.spec, grace=timedelta(0))), *rest)
 
-    patch.setattr(decide_down, "_grace", skip)
+    patch.setattr(down, "_grace", skip)
 
 
 def replacement_backoff_is_off(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(decide_up, "_brake", lambda s, replaced: None)
+    patch.setattr(up, "_brake", lambda s, replaced: None)
 
 
 def foreign_objects_are_adopted(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(observe, "child_is_ours", lambda *_, **__: True)
+    patch.setattr(world, "child_is_ours", lambda *_, **__: True)
 
 
 def children_lack_the_uid(patch: pytest.MonkeyPatch) -> None:
@@ -169,7 +160,7 @@ def children_are_deleted_with_the_machine(patch: pytest.MonkeyPatch) -> None:
 
 
 def leftovers_are_kept(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(decide_down, "_leftovers", decide_down._settled)
+    patch.setattr(down, "_leftovers", down._settled)
 
 
 def drain_has_no_timeout(patch: pytest.MonkeyPatch) -> None:
@@ -232,7 +223,7 @@ def schedules_are_deleted_too(patch: pytest.MonkeyPatch) -> None:
         await client.delete(switches, obj.key, uid=found.head.uid)
         return await remove_finalizer(client, resource, obj, finalizer)
 
-    patch.setattr(act, "remove_finalizer", remove_both)
+    patch.setattr(steps, "remove_finalizer", remove_both)
 
 
 def _verdicts(patch: pytest.MonkeyPatch, *, ahead: timedelta, wake: timedelta) -> None:
@@ -268,7 +259,7 @@ def kill_switch_is_ignored(patch: pytest.MonkeyPatch) -> None:
 
 
 def timers_are_dropped(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(MachineStatusWriter, "_seconds_to", lambda *_: None)
+    patch.setattr(Reporter, "_seconds_to", lambda *_: None)
 
 
 def _status(patch: pytest.MonkeyPatch, change: Callable[[Snapshot, dict[str, Any]], None]) -> None:
@@ -279,7 +270,7 @@ def _status(patch: pytest.MonkeyPatch, change: Callable[[Snapshot, dict[str, Any
         change(s, status)
         return status
 
-    patch.setattr(status_writer, "build_status", changed)
+    patch.setattr(reporter, "build_status", changed)
 
 
 def every_machine_is_ready(patch: pytest.MonkeyPatch) -> None:
@@ -308,7 +299,7 @@ def status_is_always_written(patch: pytest.MonkeyPatch) -> None:
 
 def status_contains_the_time(patch: pytest.MonkeyPatch) -> None:
     _status(patch, lambda s, status: status.update(message=f"looked at {s.now:%H:%M}"))
-    patch.setattr(MachineStatusWriter, "_seconds_to", lambda *_: 60.0)
+    patch.setattr(Reporter, "_seconds_to", lambda *_: 60.0)
 
 
 def grace_begins_anew_in_every_run(patch: pytest.MonkeyPatch) -> None:
@@ -316,16 +307,13 @@ def grace_begins_anew_in_every_run(patch: pytest.MonkeyPatch) -> None:
 
 
 def a_refused_step_is_never_tried_again(patch: pytest.MonkeyPatch) -> None:
-    note = Refusals.note
+    def for_ever(record, *rest, **more):
+        found = refusals.note_refusal(record, *rest, **more)
+        record.refusal = (replace(found, due=found.due + 1e6), record.refusal[1])
+        return record.refusal[0]
 
-    def for_ever(self: Refusals, key: Key, *rest: Any, **more: Any) -> Any:
-        found = note(self, key, *rest, **more)
-        lasting = replace(found, due=found.due + 1e6)
-        self._found[key] = (lasting, self._found[key][1])
-        return lasting
-
-    patch.setattr(Refusals, "note", for_ever)
-    patch.setattr(reconciler, "fingerprint", lambda s: "")
+    patch.setattr(actor, "note_refusal", for_ever)
+    patch.setattr(actor, "fingerprint", lambda s: "")
 
 
 def the_drain_stays_excluded_after_the_kill_switch(patch: pytest.MonkeyPatch) -> None:
@@ -363,14 +351,12 @@ def another_leaders_lease_is_released(patch: pytest.MonkeyPatch) -> None:
 
 
 def a_provider_reports_once(patch: pytest.MonkeyPatch) -> None:
-    write = StatusWriter.write
+    write = provider_reconciler.ProviderReconciler._write
 
-    async def first(self: StatusWriter, obj: Object, *rest: Any) -> bool:
-        if "active" in (obj.decode().get("status") or {}):
-            return True
-        return await write(self, obj, *rest)
+    async def first(self, obj, state, status, wanted):
+        return await write(self, obj, state, status, status if "active" in status else wanted)
 
-    patch.setattr(StatusWriter, "write", first)
+    patch.setattr(provider_reconciler.ProviderReconciler, "_write", first)
 
 
 def every_child_is_an_orphan(patch: pytest.MonkeyPatch) -> None:

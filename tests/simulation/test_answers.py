@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from fivespot.controllers.scheduledmachine.reconciler import MachineReconciler
-from fivespot.controllers.scheduledmachine.status_writer import MachineStatusWriter
+from fivespot.controllers.scheduledmachine.report.reporter import Reporter
 from fivespot.runtime import Key, Result
 from fivespot.runtime.cache.store import Store
 
@@ -68,22 +68,18 @@ def test_a_deletion_that_is_never_confirmed_is_detected(monkeypatch: pytest.Monk
 
 
 def test_a_failure_that_is_not_reported_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
-    write = MachineStatusWriter.write
+    report = Reporter._report
 
-    async def write_success_alone(writer: MachineStatusWriter, *rest: object, **more: object) -> Result:
-        plan = rest[2]
-        if getattr(plan, "reason", "") == "MachineDeletionFailed":
-            return Result(requeue_after=30.0)
-        return await write(writer, *rest, **more)  # type: ignore[arg-type]
+    async def report_success_alone(reporter, run, plan):
+        return 30.0 if plan.reason == "MachineDeletionFailed" else await report(reporter, run, plan)
 
-    monkeypatch.setattr(MachineStatusWriter, "write", write_success_alone)
-    monkeypatch.setattr(MachineStatusWriter, "announce", _announce_nothing)
+    async def announce_nothing(reporter, run):
+        return None
+
+    monkeypatch.setattr(Reporter, "_report", report_success_alone)
+    monkeypatch.setattr(Reporter, "announce", announce_nothing)
     problems = play(Case("shut down", DELETE, "403", lasting=True))
     assert any("untold after a minute" in problem for problem in problems)
-
-
-async def _announce_nothing(writer: object, obj: object, *rest: object) -> object:
-    return obj
 
 
 def test_a_deletion_against_the_spec_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -97,8 +93,8 @@ def test_a_hot_loop_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
 
     async def at_once(reconciler: MachineReconciler, key: Key) -> Result:
         result = await reconcile(reconciler, key)
-        reconciler._creations.forget(key)
-        reconciler._refusals.forget_all()
+        if (record := reconciler.records.get(key)) is not None:
+            record.attempt = record.refusal = None
         return Result(requeue_after=0.5, phase=result.phase)
 
     monkeypatch.setattr(MachineReconciler, "reconcile", at_once)

@@ -79,7 +79,7 @@ reasons:
   WaitingForDeletion: Objects of the previous machine still have the name.
 
   # Common to schedules
-  AnotherWriter: Something else keeps overwriting the schedule's status.
+  AnotherWriter: Something else keeps overwriting the object's status.
   CheckSpec: The reason of condition `SpecWarnings`.
   DecisionFailed: The provider raised an error.
   DecisionTimedOut: The provider did not decide in time.

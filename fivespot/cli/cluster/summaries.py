@@ -14,8 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, Phase, names
 from fivespot.contract import Resolved, clean, read_provider
-from fivespot.controllers.scheduledmachine.instants import read_instant
-from fivespot.controllers.scheduledmachine.pause import Pause, read_pause
+from fivespot.controllers.scheduledmachine import Pause, read_instant, read_pause
 from fivespot.explanation.wording import verdict_word
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339

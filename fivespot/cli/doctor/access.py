@@ -13,7 +13,7 @@ from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.summaries import value_at
 from fivespot.cli.console import count
 from fivespot.cli.options import MACHINE_CONTROLLER
-from fivespot.controllers.scheduledmachine.policy_check import BINDINGS, POLICIES, unbound_reason, unnamed_reason
+from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, unbound_reason, unnamed_reason
 from fivespot.runtime import CRDS, Client, ConfigError, ForbiddenError, Key, Resource
 
 from .findings import Cause, CheckResult

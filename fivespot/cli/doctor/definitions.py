@@ -13,7 +13,7 @@ from fivespot.cli.cluster.kinds import INSTALL_CRDS
 from fivespot.cli.cluster.summaries import items_at, text_at, value_at
 from fivespot.cli.console import count
 from fivespot.cli.crds.definitions import definitions
-from fivespot.controllers.scheduledmachine.observe import KNOWN_VERSIONS
+from fivespot.controllers.scheduledmachine import KNOWN_VERSIONS
 from fivespot.providers.registry import REQUIRED
 from fivespot.runtime import CRDS, ApiError, Key, Object, TransportError
 from fivespot.runtime.cache.crds import read_definition

@@ -17,8 +17,7 @@ from fivespot.cli.cluster.kinds import INSTALL
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.summaries import items_at, text_at, value_at
 from fivespot.cli.options import CONTROLLERS, MACHINE_CONTROLLER
-from fivespot.controllers.scheduledmachine.policy_check import POLICIES, named_users
-from fivespot.controllers.scheduledmachine.sources import kinds_of
+from fivespot.controllers.scheduledmachine import POLICIES, kinds_of, named_users
 from fivespot.runtime import ApiError, ForbiddenError, GroupKind, Key, Object, Resource, Selector
 from fivespot.settings import lease_name
 

@@ -9,7 +9,7 @@ from fivespot.cli.cluster.kinds import MACHINE, SCHEDULED_MACHINE
 from fivespot.cli.cluster.schedules import list_schedules
 from fivespot.cli.cluster.summaries import summarize_machine
 from fivespot.cli.console import count, natural
-from fivespot.controllers.scheduledmachine.instants import read_instant
+from fivespot.controllers.scheduledmachine import read_instant
 from fivespot.runtime import ApiError, Head, Key, NotFoundError, Resource, Selector
 from fivespot.runtime.errors import KindNotServedError
 from fivespot.runtime.objects import Exists

@@ -17,7 +17,7 @@ from fivespot.cli.cluster.summaries import (
     value_at,
 )
 from fivespot.cli.console import count
-from fivespot.controllers.scheduledmachine.instants import read_instant
+from fivespot.controllers.scheduledmachine import read_instant
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import rfc3339

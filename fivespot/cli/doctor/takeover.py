@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 from fivespot.api import names
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.summaries import items_at, text_at, value_at
-from fivespot.controllers.scheduledmachine.policy_check import BINDINGS
+from fivespot.controllers.scheduledmachine import BINDINGS
 from fivespot.runtime import ConfigError, ForbiddenError, GroupKind, Key, Object, Resource, Selector
 
 from .access import Right, review

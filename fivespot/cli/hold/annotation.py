@@ -17,7 +17,7 @@ from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.override.instants import read_duration, read_until
 from fivespot.cli.timeline.period import read_zone
 from fivespot.contract import clean
-from fivespot.controllers.scheduledmachine.pause import TEXT_BYTES, Pause, read_pause
+from fivespot.controllers.scheduledmachine import TEXT_BYTES, Pause, read_pause
 from fivespot.runtime import ApiError, ConfigError, ConflictError, Key, Object, TransportError, merge_patch
 from fivespot.runtime.client.identity import user_name
 from fivespot.runtime.errors import ProtocolError

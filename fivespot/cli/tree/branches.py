@@ -22,11 +22,15 @@ from fivespot.cli.cluster.summaries import (
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.console import natural
 from fivespot.contract import clean
-from fivespot.controllers.scheduledmachine.cluster_api import MachineView, read_machine
-from fivespot.controllers.scheduledmachine.observe import named_kinds
-from fivespot.controllers.scheduledmachine.ownership import child_is_ours, machine_is_ours
-from fivespot.controllers.scheduledmachine.spec import read_references
-from fivespot.controllers.scheduledmachine.stored_status import read_stored_status
+from fivespot.controllers.scheduledmachine import (
+    MachineView,
+    child_is_ours,
+    machine_is_ours,
+    named_kinds,
+    read_machine,
+    read_references,
+    read_stored_status,
+)
 from fivespot.explanation.wording import stable_word
 from fivespot.runtime import ApiError, ForbiddenError, Key, Object
 

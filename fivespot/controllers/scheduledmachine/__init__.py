@@ -1,11 +1,107 @@
-"""The ScheduledMachine controller: observe -> decide -> act -> report.
+"""The ScheduledMachine controller: ``observe``, ``decide``, ``act`` and ``report``, within ``limits``.
 
-Reading order: :mod:`.snapshot` (the input of a decision), :mod:`.decide`, :mod:`.plan` (its outcome), :mod:`.status`,
-:mod:`.reconciler` (one run), :mod:`.controller` (the sources of runs).
+Start reading at :mod:`.reconciler`. Other packages import from this module alone: the manager builds the controller,
+and ``why``, ``doctor`` and the UI observe and decide with its code. None of it is public API.
 """
 
 from .controller import build
-from .settings import MachineSettings
+from .decide.decision import decide as decide_machine
+from .decide.down import deletion_limit, grace_period
+from .decide.launchable import launch_inputs
+from .decide.plan import (
+    CreateChildren,
+    CreateReleasingMachine,
+    DeleteChildren,
+    DeleteMachine,
+    DropFinalizer,
+    PatchMachine,
+    Plan,
+    Step,
+    Want,
+)
+from .evaluation import MachineEvaluation, evaluate
+from .limits.holds import Holds
+from .limits.policy_check import BINDINGS, POLICIES, PolicyCheck, named_users, unbound_reason, unnamed_reason
+from .observe.cluster_api import CLUSTER, MACHINE, Known, MachineView, read_machine
+from .observe.instants import read_instant
+from .observe.large_objects import abridged
+from .observe.live_lookup import LiveLookup
+from .observe.ownership import child_is_ours, machine_is_ours
+from .observe.pause import TEXT_BYTES, Pause, read_pause
+from .observe.protocols import Inputs, NamedKind, ObjectReader
+from .observe.snapshot import Answers, CreationHold, Question, Refusal, Slot, Snapshot
+from .observe.sources import CHILDREN, kinds_of
+from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_references, read_spec
+from .observe.stored_status import StoredStatus, read_shortest_grace, read_stored_status
+from .observe.world import CLUSTER_KIND, KNOWN_VERSIONS, MACHINE_KIND, machine_version, named_kinds, observe_machine
+from .report.status import build_status
+from .settings import ActivationLimits, MachineSettings
 from .timings import Timings
 
-__all__ = ["MachineSettings", "Timings", "build"]
+__all__ = [
+    "BINDINGS",
+    "CHILDREN",
+    "CLUSTER",
+    "CLUSTER_KIND",
+    "KNOWN_VERSIONS",
+    "MACHINE",
+    "MACHINE_KIND",
+    "POLICIES",
+    "SCHEDULED_MACHINES",
+    "TEXT_BYTES",
+    "ActivationLimits",
+    "Answers",
+    "CreateChildren",
+    "CreateReleasingMachine",
+    "CreationHold",
+    "DeleteChildren",
+    "DeleteMachine",
+    "DropFinalizer",
+    "Holds",
+    "Inputs",
+    "Known",
+    "LiveLookup",
+    "MachineEvaluation",
+    "MachineSettings",
+    "MachineView",
+    "NamedKind",
+    "ObjectReader",
+    "PatchMachine",
+    "Pause",
+    "Plan",
+    "PolicyCheck",
+    "Question",
+    "Refusal",
+    "Slot",
+    "Snapshot",
+    "SpecView",
+    "Step",
+    "StoredStatus",
+    "Timings",
+    "Want",
+    "abridged",
+    "build",
+    "build_status",
+    "child_is_ours",
+    "decide_machine",
+    "deletion_limit",
+    "evaluate",
+    "grace_period",
+    "kinds_of",
+    "launch_inputs",
+    "machine_is_ours",
+    "machine_version",
+    "named_kinds",
+    "named_users",
+    "observe_machine",
+    "read_duration",
+    "read_instant",
+    "read_machine",
+    "read_pause",
+    "read_references",
+    "read_shortest_grace",
+    "read_spec",
+    "read_stored_status",
+    "unbound_reason",
+    "unnamed_reason",
+]

@@ -1,17 +1,14 @@
-"""Builds the ScheduledMachine controller: its inputs, its reconciler and its metrics, ready for a manager."""
+"""Builds the ScheduledMachine controller: its inputs and its reconciler, ready for a manager."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from fivespot.runtime import Controller, Key, ManagerContext
 
-from .holds import Holds
-from .informers import MachineInformers
-from .metrics import MachineMetrics
+from .limits.holds import Holds
+from .observe.informers import MachineInformers
+from .observe.sources import CONTROLLER
 from .reconciler import MachineReconciler
 from .settings import MachineSettings
-from .sources import CONTROLLER, phase_of
 from .timings import RETRIES, Timings
 
 __all__ = ["build"]
@@ -37,13 +34,8 @@ def build(
     def enqueue(key: Key, after: float = 0.0) -> None:
         controller.enqueue(key, after=after)
 
-    def phases() -> Iterator[str]:
-        return (phase_of(obj) for obj in inputs.scheduled_machines.list())
-
     inputs = MachineInformers(context.cache, settings.capi_version, enqueue)
-    context.client.add_observer(inputs.unseen)
-    metrics = MachineMetrics(context.metrics, phases)
-    reconciler = MachineReconciler(context, inputs, metrics, timings, settings, enqueue, holds)
+    reconciler = MachineReconciler(context, inputs, timings, settings, enqueue, holds)
     # After a takeover, machines are judged once the providers of this process have made a pass (contract B5.6).
     controller = context.controller(
         CONTROLLER,
@@ -53,6 +45,7 @@ def build(
         priority=reconciler.priority,
         order=1,
         start_within=timings.start_limit,
+        records=reconciler.records,
     )
     inputs.add_sources(controller)
     controller.at_start(reconciler.begin_term)

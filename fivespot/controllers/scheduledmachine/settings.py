@@ -5,9 +5,25 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import timedelta
 
-from .activation_limiter import ActivationLimits
+__all__ = ["ActivationLimits", "MachineSettings"]
 
-__all__ = ["MachineSettings"]
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ActivationLimits:
+    """The administrator's limits; None is no limit.
+
+    :param per_machine: Machines that may be created for one ScheduledMachine within any hour.
+    :param per_namespace: Machines that may be created in one namespace within any hour.
+    :param machines: Machines that a namespace may have at a time.
+    """
+
+    per_machine: int | None = None
+    per_namespace: int | None = None
+    machines: int | None = None
+
+    @property
+    def any(self) -> bool:
+        return (self.per_machine, self.per_namespace, self.machines) != (None, None, None)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -17,8 +17,8 @@ from fivespot import schedule
 from fivespot.api.yaml_documents import load_documents
 from fivespot.cli.override.instants import read_duration, read_until
 from fivespot.contract import Display, Reference, Resolved, cut_provider, read_provider
-from fivespot.controllers.scheduledmachine.spec import read_spec
-from fivespot.controllers.scheduledmachine.stored_status import read_stored_status
+from fivespot.controllers.scheduledmachine.observe.spec import read_spec
+from fivespot.controllers.scheduledmachine.observe.stored_status import read_stored_status
 from fivespot.providers.prometheus.query import Poll, Query, Sample, parameters, read_response
 from fivespot.providers.registry import SHIPPED, shipped_provider
 from fivespot.providers.sdk import Context, Verdict

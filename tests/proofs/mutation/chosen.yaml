@@ -3,10 +3,10 @@
   site: [fivespot.contract.reader, resolve_schedule, not status.synced or status.error_since is not None]
   replacement: not status.synced
 - effect: any error of the confirming GET means that the Machine is gone
-  site: [fivespot.controllers.scheduledmachine.live_lookup, LiveLookup._machine_gone, NotFoundError]
+  site: [fivespot.controllers.scheduledmachine.observe.live_lookup, LiveLookup._machine_gone, NotFoundError]
   replacement: ApiError
 - effect: leftovers leak when the run that found them is cut short
-  site: [fivespot.controllers.scheduledmachine.live_lookup, LiveLookup._leftovers, not extra]
+  site: [fivespot.controllers.scheduledmachine.observe.live_lookup, LiveLookup._leftovers, not extra]
   replacement: "True"
 - effect: a former leader that stops empties the Lease of another
   site: [fivespot.runtime.manager.election, Election._try_release, lease is None or not self._candidate.ours]
@@ -15,19 +15,19 @@
   site: [fivespot.runtime.manager.election, Election._renew, "deadline = loop.call_later(left, lost.set)"]
   replacement: pass
 - effect: the controller's own shutdown counts as a loss when the schedule reopens
-  site: [fivespot.controllers.scheduledmachine.decide_down, _draining, s.shutdown_begun or whole_second(s.now)]
+  site: [fivespot.controllers.scheduledmachine.decide.down, _draining, s.shutdown_begun or whole_second(s.now)]
   replacement: s.shutdown_begun
 - effect: a booked override holds one transition too long after downtime
   site: [fivespot.providers.sdk.overrides, _advance, known is None or known.state is OverrideState.PENDING]
   replacement: known is None
 - effect: an overdue deletion is never reported
-  site: [fivespot.controllers.scheduledmachine.status, _message, plan.overdue]
+  site: [fivespot.controllers.scheduledmachine.report.status, _message, plan.overdue]
   replacement: "False"
 - effect: a clock that is set back by 30 minutes stretches the replacement delay
-  site: [fivespot.controllers.scheduledmachine.decide, _without_future_replacement, timedelta(seconds=1)]
+  site: [fivespot.controllers.scheduledmachine.decide.decision, _without_future_replacement, timedelta(seconds=1)]
   replacement: timedelta(hours=1)
 - effect: a machine in a terminating namespace is reported as Stalled
-  site: [fivespot.controllers.scheduledmachine.act, _refusal, cause.reason == 'NamespaceTerminating']
+  site: [fivespot.controllers.scheduledmachine.act.steps, _refusal, cause.reason == 'NamespaceTerminating']
   replacement: "False"
 - effect: an edited spec keeps the back-off of the old one
   site: [fivespot.providers.sdk.reconciler, ProviderReconciler._state_of, "found.failures, found.failing, found.looked_ahead = (0, None, None)"]

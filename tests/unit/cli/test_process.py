@@ -14,7 +14,7 @@ from fivespot.cli.options import ManagerOptions
 from fivespot.cli.process import assemble
 from fivespot.controllers import scheduledmachine
 from fivespot.controllers.scheduledmachine import MachineSettings
-from fivespot.controllers.scheduledmachine.activation_limiter import ActivationLimits
+from fivespot.controllers.scheduledmachine.settings import ActivationLimits
 from fivespot.runtime import ConfigError, Connection, Manager
 from fivespot.runtime.client import HttpTransport, Request, Response
 from fivespot.runtime.client.batch_loop import BatchLoop

@@ -12,13 +12,19 @@ from typing import Any, TypeVar
 
 from fivespot.api import names
 from fivespot.contract import Reference, Resolution, Resolved, Unreadable, Unresolved
-from fivespot.controllers.scheduledmachine.cluster_api import ChildRef, ClusterApi, ClusterView, Known, MachineView
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.plan import Plan, Step
-from fivespot.controllers.scheduledmachine.snapshot import Answers, Child, Refusal, Slot, Snapshot, World
-from fivespot.controllers.scheduledmachine.spec import SpecView, TemplateKind
-from fivespot.controllers.scheduledmachine.status import build_status
-from fivespot.controllers.scheduledmachine.stored_status import StoredStatus, read_stored_status
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.plan import Plan, Step
+from fivespot.controllers.scheduledmachine.observe.cluster_api import (
+    ChildRef,
+    ClusterApi,
+    ClusterView,
+    Known,
+    MachineView,
+)
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, Refusal, Slot, Snapshot, World
+from fivespot.controllers.scheduledmachine.observe.spec import SpecView, TemplateKind
+from fivespot.controllers.scheduledmachine.observe.stored_status import StoredStatus, read_stored_status
+from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.controllers.scheduledmachine.timings import Timings
 from fivespot.runtime import Head, OwnerReference, Resource, find_condition
 from fivespot.runtime.objects import replace, rfc3339

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.observe import CLUSTER_KIND, MACHINE_KIND
-from fivespot.controllers.scheduledmachine.protocols import NamedKind
+from fivespot.controllers.scheduledmachine.observe.protocols import NamedKind
+from fivespot.controllers.scheduledmachine.observe.world import CLUSTER_KIND, MACHINE_KIND
 from fivespot.runtime import GroupKind, Key, KindAbsent, KindUnknown, Object, Resource
 from fivespot.runtime.objects import KindState, replace
 from unit.controllers.build import BOOTSTRAP, HOURS, INFRASTRUCTURE, NAME, NAMESPACE

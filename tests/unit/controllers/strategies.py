@@ -16,11 +16,25 @@ from hypothesis import strategies as st
 from fivespot.api import Phase, names
 from fivespot.contract import Display, Resolution, Resolved, Unreadable, Unresolved
 from fivespot.contract.resolution import UNRESOLVED_REASONS
-from fivespot.controllers.scheduledmachine.children import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
-from fivespot.controllers.scheduledmachine.cluster_api import ClusterApi, ClusterView, Known, MachineView
-from fivespot.controllers.scheduledmachine.snapshot import Answers, Child, Refusal, Slot, Snapshot, TemplateState, World
-from fivespot.controllers.scheduledmachine.spec import SpecView
-from fivespot.controllers.scheduledmachine.stored_status import StoredStatus
+from fivespot.controllers.scheduledmachine.observe.cluster_api import (
+    EXCLUDE_DRAIN,
+    EXCLUDE_VOLUMES,
+    ClusterApi,
+    ClusterView,
+    Known,
+    MachineView,
+)
+from fivespot.controllers.scheduledmachine.observe.snapshot import (
+    Answers,
+    Child,
+    Refusal,
+    Slot,
+    Snapshot,
+    TemplateState,
+    World,
+)
+from fivespot.controllers.scheduledmachine.observe.spec import SpecView
+from fivespot.controllers.scheduledmachine.observe.stored_status import StoredStatus
 from fivespot.controllers.scheduledmachine.timings import Timings
 from fivespot.runtime import Head, OwnerReference
 from fivespot.runtime.objects import rfc3339

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from fivespot.controllers.scheduledmachine.act import changed_world
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.plan import StepResults
-from fivespot.controllers.scheduledmachine.step_errors import refusal
+from fivespot.controllers.scheduledmachine.act.steps import changed_world
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.plan import StepResults
+from fivespot.controllers.scheduledmachine.decide.step_errors import refusal
 from fivespot.runtime import ForbiddenError, InvalidError
 from fivespot.runtime.errors import StatusCause
 from unit.controllers.build import snapshot

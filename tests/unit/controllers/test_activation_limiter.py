@@ -6,7 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fivespot.controllers.scheduledmachine.activation_limiter import ActivationLimiter, ActivationLimits, Exceeded
+from fivespot.controllers.scheduledmachine.limits.activation_limiter import ActivationLimiter, Exceeded
+from fivespot.controllers.scheduledmachine.settings import ActivationLimits
 from fivespot.runtime import Key
 
 pytestmark = pytest.mark.contract("B8.4")

@@ -10,8 +10,8 @@ import pytest
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine import MachineSettings
-from fivespot.controllers.scheduledmachine.activation_limiter import ActivationLimits
-from fivespot.controllers.scheduledmachine.holds import Holds
+from fivespot.controllers.scheduledmachine.limits.holds import Holds
+from fivespot.controllers.scheduledmachine.settings import ActivationLimits
 from fivespot.runtime import Key, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES

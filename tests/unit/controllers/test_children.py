@@ -12,14 +12,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.children import (
-    EXCLUDE_DRAIN,
-    EXCLUDE_VOLUMES,
-    build_embedded,
-    build_machine,
-    drain_settings,
-    template_hash,
-)
+from fivespot.controllers.scheduledmachine.decide.children import build_embedded, build_machine, drain_settings
+from fivespot.controllers.scheduledmachine.observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
+from fivespot.controllers.scheduledmachine.observe.spec import template_hash
 from support.machines import bootstrap, infrastructure, machine, taint
 
 VERSIONS = ("v1beta1", "v1beta2")

@@ -8,9 +8,10 @@ from typing import Any
 
 import pytest
 
-from fivespot.controllers.scheduledmachine.children import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
-from fivespot.controllers.scheduledmachine.cluster_api import (
+from fivespot.controllers.scheduledmachine.observe.cluster_api import (
     CLUSTER,
+    EXCLUDE_DRAIN,
+    EXCLUDE_VOLUMES,
     MACHINE,
     ChildRef,
     Known,

@@ -9,8 +9,7 @@ import pytest
 
 from fivespot.api import Phase, Reason
 from fivespot.contract import EffectiveVerdict
-from fivespot.controllers.scheduledmachine.cluster_api import Known
-from fivespot.controllers.scheduledmachine.common_plans import (
+from fivespot.controllers.scheduledmachine.decide.common_plans import (
     ask,
     child_in,
     error,
@@ -23,8 +22,9 @@ from fivespot.controllers.scheduledmachine.common_plans import (
     unreadable,
     waiting,
 )
-from fivespot.controllers.scheduledmachine.plan import Question, Want
-from fivespot.controllers.scheduledmachine.snapshot import Answers, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.decide.plan import Want
+from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Question, Slot, Snapshot
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (
     BLIND,

@@ -9,18 +9,22 @@ import pytest
 
 from fivespot.api import Phase, Reason
 from fivespot.contract import Resolution
-from fivespot.controllers.scheduledmachine.children import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
-from fivespot.controllers.scheduledmachine.cluster_api import ClusterApi, ClusterView, Known
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.plan import (
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.plan import (
     CreateChildren,
     DeleteChildren,
     DeleteMachine,
     PatchMachine,
-    Question,
     Want,
 )
-from fivespot.controllers.scheduledmachine.snapshot import Answers, Child, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.cluster_api import (
+    EXCLUDE_DRAIN,
+    EXCLUDE_VOLUMES,
+    ClusterApi,
+    ClusterView,
+    Known,
+)
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, Question, Slot, Snapshot
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (
     BOOTSTRAP,

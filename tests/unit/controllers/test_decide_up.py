@@ -8,16 +8,15 @@ import pytest
 
 from fivespot.api import Phase, Reason, names
 from fivespot.contract import Resolution
-from fivespot.controllers.scheduledmachine.cluster_api import ClusterApi, Known
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.plan import (
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.plan import (
     CreateChildren,
     DeleteChildren,
     DeleteMachine,
     PatchMachine,
-    Question,
 )
-from fivespot.controllers.scheduledmachine.snapshot import Answers, Child, Slot, TemplateState
+from fivespot.controllers.scheduledmachine.observe.cluster_api import ClusterApi, Known
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, Question, Slot, TemplateState
 from fivespot.runtime import OwnerReference
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (

@@ -14,14 +14,24 @@ from typing import Any, cast, get_args
 import pytest
 import structlog
 
-from fivespot.controllers.scheduledmachine import status_writer
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.metrics import MachineMetrics
-from fivespot.controllers.scheduledmachine.snapshot import Snapshot
-from fivespot.controllers.scheduledmachine.sources import CONTROLLER
-from fivespot.controllers.scheduledmachine.status_writer import MachineStatusWriter
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.run import Run
+from fivespot.controllers.scheduledmachine.observe.record import Record
+from fivespot.controllers.scheduledmachine.observe.snapshot import Snapshot
+from fivespot.controllers.scheduledmachine.observe.sources import CONTROLLER
+from fivespot.controllers.scheduledmachine.report import reporter
 from fivespot.controllers.scheduledmachine.timings import Timings
-from fivespot.runtime import ConflictError, Controller, Key, ManagerContext, Metrics, Object, Result, configure_logging
+from fivespot.runtime import (
+    ConflictError,
+    Controller,
+    Key,
+    ManagerContext,
+    Metrics,
+    Object,
+    Records,
+    Result,
+    configure_logging,
+)
 from fivespot.runtime.clock import LoopClock
 from fivespot.runtime.errors import ServerError
 from fivespot.runtime.manager import ControllerSettings
@@ -33,12 +43,15 @@ from unit.controllers.build import stored_status as remembered
 
 NOW = datetime(2026, 11, 30, 9, 0, tzinfo=UTC)
 KEY = Key(NAMESPACE, NAME)
+MACHINE = Object.parse(
+    json.dumps({"metadata": {"name": NAME, "namespace": NAMESPACE, "uid": UID, "resourceVersion": "7"}}).encode()
+)
 
 
 @pytest.fixture(autouse=True)
 def _put_back(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     handlers, level = list(logging.getLogger().handlers), logging.getLogger().level
-    for module in (status_writer, runner):
+    for module in (reporter, runner):
         monkeypatch.setattr(module, "_log", None)
     yield
     structlog.reset_defaults()
@@ -55,10 +68,11 @@ class Client:
         self.error = error
         self.patches = 0
 
-    async def patch_status(self, *_: Any, **__: Any) -> None:
+    async def patch_status(self, *_: Any, **__: Any) -> Object:
         self.patches += 1
         if self.error is not None:
             raise self.error
+        return MACHINE
 
 
 class OneReport:
@@ -73,9 +87,11 @@ class OneReport:
             settings=controller_settings,
             events=SimpleNamespace(note=lambda *_, **__: None),
             plans=PlanBook(),
+            metrics=metrics,
         )
-        self._writer = MachineStatusWriter(
-            cast("ManagerContext", context), MachineMetrics(metrics, lambda: ()), Timings(unresolved_jitter=0)
+        machines = SimpleNamespace(get=lambda _: MACHINE, list=list)
+        self._reporter = reporter.Reporter(
+            cast("ManagerContext", context), machines, Records(Record), Timings(unresolved_jitter=0)
         )
         self._snapshots = iter(snapshots)
         self.left = len(snapshots)
@@ -83,8 +99,7 @@ class OneReport:
     async def reconcile(self, key: Key) -> Result:
         self.left -= 1
         judged = next(self._snapshots)
-        raw = {"metadata": {"name": NAME, "namespace": NAMESPACE, "uid": UID, "resourceVersion": "7"}}
-        await self._writer.write(Object.parse(json.dumps(raw).encode()), judged, decide(judged))
+        await self._reporter.report(Run(obj=MACHINE, record=Record(), snapshot=judged, plan=decide(judged)), 0.0)
         return Result()
 
 
@@ -94,7 +109,7 @@ async def lines_of(
     """Return the log of a controller that runs once for each snapshot, without its start."""
     stream = io.BytesIO()
     configure_logging(format, stream=stream, now=lambda: NOW)
-    for module in (status_writer, runner):
+    for module in (reporter, runner):
         # A logger that was used keeps the configuration that it had then.
         setattr(module, "_log", structlog.get_logger("fivespot.test"))  # noqa: B010 - mypy knows no private name here
     reconciler = OneReport(ControllerSettings(dry_run=dry_run), Client(error), *snapshots)

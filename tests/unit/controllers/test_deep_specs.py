@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from fivespot.controllers.scheduledmachine.spec import read_spec
+from fivespot.controllers.scheduledmachine.observe.spec import read_spec
 from fivespot.runtime.objects import members
 from fivespot.testing.cluster import EmbeddedCluster
 from simulation.fleet import SCHEDULED_MACHINES

@@ -10,19 +10,12 @@ import pytest
 
 from fivespot.api import Phase, names
 from fivespot.contract import Resolution
-from fivespot.controllers.scheduledmachine.children import EXCLUDE_DRAIN
-from fivespot.controllers.scheduledmachine.cluster_api import Known
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.decide_down import FINALIZER_TIMEOUT
-from fivespot.controllers.scheduledmachine.plan import (
-    DeleteChildren,
-    DeleteMachine,
-    DropFinalizer,
-    PatchMachine,
-    Question,
-)
-from fivespot.controllers.scheduledmachine.snapshot import Slot, Snapshot
-from fivespot.controllers.scheduledmachine.status import build_status, status_events
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.down import FINALIZER_TIMEOUT
+from fivespot.controllers.scheduledmachine.decide.plan import DeleteChildren, DeleteMachine, DropFinalizer, PatchMachine
+from fivespot.controllers.scheduledmachine.observe.cluster_api import EXCLUDE_DRAIN, Known
+from fivespot.controllers.scheduledmachine.observe.snapshot import Question, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.report.status import build_status, status_events
 from fivespot.runtime import merge_diff
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fivespot.controllers.scheduledmachine.deletion_limiter import DeletionLimiter
+from fivespot.controllers.scheduledmachine.limits.deletion_limiter import DeletionLimiter
 from fivespot.runtime import Key
 
 pytestmark = pytest.mark.contract("B8.3")

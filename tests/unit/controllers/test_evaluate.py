@@ -8,11 +8,11 @@ from typing import Any, cast
 
 import pytest
 
-from fivespot.controllers.scheduledmachine.evaluate import MachineEvaluation, evaluate, observe_machine, with_answers
-from fivespot.controllers.scheduledmachine.live_lookup import LiveLookup, Unanswered
-from fivespot.controllers.scheduledmachine.observe import MACHINE_KIND
-from fivespot.controllers.scheduledmachine.plan import DeleteChildren, Plan, Question
-from fivespot.controllers.scheduledmachine.snapshot import Answers, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.decide.plan import DeleteChildren, Plan
+from fivespot.controllers.scheduledmachine.evaluation import MachineEvaluation, evaluate, with_answers
+from fivespot.controllers.scheduledmachine.observe.live_lookup import LiveLookup, Unanswered
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Question, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.world import MACHINE_KIND, observe_machine
 from fivespot.runtime import Resource
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (

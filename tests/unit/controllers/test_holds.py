@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 
 from fivespot.api import Phase, names
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.holds import CreationHold, Holds
-from fivespot.controllers.scheduledmachine.plan import CreateChildren, DeleteMachine, DropFinalizer
-from fivespot.controllers.scheduledmachine.snapshot import Slot, Snapshot
-from fivespot.controllers.scheduledmachine.spec import SpecView
-from fivespot.controllers.scheduledmachine.status import build_status
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteMachine, DropFinalizer
+from fivespot.controllers.scheduledmachine.limits.holds import Holds
+from fivespot.controllers.scheduledmachine.observe.snapshot import CreationHold, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.spec import SpecView
+from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.runtime import Object, find_condition
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from fivespot.controllers.scheduledmachine.informers import MachineInformers
+from fivespot.controllers.scheduledmachine.observe.informers import MachineInformers
 from fivespot.controllers.scheduledmachine.reconciler import MachineReconciler
 from fivespot.runtime import CRDS, GroupKind, Key, Resource, Result, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster

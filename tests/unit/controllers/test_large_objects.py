@@ -12,18 +12,19 @@ from typing import Any
 import msgspec
 import pytest
 
-from fivespot.controllers.scheduledmachine import sources
-from fivespot.controllers.scheduledmachine.children import (
-    build_embedded,
-    build_machine,
-    readable,
-    source_of,
+from fivespot.controllers.scheduledmachine.decide.children import build_embedded, build_machine, source_of
+from fivespot.controllers.scheduledmachine.observe import sources
+from fivespot.controllers.scheduledmachine.observe.large_objects import abridged
+from fivespot.controllers.scheduledmachine.observe.redact import conceal
+from fivespot.controllers.scheduledmachine.observe.spec import (
+    SpecView,
+    outline,
+    read_references,
+    read_spec,
+    spec_checksum,
     template_hash,
 )
-from fivespot.controllers.scheduledmachine.large_objects import abridged
-from fivespot.controllers.scheduledmachine.redact import conceal
-from fivespot.controllers.scheduledmachine.spec import SpecView, outline, read_references, read_spec, spec_checksum
-from fivespot.controllers.scheduledmachine.stored_status import read_stored_status, stored_status_of
+from fivespot.controllers.scheduledmachine.observe.stored_status import read_stored_status, stored_status_of
 from fivespot.runtime import Object
 from fivespot.runtime.cache.store import Store
 from fivespot.runtime.errors import StatusCause, api_error
@@ -118,7 +119,7 @@ def test_children_of_the_parts_are_those_of_the_whole(spec: Any) -> None:
     known, source = template_hash(obj.decode()["spec"]), source_of(obj)
     for field in ("bootstrapSpec", "infrastructureSpec"):
         made = build_embedded(source, field, known_hash=known)
-        assert readable(made) == build_embedded(obj.decode(), field)
+        assert msgspec.json.decode(msgspec.json.encode(made)) == build_embedded(obj.decode(), field)
         assert msgspec.json.decode(msgspec.json.encode(made)) == build_embedded(obj.decode(), field)
     for version in ("v1beta1", "v1beta2"):
         assert build_machine(source, version, known_hash=known) == build_machine(obj.decode(), version)
@@ -157,7 +158,7 @@ async def test_a_new_leader_parses_one_large_spec_per_turn_of_the_loop(
         large = {"apiVersion": kind.api_version, "kind": kind.kind, "spec": {"x": "x" * 100_000}}
         for number in range(4):
             await add_machine(one.system, f"m{number}", "web", kind="ManualSchedule", bootstrapSpec=large)
-        monkeypatch.setattr("fivespot.controllers.scheduledmachine.snapshot_source.read_spec", recorded)
+        monkeypatch.setattr("fivespot.controllers.scheduledmachine.observe.snapshot_source.read_spec", recorded)
         async with one.manager():
             await asyncio.sleep(30)
     assert order == ["parse", "turn"] * 4
@@ -180,7 +181,7 @@ async def test_a_spec_of_many_tiny_values_gets_its_machine_without_being_decoded
         sizes.append(len(msgspec.json.encode(body)))
         return read_spec(body)
 
-    monkeypatch.setattr("fivespot.controllers.scheduledmachine.snapshot_source.read_spec", recorded)
+    monkeypatch.setattr("fivespot.controllers.scheduledmachine.observe.snapshot_source.read_spec", recorded)
     async with one_machine(fivespot_cluster, on=False) as (one, _):
         await one.edit(bootstrapSpec={"spec": {"x": [0] * 6000}})
         await one.turn(on=True)

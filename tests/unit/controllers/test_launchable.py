@@ -9,7 +9,7 @@ from datetime import timedelta
 import pytest
 
 from fivespot.cli.doctor.hosts import same_hosts
-from fivespot.controllers.scheduledmachine.children import build_embedded
+from fivespot.controllers.scheduledmachine.decide.children import build_embedded
 from fivespot.explanation.explain import explain
 from fivespot.explanation.judge import judge
 from fivespot.runtime import Key, merge_patch

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.informers import MachineInformers
+from fivespot.controllers.scheduledmachine.observe.informers import MachineInformers
 from fivespot.runtime import Key, KindUnknown, Resource, json_patch, merge_patch
 from fivespot.runtime.manager import ElectionSettings, ManagerSettings
 from fivespot.testing.cluster import EmbeddedCluster, RunningManager

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import pytest
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
-from fivespot.controllers.scheduledmachine.activation_limiter import ActivationLimits
+from fivespot.controllers.scheduledmachine.settings import ActivationLimits
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Fail, Fault, Latency, Refuse, Reset, Rule
 from simulation.fleet import add_machine, counts

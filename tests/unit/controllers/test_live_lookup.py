@@ -8,10 +8,9 @@ from typing import Any, cast
 import pytest
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.live_lookup import LiveLookup, Unanswered
-from fivespot.controllers.scheduledmachine.plan import Question
-from fivespot.controllers.scheduledmachine.snapshot import Answers
-from fivespot.runtime import Key, NotFoundError, Object, Resource
+from fivespot.controllers.scheduledmachine.observe.live_lookup import LiveLookup, Unanswered
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Question
+from fivespot.runtime import NotFoundError, Object, Resource
 from fivespot.runtime.errors import NotServedError
 from fivespot.runtime.objects import KindState, replace
 from unit.controllers.build import NAME, NAMESPACE, UID, UP, machine_ref, snapshot, stored_status
@@ -64,7 +63,7 @@ async def test_a_search_that_found_something_is_made_again_when_the_run_is_cut_s
     answer = await server.answer(Question.LEFTOVERS, snapshot(UP), MACHINES)
     assert isinstance(answer, Answers)
     assert len(answer.found) == left
-    assert server.nothing_left(Key(NAMESPACE, NAME), UID) is (left == 0)
+    assert answer.nothing_left is (left == 0)
 
 
 @pytest.mark.contract("B1.6")

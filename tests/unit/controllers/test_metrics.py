@@ -7,17 +7,17 @@ from typing import Any
 
 import pytest
 
-from fivespot.controllers.scheduledmachine.cluster_api import Known
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.metrics import MachineMetrics
-from fivespot.controllers.scheduledmachine.snapshot import Snapshot
-from fivespot.runtime import Key, Metrics
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
+from fivespot.controllers.scheduledmachine.observe.record import Record
+from fivespot.controllers.scheduledmachine.observe.snapshot import Snapshot
+from fivespot.controllers.scheduledmachine.report.metrics import MachineMetrics
+from fivespot.runtime import Metrics, Object, Records
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (
     BLIND,
     DOWN,
     LOST,
-    NAME,
     NAMESPACE,
     NOW,
     UP,
@@ -39,7 +39,9 @@ class Shown:
     def __init__(self) -> None:
         self.registry = Metrics(process=False)
         self.phases = ["Active", "Active", "Error"]
-        self.metrics = MachineMetrics(self.registry, lambda: self.phases)
+        self.records = Records(Record)
+        self.metrics = MachineMetrics(self.registry, self.records, lambda: self.phases)
+        self.record = self.records.of(Object(b"{}", snapshot().head))
         self._before = self._samples()
 
     def moved(self) -> dict[str, float]:
@@ -66,7 +68,7 @@ def shown() -> Shown:
 )
 def test_a_verdict_is_counted_by_what_it_says(shown: Shown, resolution: object, evaluated: str, resolved: str) -> None:
     judged = snapshot(resolution)  # type: ignore[arg-type]
-    shown.metrics.evaluated(judged, decide(judged))
+    shown.metrics.evaluated(shown.record, judged, decide(judged))
     assert shown.moved() == {
         f'schedule_evaluations_total{{result="{evaluated}"}}': 1,
         f'spot_schedule_resolutions_total{{{KIND},result="{resolved}"}}': 1,
@@ -77,26 +79,26 @@ def test_a_schedule_without_a_verdict_is_counted_by_its_reason_and_shown_until_i
     lost, found = snapshot(LOST), snapshot(UP)
     unresolved = f'scheduled_machines_unresolved{{{KIND},reason="ProviderNotFound"}}'
     for _ in range(2):
-        shown.metrics.evaluated(lost, decide(lost))
+        shown.metrics.evaluated(shown.record, lost, decide(lost))
     assert shown.moved() == {
         'schedule_evaluations_total{result="active"}': 2,  # held
         f'spot_schedule_resolutions_total{{{KIND},result="unresolved"}}': 2,
         f'spot_schedule_resolution_errors_total{{{KIND},reason="ProviderNotFound"}}': 2,
         unresolved: 1,
     }
-    shown.metrics.evaluated(found, decide(found))
+    shown.metrics.evaluated(shown.record, found, decide(found))
     assert unresolved not in shown.registry.render().decode()
-    shown.metrics.evaluated(lost, decide(lost))
-    shown.metrics.forget(Key(NAMESPACE, NAME))
+    shown.metrics.evaluated(shown.record, lost, decide(lost))
+    shown.records.clear()
     assert unresolved not in shown.registry.render().decode(), "it goes with the object"
 
 
 def test_a_schedule_that_cannot_be_read_is_an_error_and_no_verdict(shown: Shown) -> None:
     blind = snapshot(BLIND, unreadable_for=29.0)
-    shown.metrics.evaluated(blind, decide(blind))
+    shown.metrics.evaluated(shown.record, blind, decide(blind))
     assert shown.moved() == {}, "as long as status does not tell of it"
     blind = snapshot(BLIND, unreadable_for=30.0)
-    shown.metrics.evaluated(blind, decide(blind))
+    shown.metrics.evaluated(shown.record, blind, decide(blind))
     assert shown.moved() == {'errors_total{error_type="provider_unreadable"}': 1}
 
 
@@ -143,7 +145,7 @@ def test_runs_are_counted_and_timed_by_phase_and_failures_by_type_too(shown: Sho
 
 
 def test_a_deletion_that_takes_too_long_is_counted(shown: Shown) -> None:
-    shown.metrics.overdue()
+    shown.metrics.overdue(shown.record)
     assert shown.moved() == {"finalizer_cleanup_timeouts_total": 1}
 
 
@@ -163,7 +165,7 @@ def test_machines_by_phase_are_counted_at_each_look_and_by_the_leader_only(shown
 def timed(shown: Shown, **changes: Any) -> dict[str, float]:
     """Evaluate a snapshot, and return the series of lead and drain times that moved."""
     s = snapshot(UP, **changes)
-    shown.metrics.evaluated(s, decide(s))
+    shown.metrics.evaluated(shown.record, s, decide(s))
     return {name.removeprefix("machine_"): by for name, by in shown.moved().items() if "_time_" in name}
 
 
@@ -194,10 +196,10 @@ def test_a_start_that_never_ends_is_not_timed_and_leaves_no_series(shown: Shown)
     timed(shown, machine=machine())
     assert timed(shown, machine=ready_machine(uid="m-2")) == {}
     timed(shown, machine=machine(uid="m-3"))
-    shown.metrics.forget(Key(NAMESPACE, NAME))
+    shown.records.clear()
     assert b"transition_start_time_seconds{" not in shown.registry.render()
 
 
 def test_flips_are_exported_as_zero_before_the_first_one(shown: Shown) -> None:
-    shown.metrics.evaluated(snapshot(UP), decide(snapshot(UP)))
+    shown.metrics.evaluated(shown.record, snapshot(UP), decide(snapshot(UP)))
     assert f"spot_schedule_transitions_total{{{KIND}}} 0.0" in shown.registry.render().decode()

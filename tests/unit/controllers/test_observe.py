@@ -8,8 +8,12 @@ import pytest
 
 from fivespot.api import names
 from fivespot.contract import Resolved, Unreadable
-from fivespot.controllers.scheduledmachine.cluster_api import Known
-from fivespot.controllers.scheduledmachine.observe import (
+from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
+from fivespot.controllers.scheduledmachine.observe.protocols import NamedKind
+from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, World
+from fivespot.controllers.scheduledmachine.observe.spec import TemplateKind
+from fivespot.controllers.scheduledmachine.observe.stored_status import StoredStatus
+from fivespot.controllers.scheduledmachine.observe.world import (
     CLUSTER_KIND,
     MACHINE_KIND,
     machine_resource,
@@ -19,10 +23,6 @@ from fivespot.controllers.scheduledmachine.observe import (
     see_machine,
     template_resources,
 )
-from fivespot.controllers.scheduledmachine.protocols import NamedKind
-from fivespot.controllers.scheduledmachine.snapshot import Slot, World
-from fivespot.controllers.scheduledmachine.spec import TemplateKind
-from fivespot.controllers.scheduledmachine.stored_status import StoredStatus
 from fivespot.runtime import ForbiddenError, GroupKind, KindAbsent, KindUnknown, Resource
 from fivespot.runtime.objects import KindState
 from unit.controllers.build import (

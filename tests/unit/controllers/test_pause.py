@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from fivespot.api import Phase, names
-from fivespot.controllers.scheduledmachine.cluster_api import ClusterView, Known
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.plan import DeleteMachine, DropFinalizer
-from fivespot.controllers.scheduledmachine.snapshot import Slot, Snapshot
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine, DropFinalizer
+from fivespot.controllers.scheduledmachine.observe.cluster_api import ClusterView, Known
+from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, Snapshot
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (
     DOWN,

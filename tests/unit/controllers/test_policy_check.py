@@ -11,8 +11,8 @@ import structlog
 import yaml
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.holds import Holds
-from fivespot.controllers.scheduledmachine.policy_check import PolicyCheck, named_users, unbound_reason
+from fivespot.controllers.scheduledmachine.limits.holds import Holds
+from fivespot.controllers.scheduledmachine.limits.policy_check import PolicyCheck, named_users, unbound_reason
 from fivespot.runtime import ForbiddenError, Key, NotFoundError, Object, Resource, TransportError
 from fivespot.runtime.clock import LoopClock
 from fivespot.testing.cluster import START

@@ -12,10 +12,8 @@ from hypothesis import strategies as st
 
 from fivespot.api import Phase, ScheduledMachineStatus, names
 from fivespot.contract import Unreadable
-from fivespot.controllers.scheduledmachine.children import EXCLUDE_DRAIN
-from fivespot.controllers.scheduledmachine.cluster_api import MACHINE, Known
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.plan import (
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.plan import (
     CreateChildren,
     DeleteChildren,
     DeleteMachine,
@@ -24,10 +22,11 @@ from fivespot.controllers.scheduledmachine.plan import (
     Plan,
     Want,
 )
-from fivespot.controllers.scheduledmachine.refusals import fingerprint
-from fivespot.controllers.scheduledmachine.snapshot import Slot, Snapshot
-from fivespot.controllers.scheduledmachine.spec import read_spec
-from fivespot.controllers.scheduledmachine.status import build_status, status_events
+from fivespot.controllers.scheduledmachine.limits.refusals import fingerprint
+from fivespot.controllers.scheduledmachine.observe.cluster_api import EXCLUDE_DRAIN, MACHINE, Known
+from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.spec import read_spec
+from fivespot.controllers.scheduledmachine.report.status import build_status, status_events
 from fivespot.runtime import find_condition, merge_diff
 from fivespot.runtime.objects import replace, rfc3339
 from support.machines import bootstrap, infrastructure
@@ -209,7 +208,8 @@ def test_a_grace_that_runs_ends_when_it_should_and_wakes_the_key(s: Snapshot) ->
     assert plan.wake is not None
     assert plan.wake <= plan.next_cleanup
     before = s.stored.shutdown_requested
-    if before is not None and before <= s.now:
+    of_this_machine = s.machine is not None and s.stored.machine_uid == s.machine.head.uid
+    if before is not None and before <= s.now and of_this_machine:
         assert begun == before
     assert begun <= s.now + timedelta(seconds=1)
 

@@ -15,9 +15,9 @@ from structlog.testing import capture_logs
 from fivespot.api import names
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler, StatusError
 from fivespot.controllers.scheduledmachine import MachineSettings
-from fivespot.controllers.scheduledmachine.pause import Pause
+from fivespot.controllers.scheduledmachine.observe.pause import Pause
+from fivespot.controllers.scheduledmachine.observe.spec import read_spec
 from fivespot.controllers.scheduledmachine.reconciler import MachineReconciler
-from fivespot.controllers.scheduledmachine.spec import read_spec
 from fivespot.runtime import Key, Result, merge_patch
 from fivespot.runtime.clock import LoopClock
 from fivespot.runtime.manager import ControllerSettings
@@ -505,7 +505,7 @@ async def test_each_loss_of_the_schedule_is_reported_after_two_seconds(
 ) -> None:
     async with one_machine(fivespot_cluster, on=False) as (one, _):
         parse = Mock(wraps=read_spec)
-        monkeypatch.setattr("fivespot.controllers.scheduledmachine.snapshot_source.read_spec", parse)
+        monkeypatch.setattr("fivespot.controllers.scheduledmachine.observe.snapshot_source.read_spec", parse)
         for _loss in range(2):
             switch = await one.cluster.client.get(_switches(), KEY)
             await one.cluster.client.delete(_switches(), KEY, uid=switch.head.uid)

@@ -8,19 +8,22 @@ from collections.abc import Callable
 import msgspec
 import pytest
 
-from fivespot.controllers.scheduledmachine.cluster_api import ClusterApi, ClusterView, Known
-from fivespot.controllers.scheduledmachine.plan import Want
-from fivespot.controllers.scheduledmachine.refusals import Refusals, fingerprint
-from fivespot.controllers.scheduledmachine.snapshot import Slot, Snapshot, TemplateState
-from fivespot.controllers.scheduledmachine.step_errors import RefusedStep
+from fivespot.controllers.scheduledmachine.decide.plan import Want
+from fivespot.controllers.scheduledmachine.decide.step_errors import RefusedStep
+from fivespot.controllers.scheduledmachine.limits.refusals import (
+    fingerprint,
+    note_refusal,
+    outdate_refusal,
+    with_refusal,
+)
+from fivespot.controllers.scheduledmachine.observe.cluster_api import ClusterApi, ClusterView, Known
+from fivespot.controllers.scheduledmachine.observe.record import Record
+from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, Snapshot, TemplateState
 from fivespot.controllers.scheduledmachine.timings import Timings
-from fivespot.runtime import Key
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (
     DOWN,
     LOST,
-    NAME,
-    NAMESPACE,
     UP,
     at,
     child,
@@ -31,31 +34,46 @@ from unit.controllers.build import (
     world,
 )
 
-KEY = Key(NAMESPACE, NAME)
 QUOTA = RefusedStep("MachineCreationFailed", "exceeded quota", stalled=False)
+
+
+SAME = snapshot(UP)
+
+
+class Refusals:
+    """The refusals of one machine."""
+
+    def __init__(self) -> None:
+        self.record, self.rng = Record(), random.Random(7)
+
+    def note(self, refused, now=0.0):
+        return note_refusal(self.record, refused, Want.ACTIVE, fingerprint(SAME), now, Timings(), self.rng)
+
+    def current(self, s=SAME):
+        return with_refusal(self.record, s).refusal
 
 
 @pytest.fixture
 def refusals() -> Refusals:
-    return Refusals(Timings(), random.Random(7))
+    return Refusals()
 
 
 @pytest.mark.contract("B1.7")
 def test_the_wait_doubles_from_half_a_minute_to_five_with_jitter(refusals: Refusals) -> None:
     for expected in (30, 60, 120, 240, 300, 300):
-        seconds = refusals.note(KEY, QUOTA, Want.ACTIVE, "same", 100.0).due - 100.0
+        seconds = refusals.note(QUOTA, 100.0).due - 100.0
         assert expected * 0.8 <= seconds <= expected * 1.2
-        found = refusals.current(KEY, "same")
+        found = refusals.current()
         assert found is not None
         assert found.due == 100.0 + seconds
 
 
 @pytest.mark.contract("B1.7")
 def test_another_refusal_begins_anew(refusals: Refusals) -> None:
-    refusals.note(KEY, QUOTA, Want.ACTIVE, "same", 0.0)
-    refusals.note(KEY, QUOTA, Want.ACTIVE, "same", 0.0)
+    refusals.note(QUOTA)
+    refusals.note(QUOTA)
     forbidden = RefusedStep("MachineCreationFailed", "forbidden", stalled=True)
-    assert refusals.note(KEY, forbidden, Want.ACTIVE, "same", 0.0).due <= 36
+    assert refusals.note(forbidden).due <= 36
 
 
 @pytest.mark.contract("B1.7")
@@ -65,7 +83,7 @@ def test_the_wait_grows_whatever_the_words_of_one_refusal_are(refusals: Refusals
     found = []
     for n in range(6):
         refused = RefusedStep("MachineCreationFailed", words.format(n=n), stalled=False, cause=cause)
-        found.append(refusals.note(KEY, refused, Want.ACTIVE, "same", 0.0))
+        found.append(refusals.note(refused))
     assert found[-1].due >= 240
 
 
@@ -80,7 +98,7 @@ def test_the_wait_grows_whatever_the_words_of_one_refusal_are(refusals: Refusals
 def test_ids_of_requests_do_not_change_the_message(refusals: Refusals, first: str, second: str) -> None:
     for words in (first, second, first):
         refused = RefusedStep("MachineCreationFailed", words, stalled=True, cause="create")
-        assert refusals.note(KEY, refused, Want.ACTIVE, "same", 0.0).message == first
+        assert refusals.note(refused).message == first
 
 
 def test_words_that_differ_in_digits_alone_stay_those_of_the_first_refusal(refusals: Refusals) -> None:
@@ -88,40 +106,30 @@ def test_words_that_differ_in_digits_alone_stay_those_of_the_first_refusal(refus
     cause = "ForbiddenError create machines team-a/web-1"
     for n in range(3):
         refused = RefusedStep("MachineCreationFailed", f"exceeded quota, used: {100 + n}", stalled=False, cause=cause)
-        assert refusals.note(KEY, refused, Want.ACTIVE, "same", 0.0).message == "exceeded quota, used: 100"
+        assert refusals.note(refused).message == "exceeded quota, used: 100"
     other = RefusedStep("MachineCreationFailed", "no right", stalled=True, cause=cause)
-    assert refusals.note(KEY, other, Want.ACTIVE, "same", 0.0).message == "no right"
+    assert refusals.note(other).message == "no right"
 
 
 @pytest.mark.contract("B1.7")
 def test_a_relevant_change_makes_it_due_at_once(refusals: Refusals) -> None:
-    refusals.note(KEY, QUOTA, Want.ACTIVE, "before", 0.0)
-    assert refusals.current(KEY, "after") is None
-    assert refusals.current(Key(NAMESPACE, "other"), "before") is None
+    refusals.note(QUOTA)
+    assert refusals.current(snapshot(DOWN)) is None
 
 
 @pytest.mark.contract("B1.7")
 def test_a_change_and_its_reverse_make_it_due_at_once_if_nothing_was_tried_in_between(refusals: Refusals) -> None:
-    refusals.note(KEY, QUOTA, Want.ACTIVE, "before", 0.0)
-    refusals.outdate(KEY, Want.ACTIVE)
-    assert refusals.current(KEY, "before") is None
-    assert refusals.note(KEY, QUOTA, Want.ACTIVE, "before", 0.0).due > 36, "it is the second try all the same"
-    refusals.outdate(Key(NAMESPACE, "other"), Want.ACTIVE)
-    assert len(refusals) == 1
+    refusals.note(QUOTA)
+    outdate_refusal(refusals.record, Want.ACTIVE)
+    assert refusals.current() is None
+    assert refusals.note(QUOTA).due > 36, "it is the second try all the same"
 
 
 @pytest.mark.contract("B1.7")
 def test_a_schedule_that_flaps_causes_no_more_tries(refusals: Refusals) -> None:
-    refusals.note(KEY, QUOTA, Want.ACTIVE, "before", 0.0)
-    refusals.outdate(KEY, Want.INACTIVE)
-    assert refusals.current(KEY, "before") is not None
-
-
-def test_a_refusal_goes_with_its_object(refusals: Refusals) -> None:
-    refusals.note(KEY, QUOTA, Want.ACTIVE, "same", 0.0)
-    refusals.forget(KEY)
-    refusals.forget(KEY)
-    assert len(refusals) == 0
+    refusals.note(QUOTA)
+    outdate_refusal(refusals.record, Want.INACTIVE)
+    assert refusals.current() is not None
 
 
 RELEVANT: dict[str, Callable[[Snapshot], Snapshot]] = {
@@ -163,5 +171,5 @@ def test_a_schedule_that_loses_its_verdict_is_no_relevant_change() -> None:
 def test_a_long_message_without_a_number_is_compared_in_linear_time(refusals: Refusals) -> None:
     """An admission webhook chooses its words; quadratic work on 200,000 letters takes minutes."""
     long = replace(QUOTA, message="x" * 200_000, cause="webhook")
-    refusals.note(KEY, long, Want.ACTIVE, "same", 0.0)
-    assert refusals.note(KEY, replace(long, message="x" * 200_001), Want.ACTIVE, "same", 0.0).message.endswith("x")
+    refusals.note(long)
+    assert refusals.note(replace(long, message="x" * 200_001)).message.endswith("x")

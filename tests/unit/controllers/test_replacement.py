@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from fivespot.controllers.scheduledmachine.cluster_api import Known
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.plan import CreateChildren, DeleteMachine
-from fivespot.controllers.scheduledmachine.snapshot import Answers, Slot, TemplateState
-from fivespot.controllers.scheduledmachine.stored_status import ReplacementCount
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteMachine
+from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Slot, TemplateState
+from fivespot.controllers.scheduledmachine.observe.stored_status import ReplacementCount
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (
     BLIND,

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.sources import (
+from fivespot.controllers.scheduledmachine.observe.sources import (
     CHILDREN,
     CONTROLLER,
     add_indexes,

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fivespot.contract import Reference
-from fivespot.controllers.scheduledmachine.spec import SpecView, read_spec
+from fivespot.controllers.scheduledmachine.observe.spec import SpecView, read_spec
 from fivespot.runtime import GroupKind
 from support.machines import bootstrap, infrastructure, machine, taint
 

@@ -9,17 +9,17 @@ import pytest
 
 from fivespot.api import Phase, ScheduledMachineStatus
 from fivespot.contract import Display, Resolution, Resolved, Unreadable, Unresolved
-from fivespot.controllers.scheduledmachine.cluster_api import Known
-from fivespot.controllers.scheduledmachine.decide import decide
-from fivespot.controllers.scheduledmachine.run_end import after_failure, after_refusal
-from fivespot.controllers.scheduledmachine.snapshot import Slot
-from fivespot.controllers.scheduledmachine.status import (
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.run import after_failure, after_refusal
+from fivespot.controllers.scheduledmachine.decide.step_errors import RefusedStep
+from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
+from fivespot.controllers.scheduledmachine.observe.snapshot import Slot
+from fivespot.controllers.scheduledmachine.report.status import (
     build_status,
     provider_text_only,
     schedule_edited,
     status_events,
 )
-from fivespot.controllers.scheduledmachine.step_errors import RefusedStep
 from fivespot.runtime import find_condition, merge_diff
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (

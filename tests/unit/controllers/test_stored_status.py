@@ -10,8 +10,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fivespot.contract import HeldVerdict
-from fivespot.controllers.scheduledmachine.cluster_api import ChildRef
-from fivespot.controllers.scheduledmachine.stored_status import ReplacementCount, StoredStatus, read_stored_status
+from fivespot.controllers.scheduledmachine.observe.cluster_api import ChildRef
+from fivespot.controllers.scheduledmachine.observe.stored_status import (
+    ReplacementCount,
+    StoredStatus,
+    read_stored_status,
+)
 from unit.controllers.build import (
     HOURS,
     INFRASTRUCTURE,

@@ -6,6 +6,8 @@ import asyncio
 
 import pytest
 
+from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.runtime import merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail
@@ -109,3 +111,19 @@ async def test_a_new_leader_does_not_count_grace_from_the_shutdown_of_an_earlier
         async with one.manager():
             await asyncio.sleep(50)
             assert await one.is_up()
+
+
+@pytest.mark.contract("B4.6")
+async def test_a_status_that_another_writer_undoes_is_corrected_once_a_second_and_reported(fivespot_cluster):
+    async with one_machine(fivespot_cluster) as (one, _):
+        undone = 0
+        for _ in range(100):
+            if (await one.status())["phase"] == "Active":
+                patch = merge_patch({"status": {"phase": "Pending"}})
+                await one.cluster.client.patch(SCHEDULED_MACHINES, KEY, patch, subresource="status")
+                undone += 1
+            await asyncio.sleep(0.1)
+        assert 8 <= undone <= 11
+        await asyncio.sleep(2)
+        assert (await one.status())["phase"] == "Active"
+        assert len(await one.events("AnotherWriter")) == 1

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 import pytest
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.pause import Pause, pause_in_force
+from fivespot.controllers.scheduledmachine.observe.pause import Pause, pause_in_force
 from simulation.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES
 from unit.cli.cluster.terminal import Terminal
 

@@ -12,7 +12,7 @@ import pytest
 from fivespot.cli.why.command import EXIT
 from fivespot.cli.why.render import render
 from fivespot.contract import Display, Resolved
-from fivespot.controllers.scheduledmachine.snapshot import Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, Snapshot
 from fivespot.explanation.document import to_json
 from fivespot.explanation.explain import Settled, explain
 from fivespot.explanation.judge import Evaluated

@@ -1,0 +1,168 @@
+"""Carries out the plan of a run: announces a deletion, sends the steps, and notes what came of them."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from datetime import timedelta
+from typing import Final
+
+from fivespot.runtime import (
+    ApiError,
+    FivespotError,
+    ForbiddenError,
+    InvalidError,
+    ManagerContext,
+    NotFoundError,
+    TransportError,
+)
+from fivespot.runtime.errors import StaleReadError
+from fivespot.runtime.objects import replace
+
+from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, DropFinalizer, Plan, Want
+from ..decide.run import Run, after_failure, after_refusal, with_created
+from ..limits.creations import begin_attempt, confirm_attempt
+from ..limits.limits import MachineLimits
+from ..limits.refusals import fingerprint, note_refusal, outdate_refusal
+from ..observe.informers import MachineInformers
+from ..observe.live_lookup import LiveLookup
+from ..observe.snapshot import Snapshot
+from ..observe.snapshot_source import SnapshotSource
+from ..observe.spec import SCHEDULED_MACHINES
+from ..observe.stored_status import stored_status_of
+from ..observe.world import machine_resource, template_resources
+from ..report.reporter import Reporter
+from .steps import StepRunner, changed_world
+
+__all__ = ["Actor"]
+
+_SLOW: Final = 40.0
+"""Seconds after which status reports a request that has not been answered."""
+
+
+class Actor:
+    """Acts on plans; in a dry run, on none."""
+
+    def __init__(
+        self,
+        context: ManagerContext,
+        informers: MachineInformers,
+        snapshots: SnapshotSource,
+        lookup: LiveLookup,
+        limits: MachineLimits,
+        reporter: Reporter,
+    ) -> None:
+        self._context = context
+        self._informers = informers
+        self._snapshots = snapshots
+        self._lookup = lookup
+        self._limits = limits
+        self._reporter = reporter
+        self._steps = StepRunner(context.client, SCHEDULED_MACHINES)
+
+    async def act(self, run: Run) -> Run:
+        """Return the run after the steps of its plan."""
+        (s, plan), key, dry_run = run.decided, run.obj.key, self._context.settings.dry_run
+        if not run.over and not dry_run and _can_be_taken_back(s, plan):
+            run = await self._announce(run)
+        if run.over or dry_run:
+            self._limits.release(key)
+        if run.over:
+            return run
+        if dry_run or not plan.steps:
+            return replace(run, done=True, plan=self._conclude(run))
+        run = await self._send(run)
+        if run.results.failure is not None:
+            return replace(run, snapshot=self._snapshots.refreshed(run.decided[0]), error=run.results.failure)
+        return replace(run, done=not changed_world(plan, run.results), plan=self._conclude(run))
+
+    async def _send(self, run: Run) -> Run:
+        s, plan = run.decided
+        machines = machine_resource(self._informers, s.world.capi.version) if s.world.capi.version else None
+        templates = {}
+        if any(isinstance(step, CreateChildren | CreateReleasingMachine) for step in plan.steps):
+            templates = template_resources(self._informers, s.spec)
+            begin_attempt(run.record, s)
+        reports: list[asyncio.Task[Run]] = []
+        async with asyncio.TaskGroup() as group:
+            slow = asyncio.get_running_loop().call_later(
+                _SLOW, lambda: reports.append(group.create_task(self._report_slow(run)))
+            )
+            try:
+                results = await self._steps.act(s, run.obj, plan, machines, templates)
+            finally:
+                slow.cancel()
+        await self._limits.settle(run.obj.key, s, results, machines)
+        made = results.machine or (s.machine if results.children else None)
+        if made is not None and results.failure is None and results.refused is None:
+            confirm_attempt(run.record, made.head.uid)
+        return replace(reports[0].result() if reports else run, results=results)
+
+    async def _announce(self, run: Run) -> Run:
+        """Write the status of a deletion before it is sent.
+
+        The write fails unless the ScheduledMachine is as it was read: where the spec was edited, or another leader
+        has decided otherwise, nothing is deleted. It also records that the shutdown is our own.
+        """
+        try:
+            written = await self._reporter.announce(run)
+        except (ForbiddenError, InvalidError):
+            # The write may fail for long; the deletion has a precondition of its own.
+            return run
+        except NotFoundError:
+            return replace(run, gone=True)
+        except (ApiError, TransportError, StaleReadError) as error:
+            return run if await self._unchanged_though_failing(run) else replace(run, error=error)
+        if written is None:
+            return run
+        after = replace(run.decided[0], head=written.head, stored=stored_status_of(written))
+        return replace(run, obj=written, snapshot=after, announced=run.plan)
+
+    async def _unchanged_though_failing(self, run: Run) -> bool:
+        """Whether runs have failed for some time, and a read shows what the status write was to confirm."""
+        since, head = run.record.unfinished_since, run.obj.head
+        if since is None or self._context.clock.monotonic() - since < run.decided[0].timings.conflict_limit:
+            return False
+        with suppress(FivespotError):
+            found = await self._lookup.head(SCHEDULED_MACHINES, run.obj.key)
+            return found is not None and (found.uid, found.version) == (head.uid, head.version)
+        return False
+
+    async def _report_slow(self, run: Run) -> Run:
+        s, plan = run.decided
+        if DropFinalizer(forced=True) in plan.steps:
+            # A status write would make the removal of the finalizer conflict, at every try.
+            return run
+        slow = after_failure(s, plan, StaleReadError(f"a request has not been answered for {_SLOW:g} s"))
+        return replace(await self._announce(replace(run, plan=slow)), plan=plan, error=None)
+
+    def _conclude(self, run: Run) -> Plan:
+        """Return the plan with the results of its steps."""
+        (s, plan), results, record = run.decided, run.results, run.record
+        # One refusal is remembered: noting two causes in turn would restart the back-off each time.
+        refused = results.refused or results.unprepared
+        if refused is None:
+            if plan.steps:
+                record.refusal = None
+            elif not plan.quiet and s.refusal is None:
+                outdate_refusal(record, plan.want)
+            return with_created(s, plan, results)
+        # Objects created before the refusal are in the caches by now and must not count as a change.
+        after, optional = self._snapshots.refreshed(s), results.refused is None
+        now = self._context.clock.monotonic()
+        refusal = note_refusal(
+            record, refused, plan.want, fingerprint(after), now, s.timings, self._context.rng, optional=optional
+        )
+        self._reporter.metrics.refused(refused.reason)
+        plan = with_created(s, plan, results)
+        if not optional:
+            return after_refusal(after, plan, replace(refused, message=refusal.message), refusal.due - now)
+        due = s.now + timedelta(seconds=refusal.due - now)
+        message = f"{plan.message}; the Machine could not be prepared for it: {refusal.message}"
+        return replace(plan, message=message, wake=min(plan.wake or due, due))
+
+
+def _can_be_taken_back(s: Snapshot, plan: Plan) -> bool:
+    """Whether a plan begins a deletion that another decision could still prevent."""
+    begins = s.machine is not None and any(isinstance(step, DeleteMachine) for step in plan.steps)
+    return begins and not s.head.deleting and plan.want in (Want.ACTIVE, Want.INACTIVE, Want.DISABLED)

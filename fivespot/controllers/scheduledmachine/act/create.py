@@ -1,0 +1,153 @@
+"""Creates the children of a ScheduledMachine, in an order that leaves nothing behind when it stops half way (B1.1).
+
+Infrastructure providers release only objects that a Machine owns, so that object comes last. Its dry run comes first:
+Cluster API adopts whatever has the name that a Machine refers to, even if it is somebody else's.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Coroutine, Iterable, Mapping
+from contextlib import suppress
+from typing import Any, Final, TypeVar
+
+from fivespot.api import Reason, names
+from fivespot.runtime import AlreadyExistsError, ApiError, Client, ConflictError, Key, NotFoundError, Object, Resource
+
+from ..decide.children import build_embedded, build_machine, build_releasing_machine, source_of
+from ..decide.plan import CreateChildren, CreateReleasingMachine, StepResults
+from ..decide.step_errors import REFUSALS, RefusedStep, name_taken, refusal, taints_differ, taints_refused
+from ..observe.cluster_api import read_machine
+from ..observe.ownership import child_is_ours, machine_is_ours
+from ..observe.redact import conceal
+from ..observe.snapshot import Child, Slot, Snapshot
+
+__all__ = ["Creation", "Refused", "together"]
+
+T = TypeVar("T")
+
+_TAKEN: Final = "is taken"
+
+
+class Refused(Exception):
+    """The API server refused a request of a step."""
+
+    def __init__(self, step: RefusedStep) -> None:
+        super().__init__(step.message)
+        self.step = step
+
+
+class Creation:
+    """One attempt to create children; what it creates is entered in ``results`` at once.
+
+    Its methods raise :class:`Refused`, or the error of a request that failed.
+    """
+
+    def __init__(
+        self,
+        client: Client,
+        s: Snapshot,
+        obj: Object,
+        machines: Resource,
+        templates: Mapping[Slot, Resource],
+        results: StepResults,
+    ) -> None:
+        self._client = client
+        self._s = s
+        self._body = source_of(obj)
+        self._machines = machines
+        self._templates = templates
+        self._results = results
+
+    async def children(self, step: CreateChildren) -> None:
+        """Create the objects of a machine that are missing."""
+        if step.machine is None:
+            await self._up_to_machine(step)
+        if Slot.INFRASTRUCTURE not in step.slots:
+            return
+        try:
+            await self._child(Slot.INFRASTRUCTURE)
+        except Refused as refused:
+            if refused.step.cause.endswith(_TAKEN) and (made := self._results.machine) is not None:
+                # The name was taken since the dry run. A Machine that Cluster API has not touched adopts nothing.
+                with suppress(ConflictError):
+                    key = Key(made.head.namespace, made.head.name)
+                    await self._client.delete(self._machines, key, uid=made.head.uid, version=made.head.version)
+                    self._results.machine = None
+            raise
+
+    async def releasing_machine(self, step: CreateReleasingMachine) -> None:
+        """Create the Machine through which a provider can release a leftover."""
+        version, leftover = self._machines.version, step.leftover
+        body = build_releasing_machine(self._body, version, leftover.resource, with_bootstrap=step.with_bootstrap)
+        await self._create(self._machines, body)
+
+    async def _up_to_machine(self, step: CreateChildren) -> None:
+        s = self._s
+        wanted = build_machine(
+            self._body, self._machines.version, known_hash=s.spec.template_hash, kubernetes=s.kubernetes_version
+        )
+        if step.rehearse:
+            answer = await self._create(self._machines, wanted, dry_run=True)
+            if taints_differ(wanted, answer.decode()):
+                raise Refused(taints_refused())
+        await together(self._child(slot, dry_run=slot is Slot.INFRASTRUCTURE) for slot in step.slots)
+        created = await self._create(self._machines, wanted)
+        if step.rehearse and taints_differ(wanted, created.decode()):
+            self._results.taints_lost = created.head
+            raise Refused(taints_refused())
+        self._results.machine = read_machine(created)
+
+    async def _child(self, slot: Slot, *, dry_run: bool = False) -> None:
+        resource = self._templates[slot]
+        embedded = build_embedded(self._body, slot.field, known_hash=self._s.spec.template_hash)
+        created = await self._create(resource, embedded, dry_run=dry_run)
+        if not dry_run:
+            self._results.children[slot] = Child(slot, resource, created.head, ours=True)
+
+    async def _create(self, resource: Resource, body: Mapping[str, Any], *, dry_run: bool = False) -> Object:
+        try:
+            return await self._client.create(resource, body, dry_run=dry_run)
+        except AlreadyExistsError as error:
+            raise Refused(await self._taken(resource, error)) from None
+        except ApiError as error:
+            shown = error if resource is self._machines else conceal(error, body)
+            # Not chained to the first error, which would be logged with it.
+            if isinstance(error, REFUSALS):
+                raise Refused(refusal(error, Reason.MACHINE_CREATION_FAILED, shown.message)) from None
+            raise shown from None
+
+    async def _taken(self, resource: Resource, error: AlreadyExistsError) -> RefusedStep:
+        """Find the owner of the object with the name: if it is ours, a cache was behind and the key is requeued."""
+        s = self._s
+        key = Key(s.head.namespace, s.head.name)
+        try:
+            found = await self._client.get(resource, key, metadata_only=True)
+        except NotFoundError:
+            raise error from None
+        if resource.kind == "Machine" and resource.group == names.CLUSTER_API_GROUP:
+            ours = machine_is_ours(found.head, s.head.uid)
+        else:
+            machine = self._results.machine or s.machine
+            ours = child_is_ours(
+                found.head, resource.group_kind, owner_uid=s.head.uid, owner_name=s.head.name, machine=machine
+            )
+        if ours:
+            raise error
+        message = name_taken(f"{resource.kind} {key}")
+        return RefusedStep(
+            Reason.MACHINE_CREATION_FAILED, message, stalled=True, cause=f"{resource.qualified} {_TAKEN}"
+        )
+
+
+async def together(requests: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
+    """Wait for all, so that no request is left running, and raise the first failure, else the first refusal.
+
+    The first is that in request order. Alternating between them would look like a new problem each time and reset the
+    back-off.
+    """
+    results = await asyncio.gather(*requests, return_exceptions=True)
+    errors = [result for result in results if isinstance(result, BaseException)]
+    if errors:
+        raise min(errors, key=lambda error: isinstance(error, Refused))
+    return [result for result in results if not isinstance(result, BaseException)]

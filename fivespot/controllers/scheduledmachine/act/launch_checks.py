@@ -1,0 +1,203 @@
+"""Runs the strict dry runs behind condition Launchable (contract B10).
+
+They run under a few keys of their own in the controller's queue: a slow webhook then delays neither the machine that is
+checked nor more than these few workers.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping
+from typing import Any, Final, NamedTuple
+
+from fivespot.api import ConditionType, Reason
+from fivespot.runtime import (
+    DONE,
+    AlreadyExistsError,
+    ApiError,
+    Condition,
+    FivespotError,
+    Key,
+    ManagerContext,
+    Records,
+    Resource,
+    Result,
+)
+from fivespot.runtime.errors import BadRequestError
+
+from ..decide.children import build_embedded, build_machine, source_of
+from ..decide.launchable import check_due, launch_inputs
+from ..decide.run import Run
+from ..decide.step_errors import REFUSALS, is_over_quota, refusal, taints_differ, taints_refused
+from ..observe.informers import MachineInformers
+from ..observe.record import Record
+from ..observe.redact import conceal
+from ..observe.snapshot import Slot
+from ..observe.spec import SpecView
+from ..observe.stored_status import LaunchCheck
+from ..observe.world import machine_resource, template_resources
+from .create import together
+
+__all__ = ["LANES", "LaunchChecks"]
+
+LANES: Final = (Key("", "launch-check-1"), Key("", "launch-check-2"))
+"""The keys under which checks run, one at a time each."""
+
+_SECONDS: Final = 35.0
+"""The limit on a dry run: longer than a webhook may take."""
+_STRICT: Final = "strict decoding error: "
+_PASSED: Final = Condition(ConditionType.LAUNCHABLE, "True", Reason.DRY_RUN_PASSED)
+
+
+class _Request(NamedTuple):
+    uid: str
+    generation: int
+    spec: SpecView
+    inputs: str
+    capi_version: str
+    kubernetes_version: str
+    occupied: bool
+
+
+class LaunchChecks:
+    """The checks that wait, by namespace. Their results go into the records.
+
+    :param enqueue: enqueues a lane, or a machine whose check has ended.
+    """
+
+    def __init__(
+        self,
+        context: ManagerContext,
+        informers: MachineInformers,
+        records: Records[Record],
+        enqueue: Callable[[Key, float], None],
+    ) -> None:
+        self._client = context.client
+        self._clock = context.clock
+        self._dry_run = context.settings.dry_run
+        self._informers = informers
+        self._enqueue = enqueue
+        self._waiting: dict[str, dict[Key, _Request]] = {}
+        self._running: set[Key] = set()
+        self._records = records
+        self._leading_since = self._clock.now()
+
+    def begin_term(self) -> None:
+        """Go by status again: another leader may have checked since."""
+        self._waiting.clear()
+        self._leading_since = self._clock.now()
+
+    def schedule(self, run: Run) -> float | None:
+        """Queue the machine's check if it is due; otherwise return the seconds until it is, if ever."""
+        key, (s, plan) = run.obj.key, run.decided
+        if self._dry_run or key in self._running:
+            return None
+        due = check_due(s, plan, run.record.launch_checked or self._leading_since)
+        if due is None or due > s.now:
+            self.withdraw(key)
+            return None if due is None else (due - s.now).total_seconds() + 0.001
+        occupied = plan.machine is not None or bool(s.ours)
+        self._waiting.setdefault(key.namespace, {})[key] = _Request(
+            s.head.uid,
+            s.head.generation,
+            s.spec,
+            launch_inputs(s),
+            s.world.capi.version,
+            s.kubernetes_version,
+            occupied,
+        )
+        for lane in LANES:
+            self._enqueue(lane, 0.0)
+        return None
+
+    async def run(self, lane: Key) -> Result:
+        """Run one check, of the namespace whose turn it is."""
+        if not self._waiting:
+            return DONE
+        namespace = next(iter(self._waiting))
+        requests = self._waiting[namespace] = self._waiting.pop(namespace)
+        key, request = next(iter(requests.items()))
+        self.withdraw(key)
+        self._running.add(key)
+        try:
+            async with asyncio.timeout(_SECONDS):
+                condition = await self._check(key, request)
+        except (FivespotError, TimeoutError) as error:
+            condition = _failed(str(error) or f"a dry run was not answered within {_SECONDS:g} s")
+        finally:
+            self._running.discard(key)
+        obj = self._informers.scheduled_machines.get(key)
+        if condition is not None and obj is not None and obj.head.uid == request.uid:
+            record = self._records.of(obj)
+            record.launch_check, record.launch_checked = LaunchCheck(request.inputs, condition), self._clock.now()
+        self._enqueue(key, 0.0)
+        if self._waiting:
+            self._enqueue(lane, 0.0)
+        return DONE
+
+    def withdraw(self, key: Key) -> None:
+        """Take the check of a machine out of the queue."""
+        requests = self._waiting.get(key.namespace)
+        if requests is not None and requests.pop(key, None) is not None and not requests:
+            del self._waiting[key.namespace]
+
+    async def _check(self, key: Key, request: _Request) -> Condition | None:
+        """Return the result; None if the spec or the kinds have changed since the request."""
+        obj = self._informers.scheduled_machines.get(key)
+        machines = machine_resource(self._informers, request.capi_version)
+        templates = template_resources(self._informers, request.spec)
+        if obj is None or (obj.head.uid, obj.head.generation) != (request.uid, request.generation):
+            return None
+        if machines is None or len(templates) < len(Slot):
+            return None
+        body, known_hash = source_of(obj), request.spec.template_hash
+        machine = build_machine(body, machines.version, known_hash=known_hash, kubernetes=request.kubernetes_version)
+        runs = [(slot.field, templates[slot], build_embedded(body, slot.field, known_hash=known_hash)) for slot in Slot]
+        found = await together(self._try(*run, request) for run in (*runs, ("", machines, machine)))
+        # A refusal says more than an outage.
+        return min(filter(None, found), key=lambda condition: condition.status != "False", default=_PASSED)
+
+    async def _try(
+        self, field: str, resource: Resource, body: Mapping[str, Any], request: _Request
+    ) -> Condition | None:
+        """Send one dry run, and return what is wrong.
+
+        :param field: the template in the spec; "" for the Machine.
+        """
+        try:
+            answer = await self._client.create(resource, body, dry_run=True, strict=True)
+        except AlreadyExistsError:
+            # The name is looked up last, after validation and admission; a foreign object shows in the caches.
+            return None
+        except ApiError as error:
+            if request.occupied and is_over_quota(error):
+                return None
+            return _refused(field, resource, error, conceal(error, body).message if field else error.message)
+        if not field and taints_differ(body, answer.decode()):
+            return Condition(
+                ConditionType.LAUNCHABLE, "False", Reason.NODE_TAINTS_UNSUPPORTED, taints_refused().message
+            )
+        return None
+
+
+def _refused(field: str, resource: Resource, error: ApiError, message: str) -> Condition:
+    if not isinstance(error, REFUSALS):
+        return _failed(f"{error.request}: {message}")
+    refused = refusal(error, Reason.DRY_RUN_REFUSED, message)
+    if isinstance(error, BadRequestError) and _STRICT in error.message:
+        # The server names fields here and quotes no value.
+        unknown = error.message.partition(_STRICT)[2]
+        if not field and "spec.taints" in unknown:
+            refused = taints_refused()
+        else:
+            where = f"spec.{field}" if field else "spec.machineTemplate"
+            text = (
+                f"{where}: {resource.kind} ({resource.api_version}) has {unknown}; the machine is created without it: "
+                f"correct the name, see kubectl explain {resource.plural}.spec --api-version={resource.api_version}"
+            )
+            return Condition(ConditionType.LAUNCHABLE, "False", Reason.UNKNOWN_FIELDS, text)
+    return Condition(ConditionType.LAUNCHABLE, "False", refused.reason, refused.message)
+
+
+def _failed(message: str) -> Condition:
+    return Condition(ConditionType.LAUNCHABLE, "Unknown", Reason.DRY_RUN_FAILED, f"will be retried: {message}")

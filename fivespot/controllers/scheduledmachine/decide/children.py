@@ -1,0 +1,180 @@
+"""Builds the three children of a ScheduledMachine. Pure: a body goes in, bodies come out."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, TypedDict
+
+import msgspec
+
+from fivespot.api import duration_seconds, names
+from fivespot.runtime import Head, Object, Resource, owner_reference
+from fivespot.runtime.objects import group_of
+
+from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
+from ..observe.provider_kinds import REGISTER_TAINTS
+from ..observe.spec import SCHEDULED_MACHINES, template_hash
+
+__all__ = [
+    "build_embedded",
+    "build_machine",
+    "build_releasing_machine",
+    "drain_settings",
+    "source_of",
+]
+
+
+class _Embedded(TypedDict, total=False):
+    apiVersion: Any
+    kind: Any
+    metadata: Any
+    spec: msgspec.Raw
+
+
+class _Spec(TypedDict, total=False):
+    schedule: Any
+    clusterName: Any
+    bootstrapSpec: _Embedded
+    infrastructureSpec: _Embedded
+    machineTemplate: Any
+    nodeTaints: Any
+    nodeDrainTimeout: Any
+
+
+class _Source(TypedDict):
+    metadata: Any
+    spec: _Spec
+
+
+_source_decoder = msgspec.json.Decoder(_Source)
+
+
+def source_of(obj: Object) -> Mapping[str, Any]:
+    """Decode the fields of a ScheduledMachine that its children are built from.
+
+    The ``spec`` of each embedded object stays JSON and is sent as it was written: it may be a megabyte, and runs of
+    many machines hold theirs at once.
+    """
+    return obj.decode_as(_source_decoder)
+
+
+def build_embedded(body: Mapping[str, Any], field: str, *, known_hash: str = "") -> dict[str, Any]:
+    """Return the bootstrap or infrastructure object that ``spec.<field>`` of a ScheduledMachine describes.
+
+    It has no ownerReferences: Cluster API refuses to adopt an object that another controller owns.
+
+    :param body: as :func:`source_of` returns it, or decoded as a whole.
+    :param known_hash: :func:`template_hash` of the spec, if the caller has it; needed where embedded specs are JSON.
+    """
+    embedded = body["spec"][field]
+    built = {
+        "apiVersion": embedded["apiVersion"],
+        "kind": embedded["kind"],
+        "metadata": _metadata(body, embedded.get("metadata"), known_hash),
+        "spec": embedded["spec"],
+    }
+    register = REGISTER_TAINTS.get(embedded["kind"]) if field == "bootstrapSpec" else None
+    if register is not None and (taints := _taints(body)):
+        built["spec"] = msgspec.json.decode(msgspec.json.encode(embedded["spec"]))
+        register(built["spec"], taints)
+        built["metadata"]["annotations"][names.ANNOTATION_TAINTS] = ""
+    return built
+
+
+def build_machine(
+    body: Mapping[str, Any], version: str, *, known_hash: str = "", kubernetes: str = ""
+) -> dict[str, Any]:
+    """Return the Cluster API Machine at ``version``, which decides the form of its references.
+
+    :param kubernetes: its Kubernetes version, where the template has none. The other parameters are those of
+        :func:`build_embedded`.
+    """
+    spec = body["spec"]
+    template = spec.get("machineTemplate") or {}
+    machine = _machine(body, version, _metadata(body, template, known_hash), spec["infrastructureSpec"])
+    fields = {"version": template.get("version") or kubernetes, "failureDomain": template.get("failureDomain")}
+    if spec["bootstrapSpec"]["kind"] not in REGISTER_TAINTS:
+        fields["taints"] = [{**taint, "propagation": "Always"} for taint in _taints(body)]
+    annotations, timeouts = drain_settings(duration_seconds(spec.get("nodeDrainTimeout") or "5m"), version)
+    machine["metadata"]["annotations"].update(annotations)
+    machine["spec"] |= {name: value for name, value in fields.items() if value} | timeouts
+    return machine
+
+
+def build_releasing_machine(
+    body: Mapping[str, Any], version: str, leftover: Resource, *, with_bootstrap: bool
+) -> dict[str, Any]:
+    """Return a Machine for an infrastructure object that is being deleted. Nothing of the template can get it refused.
+
+    :param with_bootstrap: refer to the bootstrap kind too, by which a provider may choose its clean-up.
+    """
+    labels = (body["spec"].get("machineTemplate") or {}).get("labels") or {}
+    watched = {key: value for key, value in labels.items() if key == names.LABEL_WATCH_FILTER}
+    metadata = _metadata(body, {"labels": watched}, "none")
+    metadata["annotations"] = {names.ANNOTATION_UID: body["metadata"]["uid"], names.ANNOTATION_RELEASING: leftover.kind}
+    machine = _machine(body, version, metadata, {"apiVersion": leftover.api_version, "kind": leftover.kind})
+    bootstrap = machine["spec"]["bootstrap"] if with_bootstrap else {}
+    machine["spec"]["bootstrap"] = {**bootstrap, "dataSecretName": names.NO_BOOTSTRAP_DATA}
+    return machine
+
+
+def _machine(
+    body: Mapping[str, Any], version: str, metadata: dict[str, Any], infrastructure: Mapping[str, Any]
+) -> dict[str, Any]:
+    spec, own = body["spec"], body["metadata"]
+    owner = Head(own["namespace"], own["name"], own["uid"], version=0)
+    return {
+        "apiVersion": f"{names.CLUSTER_API_GROUP}/{version}",
+        "kind": "Machine",
+        "metadata": {**metadata, "ownerReferences": [owner_reference(SCHEDULED_MACHINES, owner)]},
+        "spec": {
+            "clusterName": spec["clusterName"],
+            "bootstrap": {"configRef": _reference(body, spec["bootstrapSpec"], version)},
+            "infrastructureRef": _reference(body, infrastructure, version),
+        },
+    }
+
+
+def _taints(body: Mapping[str, Any]) -> list[dict[str, str]]:
+    taints = body["spec"].get("nodeTaints") or ()
+    return [{name: taint[name] for name in ("key", "value", "effect") if taint.get(name)} for taint in taints]
+
+
+def drain_settings(seconds: int, version: str) -> tuple[dict[str, str], dict[str, Any]]:
+    """Return the annotations and spec fields of a Machine for a drain of at most ``seconds``.
+
+    Cluster API reads a timeout of 0 as "no limit", so "do not drain" is expressed by annotations and by no timeout at
+    all. Volumes are not waited for either, since pods that still run would hold theirs forever.
+    """
+    noted = {names.ANNOTATION_DRAIN_SECONDS: str(seconds)}
+    if seconds == 0:
+        return {**noted, EXCLUDE_DRAIN: "", EXCLUDE_VOLUMES: ""}, {}
+    if version == "v1beta1":
+        return noted, {"nodeDrainTimeout": f"{seconds}s", "nodeVolumeDetachTimeout": f"{seconds}s"}
+    return noted, {"deletion": {"nodeDrainTimeoutSeconds": seconds, "nodeVolumeDetachTimeoutSeconds": seconds}}
+
+
+def _reference(body: Mapping[str, Any], embedded: Mapping[str, Any], version: str) -> dict[str, str]:
+    name = body["metadata"]["name"]
+    if version == "v1beta1":
+        return {
+            "apiVersion": embedded["apiVersion"],
+            "kind": embedded["kind"],
+            "name": name,
+            "namespace": body["metadata"]["namespace"],
+        }
+    return {"apiGroup": group_of(embedded["apiVersion"]), "kind": embedded["kind"], "name": name}
+
+
+def _metadata(body: Mapping[str, Any], template: Mapping[str, Any] | None, known_hash: str) -> dict[str, Any]:
+    spec, own = body["spec"], body["metadata"]
+    template = template or {}
+    # Our marks are applied last, so that no template can change the owner of an object.
+    labels = dict(template.get("labels") or {})
+    labels[names.LABEL_MACHINE] = own["name"]
+    labels[names.LABEL_CLUSTER] = spec["clusterName"]
+    annotations = dict(template.get("annotations") or {})
+    annotations[names.ANNOTATION_UID] = own["uid"]
+    annotations[names.ANNOTATION_SCHEDULE_REF] = f"{spec['schedule']['kind']}/{spec['schedule']['name']}"
+    annotations[names.ANNOTATION_TEMPLATE_HASH] = known_hash or template_hash(spec)
+    return {"name": own["name"], "namespace": own["namespace"], "labels": labels, "annotations": annotations}

@@ -1,0 +1,306 @@
+"""Decisions while the machine is not wanted (contract B1.9-B1.17, B3)."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+
+from fivespot.api import Phase, Reason
+from fivespot.contract import EffectiveVerdict, Unreadable, Unresolved
+from fivespot.runtime.objects import replace, rfc3339
+from fivespot.runtime.telemetry import EventNote
+
+from ..observe.cluster_api import Known, MachineView
+from ..observe.instants import read_instant, whole_second
+from ..observe.snapshot import Question, Slot, Snapshot
+from .common_plans import ask, child_in, error, invalid, known_refusal, search_needed, unreadable, waiting, waking
+from .drain import drain_message, drain_patch
+from .plan import DeleteChildren, DeleteMachine, DropFinalizer, Plan, Want
+from .release import name_bootstrap_data, releasing, with_release
+from .stalls import while_removing
+
+__all__ = ["FINALIZER_TIMEOUT", "decide_down", "deletion_limit", "grace_period", "overdue", "reference_changed"]
+
+FINALIZER_TIMEOUT = "FinalizerCleanupTimeout"
+
+_ORPHAN = "orphan"
+"""The garbage collector's finalizer for deletion with ``--cascade=orphan``, which keeps the dependents."""
+
+_SETTLED = {
+    Want.KILLED: (Phase.TERMINATED, "the kill switch is on; clear it to let the schedule decide again"),
+    Want.CLUSTER_DELETING: (Phase.INACTIVE, "the Cluster is being deleted"),
+    Want.DISABLED: (Phase.DISABLED, "disabled by spec.enabled"),
+    Want.INACTIVE: (Phase.INACTIVE, "outside the schedule"),
+}
+
+
+def decide_down(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+    """Return the plan for a machine that should not exist, or whose ScheduledMachine is being deleted."""
+    plan = while_removing(s, _take_away(s, verdict, want))
+    if not s.head.deleting or any(isinstance(step, DropFinalizer) for step in plan.steps):
+        return plan
+    return overdue(s, plan)
+
+
+def _take_away(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+    if s.head.deleting and _ORPHAN in s.head.finalizers:
+        # Decided when the deletion is first seen: later the collector has removed the owner reference from the
+        # Machine, or is about to, and a cache cannot tell which.
+        return replace(_settled(s, verdict, want), message="deleted with --cascade=orphan; the machine stays")
+    capi = s.world.capi
+    if capi.installed is Known.NO:
+        # B3.4: without Cluster API there can be no children.
+        return _settled(s, verdict, want)
+    if capi.installed is Known.YES and not capi.version:
+        return error(s, verdict, want, Reason.MACHINE_DELETION_FAILED, capi.why, stalled=True)
+    if capi.installed is Known.UNKNOWN or s.world.machine_known is Known.UNKNOWN:
+        return waiting(s, verdict, want, capi.why or s.world.machine_why or "Machines are not listed yet")
+    if s.releasing_machine is not None:
+        return releasing(s, _removing_leftovers(s, verdict, want), s.releasing_machine)
+    machine = s.machine
+    if machine is None:
+        disowned = _disowned(s, verdict, want)
+        return disowned if disowned is not None else _leftovers(s, verdict, want)
+    if machine.deleting:
+        return _delete(s, verdict, want, machine, s.shutdown_begun or whole_second(s.now))
+    refused = known_refusal(s, verdict, want)
+    if refused is not None:
+        return refused
+    if _without_grace(s, want):
+        return _delete(s, verdict, want, machine, s.shutdown_begun or whole_second(s.now))
+    return _grace(s, verdict, want, machine)
+
+
+def _without_grace(s: Snapshot, want: Want) -> bool:
+    return s.head.deleting or want in (Want.KILLED, Want.CLUSTER_DELETING)
+
+
+def _must_not_begin(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> bool:
+    """A15: a shutdown that has begun goes on, but an unreadable schedule begins none."""
+    on_its_account = want is Want.INACTIVE and not s.head.deleting
+    return on_its_account and not verdict.may_begin and s.stored.shutdown_requested is None
+
+
+def _not_read_yet(s: Snapshot, want: Want) -> bool:
+    """A15, B5.3: whether the schedule may become readable in a moment, as after a start.
+
+    A verdict from before a restart may be outdated, and the Machine may be wanted again.
+    """
+    resolution = s.world.resolution
+    soon = isinstance(resolution, Unreadable) and s.unreadable_for < s.timings.unreadable_limit
+    return want is Want.INACTIVE and soon
+
+
+def _grace(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView) -> Plan:
+    """B1.9, B1.20, B1.21: grace counts from the first decision to shut down."""
+    if _must_not_begin(s, verdict, want):
+        return replace(unreadable(s, _base(s, verdict, want, machine)), phase=Phase.ACTIVE)
+    begun = s.shutdown_begun or whole_second(s.now)
+    events: tuple[EventNote, ...] = ()
+    never_resolved = want is Want.INACTIVE and not verdict.known
+    grace, what = grace_period(s)
+    due = begun + grace
+    if never_resolved:
+        # B1.22: grace that began for another cause does not shorten the time since the reference was changed.
+        due = max(due, (reference_changed(s) or begun) + timedelta(seconds=s.timings.reference_grace))
+    if due <= begun or due <= s.now:
+        if _not_read_yet(s, want):
+            return replace(unreadable(s, _base(s, verdict, want, machine)), shutdown_requested=begun)
+        if want is Want.INACTIVE and s.schedule_relisting:
+            # After a restore of etcd the caches list again one by one, and this verdict may be from the lost history.
+            plan = waiting(s, verdict, want, "the schedules are being listed again")
+            return replace(plan, wake=s.now + timedelta(seconds=1))
+        return (_rate_limited if s.deletion_wait > 0 else _delete)(s, verdict, want, machine, begun)
+    if never_resolved:
+        events = (_unresolved_event(s, machine, due),)
+    return replace(
+        _base(s, verdict, want, machine),
+        reason=Reason.GRACE_PERIOD_ACTIVE,
+        message=f"the machine is kept until {rfc3339(due)} ({what}), then drained",
+        shutdown_requested=begun,
+        next_cleanup=due,
+        events=events,
+        wake=due,
+    )
+
+
+def grace_period(s: Snapshot) -> tuple[timedelta, str]:
+    """Return the length of the grace period, and the setting that it comes from."""
+    if s.shortest_grace > s.spec.grace:
+        return s.shortest_grace, "the manager's --shortest-grace"
+    return s.spec.grace, "gracefulShutdownTimeout"
+
+
+def reference_changed(s: Snapshot) -> datetime | None:
+    """Return the time at which ``spec.schedule`` changed to a schedule that has never resolved, from status."""
+    held = s.stored.schedule
+    if held is None or held.reference is None:
+        return None
+    if held.reference != s.spec.schedule:
+        return whole_second(s.now)
+    changed = s.stored.reference_changed
+    return changed if changed is None or changed <= s.now + timedelta(seconds=1) else whole_second(s.now)
+
+
+def _disowned(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan | None:
+    """Report a Machine that we created and that has lost our owner reference; nothing of it is deleted."""
+    machine = s.disowned
+    if machine is None or s.head.deleting:
+        return None
+    message = (
+        f"Machine {s.head.namespace}/{s.head.name} is no longer controlled by this ScheduledMachine (its owner "
+        "reference was removed) and is left alone: delete it, or restore the owner reference"
+    )
+    return error(s, verdict, want, Reason.MACHINE_DELETION_FAILED, message, stalled=True)
+
+
+def _rate_limited(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView, begun: datetime) -> Plan:
+    """B8.3: the limit applies neither to the kill switch nor to deletions by people."""
+    turn = _expected_turn(s)
+    message = (
+        f"the deletion is expected to begin at {rfc3339(turn)}: the manager limits deletions per minute "
+        "(--max-deletions-per-minute)"
+    )
+    return replace(
+        _base(s, verdict, want, machine),
+        reason=Reason.DELETION_RATE_LIMITED,
+        message=message,
+        shutdown_requested=begun,
+        next_cleanup=turn,
+        wake=s.now + timedelta(seconds=s.deletion_wait),
+    )
+
+
+def _expected_turn(s: Snapshot) -> datetime:
+    """Return the time already shown in status, unless it is off by more than a few seconds."""
+    turn = whole_second(s.now + timedelta(seconds=s.deletion_wait))
+    shown = read_instant(s.stored.raw.get("nextCleanup"))
+    return shown if shown is not None and abs(shown - turn) <= timedelta(seconds=5) else turn
+
+
+def _unresolved_event(s: Snapshot, machine: MachineView, due: datetime) -> EventNote:
+    message = (
+        f"spec.schedule now names {s.spec.schedule}, which has never resolved, so nothing wants the machine: "
+        f"it is deleted at {rfc3339(due)} unless that schedule appears"
+    )
+    token = f"{machine.head.uid}/{s.spec.schedule}"
+    return EventNote(reason=Reason.SCHEDULE_REFERENCE_UNRESOLVED, message=message, warning=True, once=token)
+
+
+def _delete(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView, begun: datetime) -> Plan:
+    """B1.10: delete the Machine alone; deleting the others with it would prevent Cluster API's drain.
+
+    What could not be set before the deletion is set during it: Cluster API rereads it at each step of the drain.
+    """
+    patch = drain_patch(s, want, machine)
+    deletion = () if machine.deleting else (DeleteMachine(machine),)
+    return replace(
+        _base(s, verdict, want, machine),
+        message=drain_message(s, want, machine, patch),
+        steps=(*patch, *name_bootstrap_data(s, machine), *deletion),
+        shutdown_requested=begun,
+    )
+
+
+def _leftovers(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+    world = s.world
+    may_exist = not s.fresh and (bool(s.stored.bootstrap or s.stored.infrastructure) or search_needed(s))
+    if world.children_error and may_exist and not s.ours:
+        reason = Reason.MACHINE_DELETION_FAILED
+        return error(s, verdict, want, reason, world.children_why, stalled=True)
+    if world.children_known is Known.UNKNOWN and not world.children_error:
+        return waiting(s, verdict, want, world.children_why)
+    if search_needed(s):
+        return ask(s, verdict, want, Question.LEFTOVERS)
+    if not s.ours:
+        if s.head.deleting and s.creation_in_doubt and not world.children_error and not s.answers.templates_listed:
+            # B3.2: once the finalizer is gone, an object that a watch brings late is an orphan.
+            return ask(s, verdict, want, Question.UNSEEN_CHILDREN)
+        return _settled(s, verdict, want)
+    refused = known_refusal(s, verdict, want)
+    if refused is not None:
+        return refused
+    begun = tuple(child for child in s.ours if not child.deleting)
+    if begun and _must_not_begin(s, verdict, want):
+        return unreadable(s, _base(s, verdict, want, None))
+    if s.may_be_in_use(begun):
+        return ask(s, verdict, want, Question.MACHINE_GONE)
+    plan = _removing_leftovers(s, verdict, want)
+    return with_release(s, replace(plan, steps=(DeleteChildren(begun),) if begun else ()))
+
+
+def _removing_leftovers(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+    listed = ", ".join(str(child) for child in s.ours)
+    return replace(
+        _base(s, verdict, want, None),
+        reason=Reason.KILL_SWITCH_ACTIVATED if want is Want.KILLED else Reason.DELETING_LEFTOVERS,
+        message=f"the Machine is gone; waiting until {listed} is gone too",
+        shutdown_requested=s.shutdown_begun or whole_second(s.now),
+    )
+
+
+def _settled(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+    if not s.head.deleting and want is not Want.KILLED:
+        refused = invalid(s, verdict, want)
+        if refused is not None:
+            return refused
+    phase, message = _SETTLED.get(want, (Phase.SHUTTING_DOWN, "all objects of the machine are gone"))
+    if want is Want.INACTIVE and not verdict.known:
+        message = _without_verdict(s)
+    return Plan(
+        want,
+        verdict,
+        phase,
+        want.value,
+        message,
+        steps=(DropFinalizer(),) if s.head.deleting else (),
+        settled=True,
+        nothing_left=True,
+        replaced=s.stored.replaced,
+    )
+
+
+def _without_verdict(s: Snapshot) -> str:
+    resolution = s.world.resolution
+    if isinstance(resolution, Unresolved):
+        return f"not created, because the schedule has never given a verdict: {resolution.message}"
+    return f"down, because {s.spec.schedule} has never given a verdict"
+
+
+def _base(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView | None) -> Plan:
+    return Plan(
+        want,
+        verdict,
+        Phase.SHUTTING_DOWN,
+        Reason.KILL_SWITCH_ACTIVATED if want is Want.KILLED else Reason.NODE_DRAINING,
+        "",
+        machine=machine,
+        bootstrap=child_in(s, Slot.BOOTSTRAP),
+        infrastructure=child_in(s, Slot.INFRASTRUCTURE),
+        shutdown_requested=s.stored.shutdown_requested,
+        replaced=s.stored.replaced,
+    )
+
+
+def deletion_limit(s: Snapshot) -> datetime:
+    """B3.3: return the time from which the deletion of the ScheduledMachine is overdue."""
+    return (read_instant(s.head.deletion_timestamp) or s.now) + _allowance(s)
+
+
+def _allowance(s: Snapshot) -> timedelta:
+    return timedelta(seconds=s.timings.deletion_limit) + 2 * s.spec.drain_timeout
+
+
+def overdue(s: Snapshot, plan: Plan) -> Plan:
+    """B3.3: report an overdue deletion once, and force it only when the administrator asked for that."""
+    due = deletion_limit(s)
+    if s.now < due:
+        return waking(plan, due)
+    minutes = round(_allowance(s).total_seconds() / 60)
+    what = plan.message or plan.why_waiting
+    message = f"deletion has taken more than {minutes} min and still waits: {what}"
+    event = EventNote(reason=FINALIZER_TIMEOUT, message=message, warning=True, once=s.head.uid)
+    plan = replace(plan, events=(*plan.events, event), overdue=True)
+    if not s.force_finalizer or any(isinstance(step, DropFinalizer) for step in plan.steps):
+        return plan
+    # Removing the finalizer must not depend on any step or answer of the plan.
+    return replace(plan, ask=None, recheck=True, steps=(*plan.steps, DropFinalizer(forced=True)))

@@ -1,0 +1,72 @@
+"""Decides the drain settings of a Machine that is deleted, and says what they are (contract B2.5, B2.6). Pure."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fivespot.api import names
+
+from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, MachineView
+from ..observe.snapshot import Snapshot
+from .common_plans import unprepared
+from .plan import PatchMachine, Want
+
+__all__ = ["DRAIN_AGAIN", "drain_message", "drain_patch"]
+
+_NO_DRAIN_BY_KILL: Final = (
+    (EXCLUDE_DRAIN, ""),
+    (EXCLUDE_VOLUMES, ""),
+    (names.ANNOTATION_DRAIN_EXCLUDED_BY, "killSwitch"),
+)
+DRAIN_AGAIN: Final = ((EXCLUDE_DRAIN, None), (EXCLUDE_VOLUMES, None), (names.ANNOTATION_DRAIN_EXCLUDED_BY, None))
+"""Annotations that undo those of the kill switch, for a machine that outlives it."""
+
+
+def drain_patch(s: Snapshot, want: Want, machine: MachineView) -> tuple[PatchMachine, ...]:
+    """Return the patch that gives a Machine the drain that is wanted now, if it has another."""
+    if unprepared(s) is not None:
+        return ()
+    if want is Want.KILLED:
+        return () if machine.excludes_drain else (PatchMachine(machine, _NO_DRAIN_BY_KILL, optional=True),)
+    killed = names.ANNOTATION_DRAIN_EXCLUDED_BY in machine.head.annotations
+    if killed and machine.deleting:
+        # A drain that was excluded is not resumed half way.
+        return ()
+    wanted, given = s.spec.drain_seconds, _given(s, machine)
+    if wanted == given and not killed:
+        return ()
+    annotations = DRAIN_AGAIN if killed or given == 0 else ()
+    return (PatchMachine(machine, annotations, drain_seconds=wanted, optional=True),)
+
+
+def _given(s: Snapshot, machine: MachineView) -> int | None:
+    """Return the ``nodeDrainTimeout`` that the Machine was last given; what a person has set on it since stays."""
+    annotations = machine.head.annotations
+    noted = annotations.get(names.ANNOTATION_DRAIN_SECONDS, "")
+    if noted.isdecimal() and len(noted) < 10:
+        return int(noted)
+    made_from = annotations.get(names.ANNOTATION_TEMPLATE_HASH)
+    if made_from is None:
+        # 5-Spot sets nothing, so a setting of its Machine is a person's.
+        own_setting = machine.excludes_drain or (machine.drain_seconds is not None and s.spec.drains)
+        return s.spec.drain_seconds if own_setting else None
+    if made_from == s.spec.template_hash:
+        return s.spec.drain_seconds
+    return machine.drain_seconds or (0 if machine.excludes_drain else None)
+
+
+def drain_message(s: Snapshot, want: Want, machine: MachineView, patch: tuple[PatchMachine, ...]) -> str:
+    """Describe the drain that the Machine has once it is patched."""
+    seconds = patch[0].drain_seconds if patch else machine.drain_seconds
+    if want is Want.KILLED:
+        text = "the kill switch is on: the machine is deleted without drain"
+    elif seconds == 0 if patch else EXCLUDE_DRAIN in machine.head.annotations:
+        text = "the machine is deleted without drain" + ("" if s.spec.drains else " (nodeDrainTimeout is 0s)")
+    elif seconds:
+        text = f"the machine is drained and deleted; draining may take {seconds} s"
+    else:
+        text = "the machine is drained and deleted; draining has no time limit"
+    details = machine.deleting_message or machine.deleting_reason
+    text = f"{text}: {details}" if details else text
+    refused = unprepared(s)
+    return f"{text}; the Machine could not be prepared for it: {refused.message}" if refused is not None else text

@@ -1,0 +1,176 @@
+"""The result of ``decide``: steps to take, and the state to report afterwards."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from enum import StrEnum
+
+import msgspec
+
+from fivespot.api import Phase, Reason
+from fivespot.contract import EffectiveVerdict
+from fivespot.runtime import Head
+from fivespot.runtime.telemetry import EventNote
+
+from ..observe.cluster_api import MachineView
+from ..observe.snapshot import Child, Question, Slot
+from ..observe.stored_status import ReplacementCount
+from .step_errors import RefusedStep
+
+__all__ = [
+    "CreateChildren",
+    "CreateReleasingMachine",
+    "DeleteChildren",
+    "DeleteMachine",
+    "DropFinalizer",
+    "PatchMachine",
+    "Plan",
+    "Step",
+    "StepResults",
+    "Want",
+]
+
+
+class Want(StrEnum):
+    """The source of a decision, in order of precedence; ``down`` is the decision itself."""
+
+    KILLED = Reason.KILL_SWITCH_ACTIVATED.value
+    CLUSTER_DELETING = Reason.CLUSTER_DELETING.value
+    DISABLED = Reason.SCHEDULE_DISABLED.value
+    INACTIVE = Reason.SCHEDULE_INACTIVE.value
+    ACTIVE = Reason.SCHEDULE_ACTIVE.value
+
+    @property
+    def down(self) -> bool:
+        return self is not Want.ACTIVE
+
+
+class CreateChildren(msgspec.Struct, frozen=True):
+    """Create the missing children: the bootstrap object, the Machine, then the infrastructure object.
+
+    :param slots: the children to create; the others exist and are reused.
+    :param rehearse: send the Machine with ``dryRun=All`` before anything else (it has taints).
+    :param machine: the Machine, if an earlier attempt got that far.
+    """
+
+    slots: tuple[Slot, ...]
+    rehearse: bool
+    machine: MachineView | None = None
+
+
+class CreateReleasingMachine(msgspec.Struct, frozen=True):
+    """Create a Machine for an infrastructure object that is being deleted, so that its provider releases it.
+
+    :param with_bootstrap: the Machine refers to the bootstrap kind of the spec.
+    """
+
+    leftover: Child
+    with_bootstrap: bool
+
+
+class PatchMachine(msgspec.Struct, frozen=True):
+    """Set annotations, labels or spec fields on our Machine.
+
+    :param annotations: keys and values; a value of None removes the annotation.
+    :param no_bootstrap_data: name a Secret that does not exist as its bootstrap data, so that it can never start.
+    :param optional: the steps after it are carried out whether or not it succeeds.
+    """
+
+    machine: MachineView
+    annotations: tuple[tuple[str, str | None], ...] = ()
+    labels: tuple[tuple[str, str], ...] = ()
+    drain_seconds: int | None = None
+    no_bootstrap_data: bool = False
+    optional: bool = False
+
+
+class DeleteMachine(msgspec.Struct, frozen=True):
+    """Delete our Machine at the version that was decided on. Cluster API then drains and removes the rest."""
+
+    machine: MachineView
+
+
+class DeleteChildren(msgspec.Struct, frozen=True):
+    """Delete our leftovers once the Machine is gone, at the versions that were decided on."""
+
+    children: tuple[Child, ...]
+
+
+class DropFinalizer(msgspec.Struct, frozen=True):
+    """Remove our finalizer from the ScheduledMachine. Always the last step.
+
+    :param forced: also when the steps before it failed: the clean-up is overdue, and the administrator asked for it.
+    """
+
+    forced: bool = False
+
+
+Step = CreateChildren | CreateReleasingMachine | PatchMachine | DeleteMachine | DeleteChildren | DropFinalizer
+
+
+class StepResults(msgspec.Struct):
+    """The results of a plan's steps.
+
+    :param refused: the step that the server refused; the steps after it were not tried.
+    :param failure: the possibly transient error that interrupted the steps.
+    :param unprepared: the optional step that failed; the steps after it were carried out. A conflict of the last step
+        is a failure instead.
+    :param vanished: deletions that were answered as already complete.
+    :param let_go: the finalizer was removed, so there may be no object left to write a status to.
+    :param taints_lost: a Machine that was made without its taints and therefore deleted.
+    :param patched: our Machine as the answer to a patch, or a read, shows it.
+    """
+
+    machine: MachineView | None = None
+    children: dict[Slot, Child] = msgspec.field(default_factory=dict)
+    refused: RefusedStep | None = None
+    failure: Exception | None = None
+    unprepared: RefusedStep | None = None
+    patched: Head | None = None
+    vanished: bool = True
+    let_go: bool = False
+    taints_lost: Head | None = None
+
+
+class Plan(msgspec.Struct, frozen=True):
+    """The outcome of one decision.
+
+    :param quiet: status stays as it is, because nothing is known yet (a restart, a cache that has not synced).
+    :param stalled: only a person can help.
+    :param stopped: an administrator has stopped everything, so the plan has no steps.
+    :param settled: the machine is as wanted, and no step is in progress.
+    :param wake: the earliest instant at which the decision changes by itself.
+    :param recheck: evaluate again after about a minute, because the change may produce no watch event.
+    :param overdue: the deletion of the ScheduledMachine has outlasted its limit.
+    :param repeated: the failure was reported before, perhaps with another message.
+    :param undecided: nothing could be concluded about the machine; status keeps its last known state.
+    :param why_waiting: the reason why a quiet plan waits.
+    """
+
+    want: Want
+    verdict: EffectiveVerdict
+    phase: Phase
+    reason: str
+    message: str
+    steps: tuple[Step, ...] = ()
+    ask: Question | None = None
+    quiet: bool = False
+    settled: bool = False
+    stalled: bool = False
+    paused: bool = False
+    stopped: bool = False
+    machine: MachineView | None = None
+    bootstrap: Child | None = None
+    infrastructure: Child | None = None
+    nothing_left: bool = False
+    shutdown_requested: datetime | None = None
+    next_cleanup: datetime | None = None
+    replaced: ReplacementCount = msgspec.field(default_factory=ReplacementCount)
+    replacement: str = ""
+    events: tuple[EventNote, ...] = ()
+    wake: datetime | None = None
+    recheck: bool = False
+    overdue: bool = False
+    repeated: bool = False
+    undecided: bool = False
+    why_waiting: str = ""

@@ -1,0 +1,86 @@
+"""Decides when a bootstrap or infrastructure provider needs a person's help (contract B9.3). Pure.
+
+The caches hold only the metadata of its objects, so its complaint is read from the API server, once the wait is long.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+
+from fivespot.api import Phase, Reason
+from fivespot.runtime.objects import replace
+from fivespot.runtime.telemetry import EventNote
+
+from ..observe.cluster_api import MachineView
+from ..observe.instants import read_instant
+from ..observe.snapshot import Child, Complaint, Question, Slot, Snapshot
+from .common_plans import ask, waking
+from .plan import Plan
+
+__all__ = ["while_removing", "while_starting"]
+
+
+def while_starting(s: Snapshot, plan: Plan, machine: MachineView) -> Plan:
+    """Report a provider that has failed, or bootstrap data that do not come although the Cluster is initialized."""
+    child = s.awaited
+    if child is None or child.deleting or not _only_waits(s, plan) or not s.world.cluster.initialized:
+        return plan
+    due = _after(s, s.timings.stall_limit, machine.head.creation_timestamp)
+    if s.now < due:
+        return waking(plan, due)
+    complaint = s.answers.complaint
+    if complaint is None:
+        return ask(s, plan.verdict, plan.want, Question.COMPLAINT)
+    if not complaint.failed and child.slot is not Slot.BOOTSTRAP:
+        return plan
+    what = "has no bootstrap data" if child.slot is Slot.BOOTSTRAP else "is not provisioned"
+    remedy = (
+        f"correct spec.{child.slot.field}, which replaces the Machine, or what the provider names: "
+        f"{_kubectl('describe', child)}"
+    )
+    return _stalled(plan, Reason.PROVISIONING_STALLED, child, what, complaint, remedy)
+
+
+def while_removing(s: Snapshot, plan: Plan) -> Plan:
+    """Report an object that its provider does not release.
+
+    Tearing down a provisioned machine may take long, so a provider that says nothing is given more time for it.
+    """
+    child = s.awaited
+    if child is None or not child.deleting or not _only_waits(s, plan):
+        return plan
+    releaser = s.releasing_machine
+    since = (child.head.deletion_timestamp, releaser.head.creation_timestamp if releaser is not None else None)
+    due = _after(s, s.timings.stall_limit, *since)
+    if s.now < due:
+        return waking(plan, due)
+    complaint = s.answers.complaint
+    if complaint is None:
+        return ask(s, plan.verdict, plan.want, Question.COMPLAINT)
+    if not complaint.failed:
+        if complaint.removing:
+            return plan
+        due = _after(s, s.timings.teardown_limit, *since)
+        if s.machine is not None and s.machine.provider_id and s.now < due:
+            return waking(plan, due)
+    remedy = f"check that the provider runs, and give the object what it lacks: {_kubectl('edit', child)}"
+    return _stalled(plan, Reason.DELETION_STALLED, child, "is not released", complaint, remedy)
+
+
+def _only_waits(s: Snapshot, plan: Plan) -> bool:
+    return not (plan.steps or plan.quiet or plan.phase is Phase.ERROR or s.paused)
+
+
+def _after(s: Snapshot, seconds: float, *timestamps: str | None) -> datetime:
+    return max(filter(None, map(read_instant, timestamps)), default=s.now) + timedelta(seconds=seconds)
+
+
+def _kubectl(verb: str, child: Child) -> str:
+    return f"kubectl -n {child.head.namespace} {verb} {child.resource.qualified} {child.head.name}"
+
+
+def _stalled(plan: Plan, reason: Reason, child: Child, what: str, complaint: Complaint, remedy: str) -> Plan:
+    says = f"its provider says: {complaint.text}" if complaint.text else "its provider gives no reason"
+    message = f"{child.group_kind.kind} {child.head.name} {what}, and {says}; {remedy}"
+    event = EventNote(reason=reason, message=message, warning=True, once=f"{child.head.uid}/{reason}")
+    return replace(plan, reason=reason, message=message, stalled=True, repeated=True, events=(*plan.events, event))

@@ -1,0 +1,393 @@
+"""Decisions while the machine is wanted (contract B1.1-B1.8)."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+
+from fivespot.api import Phase, Reason, names
+from fivespot.contract import EffectiveVerdict
+from fivespot.runtime.objects import replace, rfc3339
+from fivespot.runtime.telemetry import EventNote
+
+from ..observe.cluster_api import Known, MachineView
+from ..observe.instants import whole_second
+from ..observe.snapshot import Child, CreationHold, Question, Slot, Snapshot
+from ..observe.stored_status import ReplacementCount
+from .common_plans import ask, child_in, error, invalid, known_refusal, search_needed, unprepared, unreadable, waiting
+from .drain import DRAIN_AGAIN
+from .launchable import cluster_missing, foreign_objects, spec_problems, version_problem
+from .plan import CreateChildren, DeleteChildren, DeleteMachine, PatchMachine, Plan, Want
+from .release import name_bootstrap_data, releasing, with_release
+from .stalls import while_removing, while_starting
+
+__all__ = ["decide_up"]
+
+# The same message for a Machine that was just created and one that was found, so that the run after a creation writes
+# nothing.
+_WAITING_FOR_NODE = "waiting for the machine's node to be ready"
+
+
+def decide_up(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+    """Return the plan for a machine that should exist."""
+    capi = s.world.capi
+    if capi.installed is Known.UNKNOWN:
+        return waiting(s, verdict, want, capi.why)
+    if capi.installed is Known.NO or not capi.version:
+        remedy = capi.why or "Cluster API is not installed: install version 1.9 or newer"
+        return error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, remedy, stalled=True)
+    if s.world.machine_known is Known.UNKNOWN:
+        return waiting(s, verdict, want, s.world.machine_why or "Machines are not listed yet")
+    machine = s.machine
+    if machine is not None and not machine.deleting:
+        return _present(s, verdict, machine)
+    if machine is not None:
+        plan = _deleting(s, verdict, want, machine)
+    elif s.releasing_machine is not None:
+        plan = releasing(s, _awaiting_leftovers(s, verdict), s.releasing_machine)
+    elif s.world.machine is not None:
+        plan = error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, foreign_objects(s), stalled=True)
+    else:
+        plan = _absent(s, verdict, want)
+    return while_removing(s, plan)
+
+
+def _present(s: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> Plan:
+    if machine.remediate:
+        message = "a MachineHealthCheck found the machine unhealthy; it is deleted and replaced"
+        return _replace(s, verdict, machine, Reason.REMEDIATING, message, "Remediated")
+    if _lost_taints(s, machine):
+        message = "the Machine was created without its taints; it is deleted and replaced"
+        return _replace(s, verdict, machine, Reason.NODE_TAINTS_UNSUPPORTED, message, "TaintsLost")
+    if machine.bootstrap_data == names.NO_BOOTSTRAP_DATA:
+        message = "the Machine was about to be deleted and cannot start any more; it is replaced"
+        return _replace(s, verdict, machine, Reason.MACHINE_DELETING, message)
+    plan = _active(s, verdict, Want.ACTIVE, machine)
+    if not verdict.may_begin:
+        return plan
+    made_from = machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH)
+    taken = any(child.slot is Slot.INFRASTRUCTURE and not child.ours for child in s.world.children)
+    if taken and made_from == s.spec.template_hash and not machine.provisioned and (foreign := foreign_objects(s)):
+        return error(s, verdict, Want.ACTIVE, Reason.MACHINE_CREATION_FAILED, foreign, stalled=True)
+    missing = _missing(s, machine)
+    if missing == [Slot.INFRASTRUCTURE] and made_from is not None and s.stored.infrastructure is None:
+        if made_from == s.spec.template_hash:
+            return _complete(s, plan, machine)
+    elif missing:
+        # Caches lag independently: the Machine may have been provisioned long before the object was deleted. The
+        # resourceVersion precondition of the deletion catches that case.
+        ref = machine.bootstrap if missing[0] is Slot.BOOTSTRAP else machine.infrastructure
+        what = f"{ref.group_kind.kind if ref else missing[0]} {s.head.name}"
+        message = f"{what} was deleted before the machine was provisioned; the Machine is deleted and replaced"
+        return _replace(s, verdict, machine, Reason.MACHINE_DELETING, message, "Lost")
+    else:
+        plan = while_starting(s, plan, machine)
+        if plan.reason != Reason.PROVISIONING_STALLED or made_from in (None, s.spec.template_hash):
+            return plan
+    # B2.4: the edit may be the correction, and a machine that never started has nothing to lose.
+    return _replace(
+        s, verdict, machine, Reason.MACHINE_DELETING, "the Machine did not start; it is created from the edited spec"
+    )
+
+
+def _complete(s: Snapshot, plan: Plan, machine: MachineView) -> Plan:
+    """B1.1: go on with a creation that ended after the Machine."""
+    refused = known_refusal(s, plan.verdict, plan.want)
+    if refused is not None:
+        return refused
+    if s.creation_hold is not None:
+        return _held(s.creation_hold, plan)
+    step = CreateChildren((Slot.INFRASTRUCTURE,), rehearse=False, machine=machine)
+    # Our own creation causes no run, and the next one wakes the Machine.
+    return replace(plan, steps=(step,), wake=s.now + timedelta(milliseconds=100))
+
+
+def _held(hold: CreationHold, plan: Plan) -> Plan:
+    """B8.4: report why nothing is created yet."""
+    return replace(
+        plan,
+        phase=Phase.PENDING,
+        reason=hold.reason,
+        message=hold.message,
+        steps=(),
+        wake=hold.until,
+        recheck=hold.until is None,
+    )
+
+
+def _deleting(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView) -> Plan:
+    # B1.3: the name is free only once the Machine is gone, whoever deleted it.
+    requested = s.stored.shutdown_requested
+    if requested is None and machine.head.uid == s.cancelled_uid:
+        # B5.5: this controller sent the deletion before the shutdown was cancelled.
+        requested = whole_second(s.now)
+    own_shutdown = requested is not None
+    replaced, counted = (s.stored.replaced, False) if own_shutdown else _count(s, machine.head.uid)
+    return Plan(
+        want,
+        verdict,
+        Phase.SHUTTING_DOWN,
+        Reason.MACHINE_DELETING,
+        _with_details("the Machine is being deleted; a new one is created once it is gone", machine.deleting_message),
+        steps=name_bootstrap_data(s, machine),
+        machine=machine,
+        bootstrap=child_in(s, Slot.BOOTSTRAP),
+        infrastructure=child_in(s, Slot.INFRASTRUCTURE),
+        shutdown_requested=requested,
+        replaced=replaced,
+        replacement="Deleted" if counted else "",
+    )
+
+
+def _lost_taints(s: Snapshot, machine: MachineView) -> bool:
+    """B2.7: whether the run that created the Machine should have deleted it, and did not get that far.
+
+    Once there is a Node, somebody may have removed the taints on purpose. A Machine without ``apiVersion`` could not be
+    decoded.
+    """
+    if not s.spec.taints_on_machine or machine.taints or machine.node or not machine.api_version:
+        return False
+    return machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) == s.spec.template_hash
+
+
+def _missing(s: Snapshot, machine: MachineView) -> list[Slot]:
+    """B1.6: return the objects that the Machine cannot start without and that do not exist. When a name is reused at
+    once, Cluster API may adopt the new objects for the previous Machine as long as it has not seen that one go, and
+    they are deleted with it.
+    """
+    if spec_problems(s) or machine.provisioned or machine.phase not in ("", "Pending", "Provisioning"):
+        return []
+    # While its kind is not served, nothing is known about an object.
+    if s.world.children_known is not Known.YES or s.world.templates.usable is not Known.YES:
+        return []
+    needed = {Slot.BOOTSTRAP: machine.bootstrap, Slot.INFRASTRUCTURE: machine.infrastructure}
+    if machine.phase == "Provisioning":
+        del needed[Slot.BOOTSTRAP]
+    kinds = {template.group_kind for template in s.spec.templates}
+    edited = machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) not in (None, s.spec.template_hash)
+    if edited and machine.infrastructure is not None and s.stored.infrastructure is None:
+        kinds.add(machine.infrastructure.group_kind)
+    absent = kinds - {child.group_kind for child in s.world.children}
+    return [slot for slot, ref in needed.items() if ref and ref.name == s.head.name and ref.group_kind in absent]
+
+
+def _replace(
+    s: Snapshot,
+    verdict: EffectiveVerdict,
+    machine: MachineView,
+    reason: Reason,
+    message: str,
+    replacement: str = "",
+) -> Plan:
+    """Delete the Machine.
+
+    :param replacement: the cause under which it is counted, which delays the next one (B7); "" for a shutdown.
+    """
+    want = Want.ACTIVE
+    refused = known_refusal(s, verdict, want)
+    if refused is not None:
+        return refused
+    replaced, counted = _count(s, machine.head.uid) if replacement else (s.stored.replaced, False)
+    return Plan(
+        want,
+        verdict,
+        Phase.SHUTTING_DOWN,
+        reason,
+        message,
+        steps=(*name_bootstrap_data(s, machine), DeleteMachine(machine)),
+        machine=machine,
+        bootstrap=child_in(s, Slot.BOOTSTRAP),
+        infrastructure=child_in(s, Slot.INFRASTRUCTURE),
+        shutdown_requested=None if replacement else s.shutdown_begun or whole_second(s.now),
+        replaced=replaced,
+        replacement=replacement if counted else "",
+    )
+
+
+def _active(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView) -> Plan:
+    replaced, wake = s.stored.replaced, None
+    if replaced.count and machine.ready:
+        # B7.1: only lasting readiness resets the replacement delay.
+        since = max(filter(None, (machine.ready_since, replaced.last)), default=s.now)
+        calm = min(since, s.now) + timedelta(seconds=s.timings.replacement_reset)
+        replaced, wake = (ReplacementCount(), None) if s.now >= calm else (replaced, calm)
+    steps: tuple[PatchMachine, ...] = ()
+    if machine.head.labels.get(names.LABEL_MACHINE) != s.head.name:
+        # B2.2: a lost label is restored.
+        refused = known_refusal(s, verdict, want)
+        if refused is not None:
+            return refused
+        steps = (PatchMachine(machine, labels=((names.LABEL_MACHINE, s.head.name),)),)
+    if names.ANNOTATION_DRAIN_EXCLUDED_BY in machine.head.annotations and unprepared(s) is None:
+        # The kill switch was cleared before the machine was deleted, so the drain is allowed again.
+        steps = (*steps, PatchMachine(machine, annotations=DRAIN_AGAIN, optional=True))
+    infrastructure = child_in(s, Slot.INFRASTRUCTURE)
+    if machine.misses_infrastructure and infrastructure is not None and not infrastructure.machine_uid:
+        # B1.1: Cluster API looks again after 30 s, or when the Machine changes.
+        wake_up = (names.ANNOTATION_INFRASTRUCTURE_UID, infrastructure.head.uid)
+        if wake_up not in machine.head.annotations.items() and s.refusal is None:
+            steps = (*steps, PatchMachine(machine, annotations=(wake_up,), optional=True))
+    if machine.ready:
+        reason, message = Reason.MACHINE_READY, "the machine is up and its node is ready"
+    else:
+        details = machine.ready_message or machine.ready_reason
+        reason, message = Reason.MACHINE_CREATED, _with_details(_WAITING_FOR_NODE, details)
+    return Plan(
+        want,
+        verdict,
+        Phase.ACTIVE,
+        reason,
+        message,
+        steps=steps,
+        settled=machine.ready,
+        machine=machine,
+        bootstrap=child_in(s, Slot.BOOTSTRAP),
+        infrastructure=infrastructure,
+        replaced=replaced,
+        wake=wake,
+    )
+
+
+def _absent(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+    refused = invalid(s, verdict, want)
+    if refused is not None:
+        return refused
+    lost = _lost(s)
+    if lost is None:
+        return ask(s, verdict, want, Question.MACHINE_GONE)
+    replaced, events = lost
+    plan = _create(s, verdict, want, replaced)
+    if events and not plan.quiet:
+        plan = replace(plan, replacement="Lost", events=events + plan.events)
+    return replace(plan, replaced=replaced)
+
+
+def _lost(s: Snapshot) -> tuple[ReplacementCount, tuple[EventNote, ...]] | None:
+    """B1.6: return the replacement count after the loss; None when the API server must be asked first."""
+    uid = s.stored.machine_uid
+    own_shutdown = s.stored.shutdown_requested is not None or uid == s.cancelled_uid
+    if not uid or own_shutdown or s.stored.replaced.uid == uid:
+        return s.stored.replaced, ()
+    if uid not in s.answers.gone:
+        return None
+    replaced, _ = _count(s, uid)
+    message = f"Machine {s.head.name} ({uid}) is gone and was not deleted by this controller; it is replaced"
+    return replaced, (EventNote(reason=Reason.MACHINE_LOST, message=message, warning=True, once=uid),)
+
+
+def _create(s: Snapshot, verdict: EffectiveVerdict, want: Want, replaced: ReplacementCount) -> Plan:
+    world = s.world
+    if world.children_error:
+        return error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, world.children_why, stalled=True)
+    if world.children_known is Known.UNKNOWN:
+        return waiting(s, verdict, want, world.children_why)
+    if search_needed(s):
+        return ask(s, verdict, want, Question.LEFTOVERS)
+    ready, unusable = _leftovers(s)
+    base = _pending(s, verdict, want)
+    # B1.21: a shutdown lasts until its leftovers are gone.
+    if unusable or ready:
+        base = replace(base, shutdown_requested=s.stored.shutdown_requested)
+    if unusable:
+        # B1.5
+        refused = known_refusal(s, verdict, want)
+        if refused is not None:
+            return refused
+        if not verdict.may_begin and s.stored.shutdown_requested is None:
+            return unreadable(s, base)
+        begun = tuple(child for child in unusable if not child.deleting)
+        if s.may_be_in_use(begun):
+            return ask(s, verdict, want, Question.MACHINE_GONE)
+        plan = _awaiting_leftovers(s, verdict, unusable)
+        return with_release(s, replace(plan, steps=(DeleteChildren(begun),) if begun else ()))
+    if world.cluster.exists is Known.UNKNOWN:
+        return waiting(s, verdict, want, world.cluster.why)
+    if world.cluster.exists is Known.NO:
+        message = f"{cluster_missing(s)}; the machine is created when it does"
+        return replace(base, reason=Reason.CLUSTER_NOT_FOUND, message=message)
+    if world.templates.usable is Known.UNKNOWN:
+        return waiting(s, verdict, want, world.templates.why)
+    if foreign := foreign_objects(s):
+        return error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, foreign, stalled=True)
+    if world.templates.usable is Known.NO:
+        return error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, world.templates.why, stalled=True)  # B2.4
+    if problem := version_problem(s):
+        return error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, problem, stalled=True)
+    if not verdict.may_begin:
+        return unreadable(s, base)
+    # Checked before the delay: B2.7 refuses and delays at once, and the remedy is what a person needs to read.
+    refused = known_refusal(s, verdict, want)
+    if refused is not None:
+        return refused
+    braked = _brake(s, replaced)
+    if braked is not None:
+        message = f"replacement {replaced.count} is created at {rfc3339(braked)}; each loss doubles the delay"
+        return replace(base, reason="ReplacementDelayed", message=message, wake=braked)
+    if s.creation_hold is not None:
+        return _held(s.creation_hold, base)
+    missing = tuple(slot for slot in Slot if slot not in {child.slot for child in ready})
+    return replace(
+        base,
+        phase=Phase.ACTIVE,
+        reason=Reason.MACHINE_CREATED,
+        message=_WAITING_FOR_NODE,
+        steps=(CreateChildren(missing, rehearse=s.spec.taints_on_machine),),
+        shutdown_requested=None,
+    )
+
+
+def _awaiting_leftovers(s: Snapshot, verdict: EffectiveVerdict, leftovers: tuple[Child, ...] = ()) -> Plan:
+    return replace(
+        _pending(s, verdict, Want.ACTIVE),
+        reason=Reason.WAITING_FOR_DELETION,
+        message=f"waiting for the deletion of an earlier machine's leftovers: {', '.join(map(str, leftovers))}",
+        shutdown_requested=s.stored.shutdown_requested,
+    )
+
+
+def _pending(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+    return Plan(
+        want,
+        verdict,
+        Phase.PENDING,
+        Reason.AWAITING_SCHEDULE,
+        "",
+        bootstrap=child_in(s, Slot.BOOTSTRAP),
+        infrastructure=child_in(s, Slot.INFRASTRUCTURE),
+        replaced=s.stored.replaced,
+    )
+
+
+def _leftovers(s: Snapshot) -> tuple[tuple[Child, ...], tuple[Child, ...]]:
+    """Return our objects without a Machine: those that a new Machine can use (B1.4), and the others."""
+    templates = {Slot.BOOTSTRAP: s.spec.bootstrap, Slot.INFRASTRUCTURE: s.spec.infrastructure}
+    ready: list[Child] = []
+    unusable: list[Child] = []
+    for child in s.ours:
+        template = templates[child.slot]
+        current = template is not None and child.group_kind == template.group_kind
+        current = current and child.template_hash == s.spec.template_hash
+        if child.slot is Slot.BOOTSTRAP and s.spec.tainted and not s.spec.taints_on_machine:
+            # B2.7: release 0.2.0 made it from the same template without the taints.
+            current = current and names.ANNOTATION_TAINTS in child.head.annotations
+        usable = current and not child.deleting and not child.head.owners
+        (ready if usable else unusable).append(child)
+    return tuple(ready), tuple(unusable)
+
+
+def _brake(s: Snapshot, replaced: ReplacementCount) -> datetime | None:
+    if not replaced.count or replaced.last is None:
+        return None
+    due = replaced.last + s.timings.replacement_delay(replaced.count)
+    return due if due > s.now else None
+
+
+def _count(s: Snapshot, uid: str) -> tuple[ReplacementCount, bool]:
+    """Count a replacement once per Machine."""
+    before = s.stored.replaced
+    if before.uid == uid:
+        return before, False
+    return ReplacementCount(before.count + 1, whole_second(s.now), uid), True
+
+
+def _with_details(text: str, details: str) -> str:
+    return f"{text}: {details}" if details else text

@@ -1,0 +1,55 @@
+"""Remembers attempts to create a machine until status names its Machine, and keeps them from becoming a hot loop.
+
+Losses are counted in status (contract B7), and any change of a child ends a back-off (B1.7). Neither slows a loop in
+which something deletes objects as fast as they are created, and no status ever names a Machine.
+"""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import Final
+
+from ..observe.record import Attempt, Record
+from ..observe.snapshot import CreationHold, Snapshot
+
+__all__ = ["begin_attempt", "confirm_attempt", "next_attempt"]
+
+_RAPID: Final = 1.0
+"""Seconds after an attempt within which the next one belongs to the same burst."""
+_BURST: Final = 10
+"""The most attempts in a burst. The back-off after errors exceeds a second well before that."""
+_LOST: Final = "the last Machine was deleted before status could record it; its replacement is delayed"
+_LOOP: Final = (
+    f"the Machine could not be created {_BURST} times in a row, and something keeps changing or deleting the objects "
+    "that it needs; the next attempt is delayed"
+)
+
+
+def begin_attempt(record: Record, s: Snapshot) -> None:
+    """Note an attempt before its first request is sent."""
+    last = record.attempt
+    before = last.in_burst if last is not None and s.monotonic - last.at < _RAPID else 0
+    # With a Machine, each of Cluster API's first writes brings a retry; that is no loop.
+    record.attempt = Attempt(s.monotonic, before + (s.machine is None))
+
+
+def confirm_attempt(record: Record, machine_uid: str) -> None:
+    """Note the Machine that the attempt created."""
+    if record.attempt is not None:
+        record.attempt = record.attempt._replace(machine_uid=machine_uid)
+
+
+def next_attempt(record: Record, s: Snapshot) -> CreationHold | None:
+    """Return the hold on the next attempt, if any. Call it for every snapshot, so that no status is missed."""
+    last = record.attempt
+    if last is None or (last.machine_uid and s.stored.machine_uid == last.machine_uid):
+        record.attempt = None
+        return None
+    if last.machine_uid:
+        delay, message = s.timings.replacement_delay(1), _LOST
+    elif last.in_burst >= _BURST:
+        delay, message = timedelta(seconds=s.timings.refusal_base), _LOOP
+    else:
+        return None
+    left = delay - timedelta(seconds=s.monotonic - last.at)
+    return CreationHold("ReplacementDelayed", message, s.now + left) if left > timedelta(0) else None

@@ -1,0 +1,120 @@
+"""Applies the administrator's limits on creations and deletions to plans (contract B8.3, B8.4).
+
+A plan that would create or delete a Machine takes a turn, which is counted or given back when its steps have ended.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from fivespot.runtime import Clock, Key, Resource, TransportError
+from fivespot.runtime.errors import ServerError, ServerTimeoutError
+from fivespot.runtime.objects import replace
+
+from ..decide.decision import decide
+from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, Plan, StepResults, Want
+from ..observe.informers import MachineInformers
+from ..observe.instants import read_instant
+from ..observe.live_lookup import LiveLookup
+from ..observe.record import Record
+from ..observe.snapshot import Snapshot
+from ..observe.sources import settled_since
+from ..settings import MachineSettings
+from .creation_gate import CreationGate
+from .creations import next_attempt
+from .deletion_limiter import DeletionLimiter
+from .holds import Holds
+from .refusals import with_refusal
+
+__all__ = ["MachineLimits"]
+
+_MINUTE: Final = 60.0
+
+
+class MachineLimits:
+    """The limits on deletions and activations, and the holds on creations.
+
+    :param enqueue: enqueues a machine when its turn has come.
+    """
+
+    def __init__(
+        self,
+        settings: MachineSettings,
+        informers: MachineInformers,
+        lookup: LiveLookup,
+        holds: Holds,
+        clock: Clock,
+        enqueue: Callable[[Key, float], None],
+    ) -> None:
+        self._settings = settings
+        self._informers = informers
+        self._lookup = lookup
+        self._holds = holds
+        self._clock = clock
+        self._limiter = DeletionLimiter(settings.max_deletions_per_minute, enqueue)
+        self._activations = CreationGate(settings.activations, informers, clock, enqueue)
+
+    def begin_term(self) -> None:
+        """Start over with the deletions and creations that the caches show."""
+        if self._settings.max_deletions_per_minute is not None:
+            self._limiter.begin_term(self._begun_lately(self._clock.monotonic()))
+        self._activations.begin_term()
+
+    def constrain(self, record: Record, s: Snapshot) -> Snapshot:
+        """Return the snapshot with the administrator's stop and the last refusal."""
+        return with_refusal(record, replace(s, stopped=self._holds.stopped) if self._holds.stopped else s)
+
+    def judge(self, record: Record, s: Snapshot) -> Plan:
+        """Return the plan; the administrator's limits are consulted only for one that would create a machine, or begin
+        a deletion by schedule.
+        """
+        key = Key(s.head.namespace, s.head.name)
+        plan, delayed = decide(s), next_attempt(record, s)
+        creates = any(isinstance(step, CreateChildren | CreateReleasingMachine) for step in plan.steps)
+        hold = (self._holds.creation or delayed) if creates else None
+        if not any(isinstance(step, CreateChildren) and step.machine is None for step in plan.steps):
+            self._activations.release(key)
+        elif hold is None:
+            hold = self._activations.hold(key, s.now, s.monotonic)
+        if hold is not None:
+            return decide(replace(s, creation_hold=hold))
+        limited = plan.want in (Want.INACTIVE, Want.DISABLED) and not s.head.deleting and s.machine is not None
+        if not limited or not any(isinstance(step, DeleteMachine) for step in plan.steps):
+            self._limiter.release(key, s.monotonic)
+            return plan
+        wait = self._limiter.wait(key, s.monotonic)
+        return decide(replace(s, deletion_wait=wait)) if wait > 0 else plan
+
+    def release(self, key: Key) -> None:
+        """Give back the turns of a plan whose steps were not carried out."""
+        self._limiter.release(key, self._clock.monotonic())
+        self._activations.release(key)
+
+    async def settle(self, key: Key, s: Snapshot, results: StepResults, machines: Resource | None) -> None:
+        """Count the turn that the steps used, or give it back; after an error that leaves it open, a read decides."""
+        done: bool | None = results.failure is None and results.refused is None
+        limited = self._limiter.has_turn(key) or self._settings.activations.any
+        if limited and machines is not None and isinstance(results.failure, TransportError | ServerError):
+            done = await self._lookup.took_effect(s, machines)
+        now = self._clock.monotonic()
+        # A deletion in doubt counts, which costs a minute; a creation does not, which would cost an hour.
+        if done is not False or isinstance(results.failure, TransportError | ServerTimeoutError):
+            self._limiter.used(key, now)
+        else:
+            self._limiter.release(key, now)
+        if done or results.machine is not None:
+            self._activations.used(key)
+        else:
+            self._activations.release(key)
+
+    def _begun_lately(self, now: float) -> Iterator[float]:
+        """Yield the times of deletions in the last minute, from Machines and statuses, on the loop's clock."""
+        wall = self._clock.now()
+        machines = self._informers.machines
+        traces = [obj.head.deletion_timestamp for obj in machines.list()] if machines is not None else []
+        traces += [settled_since(obj) for obj in self._informers.scheduled_machines.list()]
+        for text in traces:
+            at = read_instant(text)
+            if at is not None and 0 <= (wall - at).total_seconds() < _MINUTE:
+                yield now - (wall - at).total_seconds()

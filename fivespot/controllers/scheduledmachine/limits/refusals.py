@@ -1,0 +1,86 @@
+"""Remembers what the API server refused, so that it is not retried before something relevant changes."""
+
+from __future__ import annotations
+
+import re
+
+from fivespot.runtime import Random
+from fivespot.runtime.objects import replace
+
+from ..decide.decision import wanted
+from ..decide.plan import Want
+from ..decide.step_errors import RefusedStep
+from ..observe.record import Record
+from ..observe.snapshot import Refusal, Snapshot
+from ..timings import Timings
+
+__all__ = ["fingerprint", "note_refusal", "outdate_refusal", "with_refusal"]
+
+_OUTDATED = ""
+"""The fingerprint that equals no other."""
+_VARYING = re.compile(r"(?<![A-Za-z-])[A-Za-z-]*[0-9](?:[0-9A-Za-z-]|[.:](?=[0-9]))*")
+"""Counters, times and ids of requests: words with a digit in them."""
+
+
+def with_refusal(record: Record, s: Snapshot) -> Snapshot:
+    """Return the snapshot with the last refusal, if nothing relevant has changed since."""
+    refusal = record.refusal[0] if record.refusal is not None else None
+    return replace(s, refusal=refusal) if refusal is not None and refusal.fingerprint == fingerprint(s) else s
+
+
+def note_refusal(
+    record: Record,
+    refused: RefusedStep,
+    want: Want,
+    print_: str,
+    monotonic: float,
+    timings: Timings,
+    rng: Random,
+    *,
+    optional: bool = False,
+) -> Refusal:
+    """Remember a refusal and when the next try is due.
+
+    The wait grows with each refusal of one cause, whatever the message is: it may contain a counter or a request id. A
+    message that differs in such words alone is replaced by the first one.
+    """
+    attempt, message, cause = 1, refused.message, refused.cause or refused.message
+    if record.refusal is not None and (before := record.refusal[0]).cause == cause:
+        attempt = before.attempt + 1
+        if _VARYING.sub("#", before.message) == _VARYING.sub("#", message):
+            message = before.message
+    seconds = timings.refusal_delay(attempt) * (1 + rng.uniform(-timings.refusal_jitter, timings.refusal_jitter))
+    refusal = Refusal(print_, attempt, monotonic + seconds, refused.reason, message, refused.stalled, optional, cause)
+    record.refusal = (refusal, want)
+    return refusal
+
+
+def outdate_refusal(record: Record, want: Want) -> None:
+    """Note that the world changed and nothing was tried, so that changing back counts as a change as well.
+
+    A foreign object that the refusal itself revealed, for example, appears in the caches only later, and is deleted
+    then. Changes under another purpose do not count, so that flapping schedules cause no further tries.
+    """
+    if record.refusal is not None and record.refusal[1] == want:
+        record.refusal = (replace(record.refusal[0], fingerprint=_OUTDATED), want)
+
+
+def fingerprint(s: Snapshot) -> str:
+    """Return everything watched that could make the next try of a refused step end differently."""
+    world = s.world
+    children = sorted((str(c.group_kind), c.head.uid, c.deleting, c.ours) for c in world.children)
+    machine = (world.machine.head.uid, world.machine.deleting) if world.machine else None
+    # The schedule matters only where it decides, so that it cannot end a back-off by flapping.
+    _, want = wanted(s)
+    parts = (
+        s.head.uid,
+        s.head.generation,
+        s.head.deleting,
+        world.capi,
+        world.cluster,
+        world.templates,
+        machine,
+        children,
+        None if s.head.deleting else want,
+    )
+    return repr(parts)

@@ -1,0 +1,1 @@
+"""Observe: reads one snapshot from the caches, and asks the API server what they cannot tell."""

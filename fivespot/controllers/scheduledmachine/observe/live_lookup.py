@@ -1,0 +1,156 @@
+"""Asks the API server what the caches cannot tell: whether a Machine is gone, and which leftovers exist."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import Final
+
+import msgspec
+
+from fivespot.api import names
+from fivespot.runtime import (
+    ApiError,
+    Client,
+    FivespotError,
+    Head,
+    Key,
+    KindUnknown,
+    NotFoundError,
+    Resource,
+    Selector,
+    TransportError,
+)
+from fivespot.runtime.errors import DeadlineError, ProtocolError
+from fivespot.runtime.objects import replace
+
+from .complaints import read_complaint
+from .ownership import child_is_ours, machine_is_ours
+from .protocols import Inputs
+from .snapshot import Answers, Child, Complaint, Question, Slot, Snapshot
+from .world import named_kinds, template_resources
+
+__all__ = ["LiveLookup", "Unanswered"]
+
+_BRIEF: Final = 10.0
+"""Seconds that a read may take in a run which has lost time to a failure already."""
+
+
+class Unanswered(msgspec.Struct, frozen=True):
+    """A question that could not be answered.
+
+    :param why: the reason, for people.
+    :param error: the request's error; None if a cache or CRD is only lagging.
+    """
+
+    why: str
+    error: Exception | None = None
+
+
+class LiveLookup:
+    """Answers the questions of ``decide`` with live requests."""
+
+    def __init__(self, client: Client, inputs: Inputs) -> None:
+        self._client = client
+        self._inputs = inputs
+
+    async def answer(self, question: Question, s: Snapshot, machines: Resource | None) -> Answers | Unanswered:
+        """Add this answer to those of the snapshot.
+
+        :param machines: the resource of Machines; None where they are not served.
+        """
+        if question is Question.COMPLAINT:
+            return replace(s.answers, complaint=await self._complaint(s.awaited))
+        try:
+            if question is Question.MACHINE_GONE:
+                return await self._machine_gone(s, machines)
+            if question is Question.UNSEEN_CHILDREN:
+                return await self._unseen_children(s)
+            return await self._leftovers(s)
+        except (ApiError, TransportError, ProtocolError) as error:
+            return Unanswered(str(error), error)
+
+    async def head(self, resource: Resource, key: Key) -> Head | None:
+        """Read the metadata of an object, within a few seconds; None if it does not exist."""
+        try:
+            async with asyncio.timeout(_BRIEF):
+                return (await self._client.get(resource, key, metadata_only=True)).head
+        except NotFoundError:
+            return None
+        except TimeoutError:
+            raise DeadlineError(f"get {resource.qualified} {key}: no answer within {_BRIEF:g} s") from None
+
+    async def took_effect(self, s: Snapshot, machines: Resource) -> bool | None:
+        """Whether the Machine was created, or deleted, since the snapshot; None if that cannot be read."""
+        try:
+            found = await self.head(machines, Key(s.head.namespace, s.head.name))
+        except (ApiError, TransportError, ProtocolError):
+            return None
+        if s.machine is None:
+            return found is not None and machine_is_ours(found, s.head.uid)
+        return found is None or found.deleting or found.uid != s.machine.head.uid
+
+    async def _complaint(self, child: Child | None) -> Complaint:
+        """Read a provider's report. Without it less is explained, but nothing is held up."""
+        if child is not None:
+            with suppress(FivespotError, TimeoutError):
+                async with asyncio.timeout(_BRIEF):
+                    return read_complaint(
+                        await self._client.get(child.resource, Key(child.head.namespace, child.head.name))
+                    )
+        return Complaint()
+
+    async def _machine_gone(self, s: Snapshot, machines: Resource | None) -> Answers | Unanswered:
+        key = Key(s.head.namespace, s.head.name)
+        uids = s.unseen_machines([s.stored.machine_uid, *(child.machine_uid for child in s.ours)])
+        if machines is None:
+            return Unanswered("Machines are not served")
+        try:
+            found = await self._client.get(machines, key, metadata_only=True)
+        except NotFoundError:
+            pass
+        else:
+            if found.head.uid in uids or machine_is_ours(found.head, s.head.uid):
+                return Unanswered("the cache of Machines is behind")
+        return replace(s.answers, gone=s.answers.gone | uids, no_machine=True)
+
+    async def _unseen_children(self, s: Snapshot) -> Answers:
+        found = list(s.answers.found)
+        for slot, resource in template_resources(self._inputs, s.spec).items():
+            found += await self._list_ours(s, slot, resource)
+        return replace(s.answers, templates_listed=True, found=tuple(found))
+
+    async def _leftovers(self, s: Snapshot) -> Answers | Unanswered:
+        """B2.3: list by label every kind that a child can have; asked only where status names no children."""
+        known = {named.group_kind for named in named_kinds(s.spec, s.stored, None)}
+        found: list[Child] = []
+        for slot, groups in (
+            (Slot.BOOTSTRAP, names.BOOTSTRAP_GROUPS),
+            (Slot.INFRASTRUCTURE, names.INFRASTRUCTURE_GROUPS),
+        ):
+            for group in groups:
+                states = self._inputs.in_group(group)
+                if isinstance(states, KindUnknown):
+                    # A kind that cannot be searched may have leftovers.
+                    return Unanswered(f"{group} cannot be searched for leftovers: {states.why}")
+                for state in states:
+                    if state.namespaced and state.served and state.resource().group_kind not in known:
+                        found += await self._list_ours(s, slot, state.resource())
+        seen = {(child.group_kind, child.head.uid) for child in s.world.children}
+        extra = tuple(child for child in found if (child.group_kind, child.head.uid) not in seen)
+        return replace(s.answers, searched=True, found=extra, nothing_left=not extra)
+
+    async def _list_ours(self, s: Snapshot, slot: Slot, resource: Resource) -> list[Child]:
+        selector = Selector.labels({names.LABEL_MACHINE: s.head.name})
+        objects = await self._client.list(resource, s.head.namespace, selector=selector, metadata_only=True)
+        return [
+            Child(slot, resource, found.head, ours=True)
+            for found in objects
+            if child_is_ours(
+                found.head,
+                resource.group_kind,
+                owner_uid=s.head.uid,
+                owner_name=s.head.name,
+                machine=s.world.machine,
+            )
+        ]

@@ -1,0 +1,78 @@
+"""Everything that the controller remembers of one ScheduledMachine between runs.
+
+The runtime drops a record with its object, and all of them at the beginning of a term of leadership. Whatever has to
+survive that is in status (:mod:`.stored_status`). Times are on the monotonic clock unless they are a ``datetime``.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Literal, NamedTuple
+
+from fivespot.runtime.status_writer import StatusRecord
+
+from .snapshot import Refusal
+from .spec import SpecView
+from .stored_status import LaunchCheck
+
+__all__ = ["Attempt", "Record", "Transition"]
+
+
+class Attempt(NamedTuple):
+    """An attempt to create a machine.
+
+    :param machine_uid: the Machine that it created; "" while that is not known.
+    """
+
+    at: float
+    in_burst: int
+    machine_uid: str = ""
+
+
+class Transition(NamedTuple):
+    """A Machine that is starting or being removed."""
+
+    direction: Literal["up", "down"]
+    machine_uid: str
+    since: datetime
+
+
+@dataclass(slots=True)
+class Record:
+    """One ScheduledMachine, by the step that keeps each field.
+
+    :ivar spec: the parsed spec, and the ``checksum`` of what it was parsed from.
+    :ivar due_since: since when a change that the schedule has announced is awaited.
+    :ivar nothing_left: every kind was searched for leftovers, or the object is new.
+    :ivar refusal: the last step that the API server refused, and what was wanted then.
+    :ivar attempt: the last creation, until status names its Machine.
+    :ivar launch_check: the last dry runs, made at ``launch_checked``.
+    :ivar cancelled: the Machine whose shutdown was cancelled, and when.
+    :ivar unfinished_since: the end of the first of the runs that have not come to a conclusion.
+    :ivar overdue: the deletion was counted as overdue.
+    :ivar unresolved: the kind of a schedule that gives no verdict, and the reason.
+    :ivar unlaunchable: the reason why the next opening would not work.
+    """
+
+    # observe
+    spec: SpecView | None = None
+    checksum: int = 0
+    unreadable_since: float | None = None
+    unresolved_since: float | None = None
+    due_since: float | None = None
+    nothing_left: bool = False
+    # limits
+    refusal: tuple[Refusal, str] | None = None
+    attempt: Attempt | None = None
+    # act
+    launch_check: LaunchCheck | None = None
+    launch_checked: datetime | None = None
+    # report
+    status: StatusRecord = field(default_factory=StatusRecord)
+    cancelled: tuple[str, float] | None = None
+    unfinished_since: float | None = None
+    overdue: bool = False
+    unresolved: tuple[str, str] | None = None
+    unlaunchable: str = ""
+    transition: Transition | None = None

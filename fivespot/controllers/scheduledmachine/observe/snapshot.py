@@ -1,0 +1,317 @@
+"""The input of ``decide``: one consistent snapshot."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+from enum import Enum, StrEnum
+
+import msgspec
+
+from fivespot.api import names
+from fivespot.contract import Resolution
+from fivespot.runtime import GroupKind, Head, Resource
+
+from ..timings import Timings
+from .cluster_api import ClusterApi, ClusterView, Known, MachineView
+from .ownership import machine_is_ours
+from .pause import Pause, pause_in_force
+from .spec import SpecView
+from .stored_status import LaunchCheck, StoredStatus
+
+__all__ = [
+    "Answers",
+    "Child",
+    "Complaint",
+    "CreationHold",
+    "Question",
+    "Refusal",
+    "Slot",
+    "Snapshot",
+    "TemplateState",
+    "World",
+]
+
+
+class Slot(StrEnum):
+    """The two children beside the Machine."""
+
+    BOOTSTRAP = "bootstrap"
+    INFRASTRUCTURE = "infrastructure"
+
+    @property
+    def field(self) -> str:
+        """Return the name of its template in the spec."""
+        return f"{self.value}Spec"
+
+
+class TemplateState(msgspec.Struct, frozen=True):
+    """Whether objects of a template's kind can be created.
+
+    :param usable: NO where the kind is not installed, not served, or lacks the contract label; ``why`` says which.
+    :param definitions: uid and generation of the usable kinds' definitions.
+    """
+
+    usable: Known
+    why: str = ""
+    definitions: tuple[str, ...] = ()
+
+
+class Child(msgspec.Struct, frozen=True):
+    """A bootstrap or infrastructure object that has our name.
+
+    :param ours: by the rules of ownership; a foreign one only matters because it occupies the name.
+    :param slot: its role; of an object whose kind only an older template named, the role in that one.
+    """
+
+    slot: Slot
+    resource: Resource
+    head: Head
+    ours: bool
+
+    @property
+    def group_kind(self) -> GroupKind:
+        return self.resource.group_kind
+
+    @property
+    def deleting(self) -> bool:
+        return self.head.deleting
+
+    @property
+    def template_hash(self) -> str:
+        """Return the hash of the template that it was created from."""
+        return self.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH, "")
+
+    @property
+    def machine_uid(self) -> str:
+        """Return the uid of the Machine that has adopted it; "" if none has."""
+        controller = self.head.controller
+        return controller.uid if controller is not None else ""
+
+    def __str__(self) -> str:
+        return f"{self.group_kind} {self.head.name}"
+
+
+class Complaint(msgspec.Struct, frozen=True):
+    """The report of a bootstrap or infrastructure provider on its object.
+
+    :param text: a failure, or else what it waits for; "" if it says nothing.
+    :param removing: it says that it is removing the machine.
+    """
+
+    text: str = ""
+    failed: bool = False
+    removing: bool = False
+
+
+class Question(Enum):
+    """A question that only the API server can answer, because a cache may be behind."""
+
+    MACHINE_GONE = "is the Machine that status or a leftover names gone?"
+    LEFTOVERS = "does any kind have leftovers?"
+    UNSEEN_CHILDREN = "did a creation that failed leave objects behind?"
+    COMPLAINT = "what does the provider say about the object that is waited for?"
+
+
+class Answers(msgspec.Struct, frozen=True):
+    """Answers to live requests that ``decide`` asked for.
+
+    :param gone: uids of Machines that do not exist any more, by the API server's own answer.
+    :param no_machine: the API server has no Machine of ours that the cache lacks.
+    :param searched: every kind that a child can have was listed by label.
+    :param nothing_left: that search found nothing beside the cached objects.
+    :param templates_listed: the kinds of the two templates were listed by label, although they are cached.
+    :param found: what those lists found beside the cached objects.
+    :param complaint: the report on :attr:`Snapshot.awaited`.
+    """
+
+    gone: frozenset[str] = frozenset()
+    searched: bool = False
+    found: tuple[Child, ...] = ()
+    no_machine: bool = False
+    templates_listed: bool = False
+    complaint: Complaint | None = None
+    nothing_left: bool = False
+
+
+class Refusal(msgspec.Struct, frozen=True):
+    """A step that the API server refused, kept until something relevant changes.
+
+    :param fingerprint: of everything that could make the next try end differently.
+    :param due: monotonic seconds of the next try.
+    :param optional: the step was optional, so the steps after it are not held back.
+    """
+
+    fingerprint: str
+    attempt: int
+    due: float
+    reason: str
+    message: str
+    stalled: bool
+    optional: bool = False
+    cause: str = ""
+
+
+class CreationHold(msgspec.Struct, frozen=True):
+    """A reason for which a machine that is wanted is not created yet.
+
+    :param until: when it ends by itself; None if that is unknown.
+    """
+
+    reason: str
+    message: str
+    until: datetime | None = None
+
+
+class World(msgspec.Struct, frozen=True):
+    """The caches' view of everything but the ScheduledMachine itself.
+
+    :param machine: the Machine that has our name, ours or not; None when there is none.
+    :param machine_why: the reason while ``machine_known`` is UNKNOWN.
+    :param children: objects of kinds that the template, the Machine or status names.
+    :param children_known: UNKNOWN while an informer of one of those kinds has not synced.
+    :param children_error: reading one of those kinds is refused, so it will not sync by itself.
+    """
+
+    resolution: Resolution
+    capi: ClusterApi
+    cluster: ClusterView
+    machine: MachineView | None = None
+    machine_known: Known = Known.YES
+    machine_why: str = ""
+    children: tuple[Child, ...] = ()
+    children_known: Known = Known.YES
+    children_why: str = ""
+    children_error: bool = False
+    templates: TemplateState = msgspec.field(default_factory=lambda: TemplateState(Known.YES))
+
+
+class Snapshot(msgspec.Struct, frozen=True):
+    """One ScheduledMachine and its world at one instant.
+
+    :param monotonic: seconds on the loop's clock at ``now``.
+    :param refusal: the last refused step, while nothing relevant has changed since.
+    :param unreadable_for: seconds for which the provider has been unreadable; 0 while it is readable.
+    :param unresolved_for: seconds since the provider was seen to give no verdict.
+    :param fresh: the object had no finalizer of ours before this run, so no child can exist yet.
+    :param force_finalizer: remove the finalizer of an overdue deletion instead of waiting longer.
+    :param deletion_wait: seconds for which the administrator's limit holds a deletion by schedule back.
+    :param shortest_grace: the administrator's shortest grace for shutdowns by schedule.
+    :param stopped: the administrator's stop of everything, with its reason; "" where there is none.
+    :param creation_hold: the reason for which nothing is created for this machine yet.
+    :param cancelled_uid: the Machine whose shutdown this process cancelled a moment ago: a deletion that another
+        process had sent before may still arrive.
+    :param creation_in_doubt: the last creation of children failed, perhaps after it took effect, so that objects may
+        exist which neither status nor the caches show.
+    :param machines_outage: why the Machine is only known as it was last seen; "" while the watch works.
+    :param schedule_relisting: the Machine is not wanted by a cache of schedules that is not watching right now.
+    :param launch_check: the last dry runs of this process, which status may not show yet.
+    :param due_wait: seconds for which a change that the schedule announced, and that is due, is still awaited.
+    """
+
+    now: datetime
+    monotonic: float
+    head: Head
+    spec: SpecView
+    stored: StoredStatus
+    world: World
+    timings: Timings
+    answers: Answers = msgspec.field(default_factory=Answers)
+    refusal: Refusal | None = None
+    unreadable_for: float = 0.0
+    unresolved_for: float = math.inf
+    fresh: bool = False
+    force_finalizer: bool = False
+    deletion_wait: float = 0.0
+    shortest_grace: timedelta = timedelta()
+    stopped: str = ""
+    creation_hold: CreationHold | None = None
+    cancelled_uid: str = ""
+    creation_in_doubt: bool = False
+    machines_outage: str = ""
+    schedule_relisting: bool = False
+    launch_check: LaunchCheck | None = None
+    due_wait: float = 0.0
+
+    @property
+    def machine(self) -> MachineView | None:
+        """Return the Machine that has our name, if it is ours and stands for a machine."""
+        found = self.world.machine
+        ours = found is not None and machine_is_ours(found.head, self.head.uid)
+        return (
+            found if found is not None and ours and names.ANNOTATION_RELEASING not in found.head.annotations else None
+        )
+
+    @property
+    def releasing_machine(self) -> MachineView | None:
+        """Return our Machine if it exists only so that a provider releases its object (B9.2)."""
+        found = self.world.machine
+        releasing = found is not None and names.ANNOTATION_RELEASING in found.head.annotations
+        return found if found is not None and releasing and machine_is_ours(found.head, self.head.uid) else None
+
+    @property
+    def awaited(self) -> Child | None:
+        """Return the object whose provider has to act next: to release it, or to provision it for our Machine."""
+        machine = self.machine
+        if machine is None or machine.deleting:
+            return max((child for child in self.ours if child.deleting), key=lambda child: child.slot, default=None)
+        slot = Slot.INFRASTRUCTURE if machine.bootstrap_data else Slot.BOOTSTRAP
+        return None if machine.provisioned else next((child for child in self.ours if child.slot is slot), None)
+
+    @property
+    def kubernetes_version(self) -> str:
+        """Return the version for a new Machine: the template's, else the Cluster's where a provider needs one."""
+        return self.spec.version or (self.world.cluster.version if self.spec.needs_version else "")
+
+    @property
+    def disowned(self) -> MachineView | None:
+        """Return the Machine that has our name, if we created it and its owner reference was removed since."""
+        found = self.world.machine
+        if found is None or self.machine is not None or found.head.controller is not None:
+            return None
+        return found if found.head.annotations.get(names.ANNOTATION_UID) == self.head.uid else None
+
+    @property
+    def shutdown_begun(self) -> datetime | None:
+        """Return the beginning of our own shutdown, None if there is none. An instant in the future (a clock was set
+        back) counts as now.
+        """
+        begun = self.stored.shutdown_requested
+        return begun if begun is None or begun <= self.now + timedelta(seconds=1) else None
+
+    @property
+    def own_pause(self) -> Pause | None:
+        """Return the pause that the ScheduledMachine's own annotation asks for, unless it has expired."""
+        return pause_in_force(self.head.annotations, self.now)
+
+    @property
+    def paused(self) -> bool:
+        machine = self.machine
+        return self.world.cluster.paused or self.own_pause is not None or (machine is not None and machine.paused)
+
+    def unseen_machines(self, uids: Iterable[str]) -> frozenset[str]:
+        """Return the uids, of those given, that are neither in the cache nor known to be gone.
+
+        Caches lag independently, so an adopted object may be seen before its Machine.
+        """
+        seen = self.world.machine.head.uid if self.world.machine is not None else ""
+        return frozenset(uids) - self.answers.gone - {seen, ""}
+
+    def may_be_in_use(self, leftovers: tuple[Child, ...]) -> bool:
+        """Whether a Machine that the cache lacks may need one of these objects.
+
+        One that no Machine has adopted may belong to a Machine whose creation was never answered, unless status
+        shows it as part of a Machine that was shut down: an ordinary shutdown needs no read (B5.2).
+        """
+        if self.unseen_machines(child.machine_uid for child in leftovers):
+            return True
+        unadopted = {child.head.uid for child in leftovers if not child.machine_uid}
+        stored = self.stored
+        if stored.machine_uid and stored.shutdown_requested is not None and not self.creation_in_doubt:
+            unadopted -= {ref.uid for ref in (stored.bootstrap, stored.infrastructure) if ref is not None}
+        return bool(unadopted) and not self.answers.no_machine
+
+    @property
+    def ours(self) -> tuple[Child, ...]:
+        return tuple(child for child in self.world.children if child.ours)

@@ -1,0 +1,121 @@
+"""Takes the snapshots of the controller: the caches, plus the record of the ScheduledMachine."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import Final
+
+from fivespot.contract import Resolved, Unreadable, Unresolved, due_wait
+from fivespot.runtime import Clock, Head, Object
+from fivespot.runtime.errors import ProtocolError
+from fivespot.runtime.objects import replace
+
+from ..settings import MachineSettings
+from ..timings import Timings
+from .cluster_api import Known
+from .informers import MachineInformers
+from .large_objects import abridged
+from .record import Record
+from .snapshot import Snapshot, World
+from .spec import SpecView, read_spec, spec_checksum
+from .stored_status import StoredStatus, read_stored_status, stored_status_of
+from .world import CLUSTER_KIND, MACHINE_KIND, observe_machine
+
+__all__ = ["LARGE_OBJECT", "SnapshotSource", "status_to_decide_by"]
+
+LARGE_OBJECT: Final = 64 * 1024
+"""The size in bytes above which parsing a spec can take a noticeable time."""
+
+
+class SnapshotSource:
+    """Reads a ScheduledMachine and its world, and notes in its record since when its schedule is as it is."""
+
+    def __init__(self, informers: MachineInformers, clock: Clock, timings: Timings, settings: MachineSettings) -> None:
+        self._informers = informers
+        self._clock = clock
+        self._timings = timings
+        self._settings = settings
+        self._large = asyncio.Lock()
+        self.leading_since = clock.monotonic()
+
+    async def parse_large(self, obj: Object, record: Record) -> None:
+        """Parse the spec ahead of :meth:`take`, one object at a time, so that workers do not add up their stalls."""
+        async with self._large:
+            begun = self._clock.monotonic()
+            # The run meets the error again, and reports it.
+            with suppress(ProtocolError):
+                _spec(obj, record)
+            # A renewal of the Lease needs several turns of the loop.
+            await asyncio.sleep((self._clock.monotonic() - begun) / 10)
+
+    def take(self, obj: Object, record: Record, stored: StoredStatus, *, fresh: bool) -> Snapshot:
+        """Return the snapshot of a ScheduledMachine whose status is ``stored``."""
+        self._informers.caught_up(obj)
+        spec, namespace = _spec(obj, record), obj.head.namespace
+        world = self._world(obj.head, spec, stored)
+        resolution = world.resolution
+        now, monotonic = self._clock.now(), self._clock.monotonic()
+
+        def lasting(since: float | None, holds: bool) -> tuple[float | None, float]:
+            since = None if not holds else monotonic if since is None else since
+            return since, 0.0 if since is None else monotonic - since
+
+        record.unreadable_since, unreadable_for = lasting(record.unreadable_since, isinstance(resolution, Unreadable))
+        record.unresolved_since, unresolved_for = lasting(record.unresolved_since, isinstance(resolution, Unresolved))
+        record.due_since, waited = lasting(record.due_since, due_wait(resolution, now, running=0.0) > 0)
+        running = monotonic - self.leading_since
+        cancelled_uid, cancelled_at = record.cancelled or ("", 0.0)
+        ending = world.machine is not None and isinstance(resolution, Resolved) and not resolution.active
+        return Snapshot(
+            now=now,
+            monotonic=monotonic,
+            head=obj.head,
+            spec=spec,
+            stored=stored,
+            world=world,
+            timings=self._timings,
+            unreadable_for=unreadable_for,
+            unresolved_for=unresolved_for,
+            fresh=fresh,
+            force_finalizer=self._settings.force_finalizer_on_timeout,
+            shortest_grace=self._settings.shortest_grace,
+            cancelled_uid=cancelled_uid if monotonic - cancelled_at <= self._timings.late_deletion else "",
+            creation_in_doubt=record.attempt is not None and not record.attempt.machine_uid,
+            machines_outage=self._informers.outage(MACHINE_KIND, namespace),
+            schedule_relisting=ending and self._informers.relisting(spec.schedule.kind, namespace),
+            launch_check=record.launch_check,
+            due_wait=0.0 if record.due_since is None else due_wait(resolution, now, waited=waited, running=running),
+        )
+
+    def refreshed(self, s: Snapshot) -> Snapshot:
+        """Return a snapshot with the world as the caches show it now."""
+        return replace(s, world=self._world(s.head, s.spec, s.stored))
+
+    def _world(self, head: Head, spec: SpecView, stored: StoredStatus) -> World:
+        world = observe_machine(self._informers, head, spec, stored, self._settings.capi_version)
+        if why := self._informers.outage(CLUSTER_KIND, head.namespace):
+            # B6.2: the Cluster may have been paused since it was last seen, and no precondition would reveal that.
+            return replace(world, cluster=replace(world.cluster, exists=Known.UNKNOWN, why=why))
+        return world
+
+
+def status_to_decide_by(obj: Object, record: Record) -> StoredStatus:
+    """Return the object's status, with the memory of a later one that could not be written.
+
+    Otherwise each run would start the grace period and the replacement delay again, and hold an outdated verdict.
+    """
+    stored, unwritten = stored_status_of(obj), record.status.unwritten
+    if unwritten is None:
+        return stored
+    later = read_stored_status({"status": unwritten})
+    return replace(
+        later, raw=stored.raw, phase=stored.phase, bootstrap=stored.bootstrap, infrastructure=stored.infrastructure
+    )
+
+
+def _spec(obj: Object, record: Record) -> SpecView:
+    checksum = spec_checksum(obj)
+    if record.spec is None or record.checksum != checksum:
+        record.spec, record.checksum = read_spec(abridged(obj).decode(truncate=True)), checksum
+    return record.spec

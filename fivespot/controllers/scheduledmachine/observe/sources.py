@@ -1,0 +1,218 @@
+"""Sources of ScheduledMachine keys: the machine itself, its children, its schedule, its Cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import lru_cache
+from typing import Final
+
+import msgspec
+
+from fivespot.api import Phase, names
+from fivespot.runtime import Change, ChangeType, GroupKind, Head, Informer, Object, Projection
+from fivespot.runtime.errors import ProtocolError
+from fivespot.runtime.objects import group_of, share
+
+from .large_objects import with_status_only
+from .spec import outline, read_references
+from .stored_status import read_stored_children
+from .world import named_kinds
+
+__all__ = [
+    "CHILDREN",
+    "CONTROLLER",
+    "INDEX_CLUSTER",
+    "INDEX_KIND",
+    "INDEX_SCHEDULE",
+    "add_indexes",
+    "child_changed",
+    "kept_part_changed",
+    "kinds_of",
+    "phase_of",
+    "schedule_changed",
+    "schedule_value",
+    "settled_since",
+]
+
+CONTROLLER: Final = "scheduledmachine"
+"""The name of the controller, in logs, metrics and on its writes."""
+
+CHILDREN: Final = Projection(
+    "child",
+    annotations=frozenset(
+        {
+            names.ANNOTATION_UID,
+            names.ANNOTATION_SCHEDULE_REF,
+            names.ANNOTATION_TEMPLATE_HASH,
+            names.ANNOTATION_TAINTS,
+            names.ANNOTATION_PAUSED,
+        }
+    ),
+    metadata_only=True,
+)
+"""Bootstrap and infrastructure objects, without their bodies, which are not needed and may hold credentials."""
+
+INDEX_SCHEDULE: Final = "schedule"
+INDEX_CLUSTER: Final = "cluster"
+INDEX_KIND: Final = "kind"
+
+
+def add_indexes(machines: Informer) -> None:
+    """Index ScheduledMachines by what they refer to."""
+    machines.add_index(INDEX_SCHEDULE, _by_schedule)
+    machines.add_index(INDEX_CLUSTER, _by_cluster)
+    machines.add_index(INDEX_KIND, _by_kind)
+
+
+def schedule_value(namespace: str, kind: str, name: str) -> str:
+    return f"{namespace}/{kind}/{name}"
+
+
+def _by_schedule(change: Change) -> Iterable[str] | None:
+    if change.same_generation:
+        return None
+    schedule = read_references(outline(change.object)).schedule
+    return (share(schedule_value(change.head.namespace, schedule.kind, schedule.name)),)
+
+
+def _by_cluster(change: Change) -> Iterable[str] | None:
+    if change.same_generation:
+        return None
+    return (share(f"{change.head.namespace}/{read_references(outline(change.object)).cluster}"),)
+
+
+def _by_kind(change: Change) -> Iterable[str]:
+    try:
+        return _kind_values(change.object.decode_as(_types_decoder, truncate=True))
+    except ProtocolError:
+        # Stored before there was a schema.
+        return map(str, kinds_of(change.object))
+
+
+def kinds_of(obj: Object) -> list[GroupKind]:
+    """Return the kinds of schedules and children that a ScheduledMachine names in spec and status."""
+    body = outline(obj)
+    spec, stored = read_references(body), read_stored_children(body)
+    named = [named.group_kind for named in named_kinds(spec, stored, None)]
+    return [GroupKind(names.PROVIDER_GROUP, spec.schedule.kind), *named]
+
+
+class _Type(msgspec.Struct, frozen=True, gc=False, rename="camel"):
+    api_version: str = ""
+    kind: str = ""
+
+
+class _SpecTypes(msgspec.Struct, frozen=True, gc=False, rename="camel"):
+    schedule: _Type = _Type()
+    bootstrap_spec: _Type = _Type()
+    infrastructure_spec: _Type = _Type()
+
+
+class _StatusTypes(msgspec.Struct, frozen=True, gc=False, rename="camel"):
+    bootstrap_ref: _Type = _Type()
+    infrastructure_ref: _Type = _Type()
+
+
+class _Types(msgspec.Struct, frozen=True, gc=False):
+    spec: _SpecTypes = _SpecTypes()
+    status: _StatusTypes = _StatusTypes()
+
+
+_types_decoder = msgspec.json.Decoder(_Types)
+
+
+@lru_cache(maxsize=16)
+def _kind_values(types: _Types) -> tuple[str, ...]:
+    # Cached, because every status write asks, and thousands of machines name the same few kinds.
+    spec, status = types.spec, types.status
+    children = (spec.bootstrap_spec, spec.infrastructure_spec, status.bootstrap_ref, status.infrastructure_ref)
+    kinds = [GroupKind(names.PROVIDER_GROUP, spec.schedule.kind)]
+    kinds += [GroupKind(group_of(child.api_version), child.kind) for child in children if child.kind]
+    return tuple(share(str(kind)) for kind in dict.fromkeys(kinds))
+
+
+def kept_part_changed(change: Change) -> bool:
+    """Whether somebody else changed the kept part of an object, its owners, labels or deletion."""
+    if _reported_already(change):
+        return False
+    old = change.old
+    if change.type is not ChangeType.MODIFIED or old is None:
+        return True
+    # B9.2: a releasing Machine is deleted as soon as it has Cluster API's finalizer.
+    held = names.ANNOTATION_RELEASING in change.head.annotations and old.head.finalizers != change.head.finalizers
+    return held or old.raw != change.object.raw or _belongs(old.head) != _belongs(change.head)
+
+
+def schedule_changed(change: Change) -> bool:
+    """Whether a schedule changed, by whichever writer: providers in this process write their verdicts, too."""
+    old = change.old
+    if change.type is not ChangeType.MODIFIED or old is None:
+        return True
+    return old.raw != change.object.raw or _meta(old.head) != _meta(change.head)
+
+
+def child_changed(change: Change) -> bool:
+    """Whether somebody else changed the ownership or deletion of an object of which only the metadata is kept."""
+    if _reported_already(change):
+        return False
+    old = change.old
+    return change.type is not ChangeType.MODIFIED or old is None or _belongs(old.head) != _belongs(change.head)
+
+
+def _belongs(head: Head) -> tuple[object, ...]:
+    """Return the fields that decide ownership and deletion: not the generation, nor the provider's finalizers."""
+    return head.uid, head.deleting, head.labels, head.annotations, head.owners
+
+
+def _reported_already(change: Change) -> bool:
+    """Whether the run that made the change has its result already. A deletion always needs a run."""
+    return change.writer == CONTROLLER and change.type is not ChangeType.DELETED
+
+
+class _Since(msgspec.Struct, gc=False, rename="camel"):
+    type: str = ""
+    last_transition_time: str = ""
+
+
+class _SettledStatus(msgspec.Struct, gc=False):
+    phase: str = ""
+    conditions: list[_Since] = msgspec.field(default_factory=list)
+
+
+class _Settled(msgspec.Struct, gc=False):
+    status: _SettledStatus | None = None
+
+
+_settled_decoder = msgspec.json.Decoder(_Settled)
+
+
+class _Status(msgspec.Struct, gc=False):
+    phase: str = ""
+
+
+class _Phase(msgspec.Struct, gc=False):
+    status: _Status | None = None
+
+
+_phase_decoder = msgspec.json.Decoder(_Phase)
+
+
+def phase_of(obj: Object) -> str:
+    """Return the phase that a ScheduledMachine reports, Pending before its first report."""
+    status = with_status_only(obj).decode_as(_phase_decoder).status
+    return (status.phase if status is not None else "") or "Pending"
+
+
+def settled_since(obj: Object) -> str | None:
+    """Return the time from which a ScheduledMachine has been down on purpose, by its status; None where it is not."""
+    try:
+        status = with_status_only(obj).decode_as(_settled_decoder).status
+    except ProtocolError:
+        return None
+    if status is None or status.phase not in (Phase.INACTIVE, Phase.DISABLED):
+        return None
+    return next((entry.last_transition_time for entry in status.conditions if entry.type == "Ready"), None)
+
+
+def _meta(head: Head) -> tuple[object, ...]:
+    return head.uid, head.generation, head.deleting, head.finalizers, head.labels, head.annotations, head.owners

@@ -1,0 +1,235 @@
+"""The spec of a ScheduledMachine, parsed once per change.
+
+Parsing is lenient: an object stored before a rule existed must still be shut down and deleted, so each field has a
+value even where the spec is invalid, and ``problems`` lists what is wrong.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import zlib
+from collections.abc import Mapping
+from datetime import timedelta
+from functools import lru_cache
+from typing import Any, Final, TypedDict
+
+import msgspec
+
+from fivespot.api import InvalidObject, names, validate_machine
+from fivespot.contract import Reference
+from fivespot.runtime import GroupKind, Object, Resource
+from fivespot.runtime.errors import ProtocolError
+from fivespot.runtime.objects import group_of, replace, share, version_of
+from fivespot.runtime.objects.depth import is_deeper_than
+from fivespot.schedule.durations import whole_seconds
+
+from .large_objects import DEEPEST, around_spec
+from .provider_kinds import NEED_VERSION, REGISTER_TAINTS
+
+__all__ = [
+    "SCHEDULED_MACHINES",
+    "SpecView",
+    "TemplateKind",
+    "outline",
+    "read_duration",
+    "read_references",
+    "read_spec",
+    "spec_checksum",
+    "template_hash",
+]
+
+SCHEDULED_MACHINES: Final = Resource(names.GROUP, names.VERSION, names.PLURAL, names.KIND)
+
+_HASHED: Final = (
+    "clusterName",
+    "bootstrapSpec",
+    "infrastructureSpec",
+    "machineTemplate",
+    "nodeTaints",
+    "nodeDrainTimeout",
+)
+_canonical = msgspec.json.Encoder(order="deterministic")
+
+_DEFAULT_TIMEOUT = timedelta(minutes=5)
+_LONGEST_SECONDS = 24 * 3600
+_NOT_ACTED_ON = ("killIfCommands", "kubeconfigSecretRef", "kata")
+
+
+class TemplateKind(msgspec.Struct, frozen=True):
+    """Kind and version of an embedded object, without its body."""
+
+    group_kind: GroupKind
+    version: str
+
+    def __str__(self) -> str:
+        return f"{self.group_kind.kind} ({self.group_kind.group}/{self.version})"
+
+
+class SpecView(msgspec.Struct, frozen=True):
+    """The fields of the spec that ``decide`` needs, without any that could hold a credential."""
+
+    schedule: Reference
+    enabled: bool = True
+    kill_switch: bool = False
+    cluster: str = ""
+    bootstrap: TemplateKind | None = None
+    infrastructure: TemplateKind | None = None
+    priority: int = 50
+    grace: timedelta = _DEFAULT_TIMEOUT
+    drain_timeout: timedelta = _DEFAULT_TIMEOUT
+    tainted: bool = False
+    version: str = ""
+    template_hash: str = ""
+    unsupported: tuple[str, ...] = ()
+    problems: tuple[str, ...] = ()
+
+    @property
+    def drains(self) -> bool:
+        """Whether the node is drained; ``0s`` means that it is not."""
+        return self.drain_timeout > timedelta(0)
+
+    @property
+    def drain_seconds(self) -> int:
+        return int(self.drain_timeout.total_seconds())
+
+    @property
+    def templates(self) -> tuple[TemplateKind, ...]:
+        return tuple(template for template in (self.bootstrap, self.infrastructure) if template is not None)
+
+    @property
+    def needs_version(self) -> bool:
+        """Whether one of the providers starts no Machine without a Kubernetes version."""
+        return any(template.group_kind.kind in NEED_VERSION for template in self.templates)
+
+    @property
+    def taints_on_machine(self) -> bool:
+        """Whether there are taints that the bootstrap object cannot register, so that the Machine carries them."""
+        return self.tainted and (self.bootstrap is None or self.bootstrap.group_kind.kind not in REGISTER_TAINTS)
+
+
+class _Template(TypedDict, total=False):
+    apiVersion: Any
+    kind: Any
+
+
+class _Spec(TypedDict, total=False):
+    schedule: Any
+    clusterName: Any
+    bootstrapSpec: _Template
+    infrastructureSpec: _Template
+
+
+class _Status(TypedDict, total=False):
+    bootstrapRef: Any
+    infrastructureRef: Any
+
+
+class _Outline(TypedDict, total=False):
+    spec: _Spec
+    status: _Status
+
+
+class _RawSpec(msgspec.Struct, gc=False):
+    spec: msgspec.Raw = msgspec.Raw()
+
+
+_outline_decoder = msgspec.json.Decoder(_Outline)
+_raw_spec_decoder = msgspec.json.Decoder(_RawSpec)
+
+
+def spec_checksum(obj: Object) -> int:
+    """Return a number that changes with the spec. The generation alone can repeat after etcd is restored."""
+    if (part := around_spec(obj.raw)) is not None:
+        return zlib.crc32(part, obj.head.generation)
+    return zlib.crc32(obj.decode_as(_raw_spec_decoder, truncate=True).spec, obj.head.generation)
+
+
+def outline(obj: Object) -> Mapping[str, Any]:
+    """Decode what a ScheduledMachine refers to, in spec and status, and nothing of its embedded objects."""
+    try:
+        return obj.decode_as(_outline_decoder, truncate=True)
+    except ProtocolError:
+        # Stored before there was a schema, with a text where an object belongs.
+        return obj.decode(truncate=True)
+
+
+def read_references(body: Mapping[str, Any]) -> SpecView:
+    """Read only the references of the spec: schedule, Cluster and template kinds. Cheap enough for every event."""
+    spec = _mapping(body.get("spec"))
+    schedule = _mapping(spec.get("schedule"))
+    return SpecView(
+        schedule=Reference(_text(schedule.get("kind")), _text(schedule.get("name"))),
+        cluster=_text(spec.get("clusterName")),
+        bootstrap=_template(spec.get("bootstrapSpec")),
+        infrastructure=_template(spec.get("infrastructureSpec")),
+    )
+
+
+def read_spec(body: Mapping[str, Any]) -> SpecView:
+    """Read a stored ScheduledMachine. Never raises for what the object holds."""
+    spec = _mapping(body.get("spec"))
+    too_deep = [field for field, value in spec.items() if is_deeper_than(value, DEEPEST)]
+    problems = tuple(f"spec.{field}: must not be nested more than {DEEPEST} levels deep" for field in too_deep)
+    try:
+        if not too_deep:
+            validate_machine(body)
+    except InvalidObject as error:
+        problems = tuple(str(problem) for problem in error.problems)
+    refers = read_references(body)
+    bootstrap, infrastructure = refers.bootstrap, refers.infrastructure
+    if bootstrap is not None and infrastructure is not None and bootstrap.group_kind == infrastructure.group_kind:
+        problems += (
+            "spec.infrastructureSpec.kind: must differ from bootstrapSpec.kind, since both objects have the same name",
+        )
+    priority = spec.get("priority", 50)
+    return replace(
+        refers,
+        enabled=spec.get("enabled") is not False,
+        kill_switch=spec.get("killSwitch") is True,
+        priority=priority if isinstance(priority, int) else 50,
+        grace=read_duration(spec.get("gracefulShutdownTimeout")),
+        drain_timeout=read_duration(spec.get("nodeDrainTimeout")),
+        tainted=bool(spec.get("nodeTaints")),
+        version=_text(_mapping(spec.get("machineTemplate")).get("version")),
+        template_hash="" if too_deep else template_hash(spec),
+        unsupported=tuple(field for field in _NOT_ACTED_ON if spec.get(field)),
+        problems=problems,
+    )
+
+
+def _template(value: object) -> TemplateKind | None:
+    embedded = _mapping(value)
+    return _template_kind(_text(embedded.get("apiVersion")), _text(embedded.get("kind")))
+
+
+@lru_cache(maxsize=128)
+def _template_kind(api_version: str, kind: str) -> TemplateKind | None:
+    if not kind or not group_of(api_version):
+        return None
+    return TemplateKind(GroupKind(group_of(api_version), kind), version_of(api_version))
+
+
+def read_duration(value: object) -> timedelta:
+    """Read a timeout of the spec; the default for one that is absent or invalid."""
+    seconds = whole_seconds(value) if isinstance(value, str) else None
+    return _DEFAULT_TIMEOUT if seconds is None else _bounded(seconds)
+
+
+@lru_cache(maxsize=128)
+def _bounded(seconds: int) -> timedelta:
+    return timedelta(seconds=min(seconds, _LONGEST_SECONDS))
+
+
+def _mapping(value: object) -> Mapping[str, Any]:
+    return value if isinstance(value, dict) else {}
+
+
+def _text(value: object) -> str:
+    # Interned, because thousands of specs name the same few schedules, clusters and kinds.
+    return share(value) if isinstance(value, str) else ""
+
+
+def template_hash(spec: Mapping[str, Any]) -> str:
+    """Return the first 16 hex digits of the SHA-256 of everything that children are made from, as canonical JSON."""
+    made_from = {field: spec[field] for field in _HASHED if spec.get(field) is not None}
+    return hashlib.sha256(_canonical.encode(made_from)).hexdigest()[:16]

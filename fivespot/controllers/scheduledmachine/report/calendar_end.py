@@ -1,0 +1,41 @@
+"""Condition CalendarEnding of a machine: its schedule is about to give no verdict (A16). Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from fivespot.api import ConditionType
+from fivespot.contract import Resolved, Unreadable
+from fivespot.runtime import Condition, find_condition
+from fivespot.runtime.telemetry import EventNote
+
+from ..decide.plan import Plan, Want
+from ..observe.snapshot import Snapshot
+
+__all__ = ["calendar_events", "calendar_warning"]
+
+
+def calendar_warning(s: Snapshot, plan: Plan) -> Condition | None:
+    """Return the condition; None if the calendar does not end, or the machine does not follow its schedule."""
+    resolution = s.world.resolution
+    if plan.want not in (Want.ACTIVE, Want.INACTIVE):
+        return None
+    if isinstance(resolution, Unreadable):
+        kept = find_condition(s.stored.raw.get("conditions"), ConditionType.CALENDAR_ENDING)
+        if kept is None:
+            return None
+        return Condition(ConditionType.CALENDAR_ENDING, "True", kept.get("reason", ""), kept.get("message", ""))
+    if not isinstance(resolution, Resolved) or resolution.calendar_end is None:
+        return None
+    end = resolution.calendar_end.of(str(s.spec.schedule))
+    reason = "StaysAsItIs" if end.active is None else "StaysUp" if end.active else "StaysDown"
+    return Condition(ConditionType.CALENDAR_ENDING, "True", reason, end.message)
+
+
+def calendar_events(s: Snapshot, new: Mapping[str, Any]) -> list[EventNote]:
+    """Return the Warning of a status in which the condition appears."""
+    found = find_condition(new.get("conditions"), ConditionType.CALENDAR_ENDING)
+    if found is None or find_condition(s.stored.raw.get("conditions"), ConditionType.CALENDAR_ENDING) is not None:
+        return []
+    return [EventNote(reason=ConditionType.CALENDAR_ENDING, message=found["message"], warning=True)]

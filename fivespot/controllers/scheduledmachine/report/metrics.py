@@ -1,0 +1,164 @@
+"""The machine controller's metrics, with the names that 5-Spot uses."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, Final
+
+from fivespot.api import ConditionType
+from fivespot.contract import PROVIDER_CRD_NOT_INSTALLED, Resolved, Unreadable
+from fivespot.runtime import Key, Metrics, Records, find_condition
+
+from ..decide.plan import Plan, Want
+from ..observe.record import Record
+from ..observe.snapshot import Snapshot
+from .transition_times import TransitionTimes
+
+__all__ = ["MachineMetrics"]
+
+_SECONDS: Final = (0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
+
+
+class MachineMetrics:
+    """Counts what the controller does; the gauges of state are computed at scrape, by the leader only.
+
+    Names of objects are not labels, since their number is unbounded.
+    """
+
+    def __init__(self, metrics: Metrics, records: Records[Record], phases: Callable[[], Iterable[str]]) -> None:
+        self._runs = metrics.counter("fivespot_reconciliations_total", "Reconciles by phase.", ("phase", "result"))
+        self._seconds = metrics.histogram(
+            "fivespot_reconciliation_duration_seconds", "Length of reconciles by phase.", ("phase",), _SECONDS
+        )
+        self._evaluations = metrics.counter("fivespot_schedule_evaluations_total", "Schedule verdicts.", ("result",))
+        self._kills = metrics.counter("fivespot_kill_switch_activations_total", "Activations of a kill switch.").child()
+        self._errors = metrics.counter("fivespot_errors_total", "Errors by type.", ("error_type",))
+        self._timeouts = metrics.counter(
+            "fivespot_finalizer_cleanup_timeouts_total", "Deletions that outlasted their limit."
+        ).child()
+        labels = ("namespace", "kind")
+        self._resolutions = metrics.counter(
+            "fivespot_spot_schedule_resolutions_total", "Resolutions of schedule references.", (*labels, "result")
+        )
+        self._resolution_errors = metrics.counter(
+            "fivespot_spot_schedule_resolution_errors_total", "Evaluations without a verdict.", (*labels, "reason")
+        )
+        self._transitions = metrics.counter(
+            "fivespot_spot_schedule_transitions_total", "Changes of a schedule's verdict.", labels
+        )
+        self._replacements = metrics.counter(
+            "fivespot_machine_replacements_total", "Machines replaced unasked.", ("namespace", "reason")
+        )
+        self._times = TransitionTimes(metrics, records)
+        self._records = records
+        metrics.reading(
+            "fivespot_scheduled_machines_unresolved",
+            "ScheduledMachines whose schedule gives no verdict.",
+            (*labels, "reason"),
+            lambda: _counted(self._unresolved()),
+            leader_only=True,
+        )
+        metrics.reading(
+            "fivespot_machines_not_launchable",
+            "Enabled ScheduledMachines whose next opening would not work.",
+            ("namespace", "reason"),
+            lambda: _counted((key.namespace, r.unlaunchable) for key, r in records.items() if r.unlaunchable),
+            leader_only=True,
+        )
+        metrics.reading(
+            "fivespot_machines_by_phase",
+            "ScheduledMachines by phase.",
+            ("phase",),
+            lambda: _counted((phase,) for phase in phases()),
+            leader_only=True,
+        )
+        metrics.reading(
+            "fivespot_machines_active",
+            "ScheduledMachines in phase Active.",
+            (),
+            lambda: [((), float(sum(phase == "Active" for phase in phases())))],
+            leader_only=True,
+        )
+
+    def evaluated(self, record: Record, s: Snapshot, plan: Plan) -> None:
+        """Count one evaluation of the schedule (A8, A15), and time the machine's transition."""
+        key, kind = Key(s.head.namespace, s.head.name), s.spec.schedule.kind
+        self._times.observe(record, s)
+        resolution, before = s.world.resolution, record.unresolved
+        record.unresolved = None
+        if before is not None and before[0] != kind:
+            self._forget_kind(key.namespace, *before)
+        if isinstance(resolution, Unreadable):
+            # As in status, a restart or a short outage is not an error.
+            if s.unreadable_for >= s.timings.unreadable_limit:
+                self._errors.child("provider_unreadable").inc()
+            return
+        self._evaluations.child("active" if plan.verdict.active else "inactive").inc()
+        if isinstance(resolution, Resolved):
+            # Exported as 0 beforehand, or increase() would miss the first flip after a restart.
+            self._transitions.child(key.namespace, kind)
+            self._resolutions.child(key.namespace, kind, "active" if resolution.active else "inactive").inc()
+            return
+        self._resolutions.child(key.namespace, kind, "unresolved").inc()
+        self._resolution_errors.child(key.namespace, kind, resolution.reason).inc()
+        record.unresolved = (kind, resolution.reason)
+
+    def judged(self, record: Record, plan: Plan, status: Mapping[str, Any]) -> None:
+        """Note condition Launchable of a machine that follows its schedule."""
+        launch = find_condition(status["conditions"], ConditionType.LAUNCHABLE) or {}
+        unlaunchable = launch.get("status") == "False" and plan.want in (Want.ACTIVE, Want.INACTIVE)
+        record.unlaunchable = str(launch.get("reason")) if unlaunchable else ""
+
+    def status_written(self, s: Snapshot, plan: Plan) -> None:
+        """Count the changes of a status that was written."""
+        self.status_remembered(s, plan)
+        if plan.want is Want.KILLED and s.stored.scheduled_reason != plan.want:
+            self._kills.inc()
+
+    def status_remembered(self, s: Snapshot, plan: Plan) -> None:
+        """Count the changes that later runs know of even if the status could not be written."""
+        before = s.stored.schedule.active if s.stored.schedule is not None else None
+        if isinstance(s.world.resolution, Resolved) and before is (not s.world.resolution.active):
+            self._transitions.child(s.head.namespace, s.spec.schedule.kind).inc()
+        if plan.replacement:
+            self._replacements.child(s.head.namespace, plan.replacement).inc()
+
+    def refused(self, reason: str) -> None:
+        """Count a step that the API server refused."""
+        self._errors.child(reason).inc()
+
+    def overdue(self, record: Record) -> None:
+        """Count a deletion that has outlasted its limit, once."""
+        if not record.overdue:
+            record.overdue = True
+            self._timeouts.inc()
+
+    def finished(self, phase: str, seconds: float, *, failed: bool = False, error: str = "") -> None:
+        """Count one run of the reconciler."""
+        self._runs.child(phase, "failure" if failed else "success").inc()
+        self._seconds.child(phase).observe(seconds)
+        if error:
+            self._errors.child(error).inc()
+
+    def dropped(self, key: Key, record: Record, *, last: bool) -> None:
+        """Remove the series that nothing needs without this machine. :param last: it was the last of its namespace."""
+        if record.unresolved is not None:
+            self._forget_kind(key.namespace, *record.unresolved)
+        for family in (
+            (self._resolutions, self._resolution_errors, self._transitions, self._replacements) if last else ()
+        ):
+            family.remove_matching(key.namespace)
+
+    def _forget_kind(self, namespace: str, kind: str, reason: str) -> None:
+        """Remove the series of a kind that is not installed with its last user: tenants choose such names freely."""
+        if reason == PROVIDER_CRD_NOT_INSTALLED and (namespace, kind, reason) not in self._unresolved():
+            for family in (self._resolutions, self._resolution_errors):
+                family.remove_matching(namespace, kind)
+
+    def _unresolved(self) -> Iterable[tuple[str, ...]]:
+        return ((key.namespace, *record.unresolved) for key, record in self._records.items() if record.unresolved)
+
+
+def _counted(labels: Iterable[tuple[str, ...]]) -> list[tuple[tuple[str, ...], float]]:
+    return [(found, float(count)) for found, count in Counter(labels).items()]

@@ -1,0 +1,286 @@
+"""Reports the outcome of a run: at most one status patch, then events, metrics and the plan for ``/debug/plans``."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from datetime import timedelta
+from typing import Any, Final, TypedDict
+
+import msgspec
+import structlog
+
+from fivespot.api import Reason
+from fivespot.runtime import (
+    ConflictError,
+    FivespotError,
+    Informer,
+    Key,
+    ManagerContext,
+    NotFoundError,
+    Object,
+    ObjectRef,
+    Records,
+    Result,
+)
+from fivespot.runtime.backoff import Backoff
+from fivespot.runtime.errors import StaleReadError
+from fivespot.runtime.objects import field_writer, replace
+from fivespot.runtime.status_writer import StatusRules, StatusWriter
+from fivespot.runtime.telemetry import EventNote
+
+from ..decide.common_plans import is_our_status
+from ..decide.plan import Plan, Want
+from ..decide.run import Ending, Run, plan_to_report
+from ..observe.record import Record
+from ..observe.snapshot import Snapshot
+from ..observe.sources import CONTROLLER, phase_of
+from ..observe.spec import SCHEDULED_MACHINES
+from ..observe.stored_status import read_stored_status, stored_status_of
+from ..timings import Timings
+from .metrics import MachineMetrics
+from .status import build_status, machine_progress_only, provider_text_only, schedule_edited, status_events, text_only
+
+__all__ = ["Reporter", "sooner"]
+
+_RECORDED: Final = ("machineRef", "shutdownRequestedTime", "replacements")
+"""The fields by which a later run recognises a deletion as this controller's own."""
+_SWITCHES: Final = ((Want.KILLED, "killSwitch", "on", "off"), (Want.DISABLED, "enabled", "false", "true"))
+
+_log = structlog.get_logger("fivespot.scheduledmachine")
+
+
+class _Metadata(TypedDict, total=False):
+    metadata: Any
+
+
+_metadata_decoder: msgspec.json.Decoder[Mapping[str, Any]] = msgspec.json.Decoder(_Metadata)
+
+
+def _summary(status: Mapping[str, Any]) -> str:
+    stored = read_stored_status({"status": status})
+    verdict = f"phase {stored.phase}, {stored.scheduled_reason}, generation {status.get('observedGeneration')}"
+    return f"{verdict}, Machine {stored.machine_uid or 'none'}"
+
+
+_STATUS: Final = StatusRules(
+    summary=_summary, corrections=Backoff(base=1.0, cap=1.0, jitter=0.0), unwritten_reason=Reason.RECONCILE_FAILED
+)
+
+
+class Reporter:
+    """The only writer of status and events of ScheduledMachines, which also computes the next run."""
+
+    def __init__(self, context: ManagerContext, machines: Informer, records: Records[Record], timings: Timings) -> None:
+        self._clock = context.clock
+        self._rng = context.rng
+        self._settings = context.settings
+        self._events = context.events
+        self._plans = context.plans
+        self._machines = machines
+        self._timings = timings
+        self._writer = StatusWriter(context, SCHEDULED_MACHINES, machines.get, _STATUS)
+        self.metrics = MachineMetrics(context.metrics, records, lambda: map(phase_of, machines.list()))
+
+    async def report(self, run: Run, begun: float) -> Result:
+        """Report how a run ended, and say when the next one is due.
+
+        :raises Exception: the error that ended the run, for the queue to back off.
+        """
+        ending, record, now = run.ending, run.record, self._clock.monotonic()
+        if ending is Ending.GONE:
+            # The cache will show it too; in case it does not, the key is requeued.
+            return Result(requeue_after=self._timings.next_look)
+        if record.unfinished_since is None:
+            record.unfinished_since = now
+        lasting = now - record.unfinished_since
+        error = run.error if ending in (Ending.CONFLICT, Ending.FAILED) else None
+        plan = plan_to_report(run, lasting, self._timings)
+        stored = run.snapshot.stored if run.snapshot is not None else stored_status_of(run.obj)
+        result = Result(phase=stored.phase or "Pending")
+        try:
+            if plan is not None:
+                result = Result(await self._report(run, plan), plan.phase.value)
+                if ending is Ending.CONCLUDED:
+                    record.unfinished_since = None
+        except Exception as failure:
+            # The status writer reports its own errors.
+            plan, error = plan if isinstance(failure, FivespotError) else None, error or failure
+        if error is None:
+            self.metrics.finished(result.phase, self._clock.monotonic() - begun)
+            left = self._timings.unreadable_limit - lasting
+            return sooner(result, left) if ending is Ending.WAITING and left > 0 else result
+        if plan is None:
+            note = EventNote(
+                reason=Reason.RECONCILE_FAILED, message=f"the run failed: {type(error).__name__}", warning=True
+            )
+            self._events.note(ObjectRef.of(SCHEDULED_MACHINES, run.obj), note)
+        if not isinstance(error, StaleReadError | ConflictError) or lasting >= self._timings.conflict_limit:
+            name = type(error).__name__.removesuffix("Error")
+            self.metrics.finished(result.phase, self._clock.monotonic() - begun, failed=True, error=name)
+        raise error
+
+    async def announce(self, run: Run) -> Object | None:
+        """Write the status of a plan before its steps are carried out; return the object if it was written.
+
+        Where status has nothing new to say it is a dry run, which also fails if the object is not as it was read.
+
+        :raises NotFoundError: the object is gone.
+        :raises ConflictError, StaleReadError: the object has changed.
+        """
+        s, plan = run.decided
+        new = build_status(s, plan)
+        self._record(s, [event for event in plan.events if event.once])
+        written = None if _is_retry(s, plan, new) else await self._write(run, plan, new, None)
+        if written is None:
+            await self._writer.confirm(run.obj, run.record.status)
+        return written
+
+    def dropped(self, key: Key, record: Record) -> None:
+        """Remove the plan and the metrics of a machine whose record is dropped."""
+        self._plans.forget(CONTROLLER, key)
+        self.metrics.dropped(key, record, last=not self._machines.count(key.namespace))
+
+    async def _report(self, run: Run, plan: Plan) -> float | None:
+        """Report a plan in at most one status write; return the seconds until the next run, if any."""
+        s, record = run.decided[0], run.record
+        if _cancels_shutdown(s, plan) and not self._settings.dry_run:
+            record.cancelled = (s.stored.machine_uid, self._clock.monotonic())
+        self.metrics.evaluated(record, s, plan)
+        self._note(run.obj.key, plan)
+        if plan.overdue:
+            self.metrics.overdue(record)
+        if run.results.let_go:
+            self._record(s, list(plan.events))
+            # The cache will show that the finalizer is gone; in case it does not, the key is requeued.
+            return self._timings.next_look
+        # Before the status write: a run that is interrupted in between repeats it, and its token prevents a second
+        # event.
+        self._record(s, [event for event in plan.events if event.once])
+        waits, new = [self._seconds_to(s, plan)], None
+        if plan.quiet:
+            _log.debug("waiting", why=plan.why_waiting)
+        elif plan is not run.announced:
+            status = new = build_status(s, plan)
+            self.metrics.judged(record, plan, status)
+            try:
+                await self._write(run, plan, status, lambda: self._interval(s, plan, status))
+            except NotFoundError:
+                waits.append(self._timings.next_look)
+            if record.status.due is not None:
+                waits.append(record.status.due - self._clock.monotonic())
+        if record.nothing_left:
+            # Children that a status of ours does not name do not exist; if the status is lost, a search is needed.
+            # The written status counts, not the current one: it may have been lost before its answer came.
+            left = s.stored if new is None or self._settings.dry_run else read_stored_status({"status": new})
+            record.nothing_left = not is_our_status(left)
+        return min((wait for wait in waits if wait is not None), default=None)
+
+    async def _write(
+        self, run: Run, plan: Plan, new: dict[str, Any], interval: Callable[[], float] | None
+    ) -> Object | None:
+        s, status = run.decided[0], run.record.status
+        try:
+            written, _ = await self._writer.write(
+                run.obj, status, s.stored.raw, new, interval=interval, cause=str(run.error or "")
+            )
+        finally:
+            # Also when the run is cancelled for taking too long.
+            if status.unwritten is new:
+                self.metrics.status_remembered(s, plan)
+        if written is None:
+            return None
+        self.metrics.status_written(s, plan)
+        self._record(
+            s, [*_switches(s, plan, written), *(each for each in status_events(s, plan, new) if not each.once)]
+        )
+        if plan.phase != s.stored.phase:
+            _log.info(
+                "phase changed",
+                before=s.stored.phase or None,
+                after=plan.phase.value,
+                reason=plan.reason,
+                why=plan.message,
+            )
+        return written
+
+    def _interval(self, s: Snapshot, plan: Plan, new: dict[str, Any]) -> float:
+        """A3, B5.2: seconds between writes that change displayed values alone; 0 for any other change."""
+        old = s.stored.raw
+        if provider_text_only(old, new):
+            return self._timings.edit_interval if schedule_edited(s, old) else self._timings.display_interval
+        if plan.repeated and text_only(old, new):
+            return self._timings.display_interval
+        if not plan.steps and not plan.events and machine_progress_only(old, new):
+            return self._timings.mirror_interval
+        return 0.0
+
+    def _seconds_to(self, s: Snapshot, plan: Plan) -> float | None:
+        waits = []
+        if plan.wake is not None:
+            # A wall clock that reads slightly before the boundary must not make the key run twice.
+            waits.append(max((plan.wake - s.now + timedelta(milliseconds=1)).total_seconds(), 0.0))
+        if plan.recheck:
+            jitter = self._timings.unresolved_jitter
+            waits.append(self._timings.unresolved_recheck * (1 + self._rng.uniform(-jitter, jitter)))
+        if not waits and not plan.settled:
+            # B8.5: what it waits for may happen without an event, or the event may be lost.
+            waits.append(self._timings.next_look * (1 + self._rng.uniform(0, self._timings.unresolved_jitter)))
+        if plan.paused and (pause := s.own_pause) is not None and pause.until is not None:
+            waits.append((pause.until - s.now + timedelta(milliseconds=1)).total_seconds())
+        return min(waits) if waits else None
+
+    def _record(self, s: Snapshot, events: list[EventNote]) -> None:
+        if not events:
+            return
+        regarding = ObjectRef.of(SCHEDULED_MACHINES, s.head)
+        for event in events:
+            self._events.note(regarding, event)
+
+    def _note(self, key: Key, plan: Plan) -> None:
+        steps = [type(step).__name__ for step in plan.steps]
+        if not steps and not self._settings.dry_run:
+            self._plans.forget(CONTROLLER, key)
+            return
+        shown = {"wanted": plan.want.value, "phase": plan.phase.value, "reason": plan.reason, "steps": steps}
+        self._plans.note(CONTROLLER, key, shown | {"message": plan.message or plan.why_waiting})
+        if steps and self._settings.dry_run:
+            _log.info("would act", steps=steps, phase=plan.phase.value, reason=plan.reason, why=plan.message)
+
+
+def sooner(result: Result, seconds: float | None) -> Result:
+    """Return the result with a next run after at most so many seconds."""
+    if seconds is None or (result.requeue_after is not None and result.requeue_after <= seconds):
+        return result
+    return replace(result, requeue_after=seconds)
+
+
+def _cancels_shutdown(s: Snapshot, plan: Plan) -> bool:
+    machine = plan.machine
+    stays = machine is not None and machine.head.uid == s.stored.machine_uid and not machine.deleting
+    cancelled = s.stored.shutdown_requested is not None and plan.shutdown_requested is None and not plan.want.down
+    return stays and cancelled and not plan.quiet
+
+
+def _is_retry(s: Snapshot, plan: Plan, new: dict[str, Any]) -> bool:
+    """Whether status reports an earlier failure of the same steps, which stays true until they succeed."""
+    old = s.stored.raw
+    if plan.repeated:
+        return text_only(old, new)
+    recorded = all(old.get(name) == new.get(name) for name in _RECORDED)
+    return recorded and s.stored.problem_reason == Reason.MACHINE_DELETION_FAILED
+
+
+def _switches(s: Snapshot, plan: Plan, written: Object) -> Iterator[EventNote]:
+    """B8.4: yield an event for each switch that began or ceased to decide, with who set it.
+
+    :param written: the server's answer to the status write; caches do not keep who wrote a field.
+    """
+    before = s.stored.scheduled_reason
+    if plan.want == before:
+        return
+    for want, field, on, off in _SWITCHES:
+        if want is plan.want or want == before:
+            writer = field_writer(written.decode_as(_metadata_decoder, truncate=True), "spec", field)
+            if writer is not None:
+                message = f"spec.{field} is {on if want is plan.want else off}, {writer}"
+                yield EventNote(reason=Reason.SWITCHED, message=message, warning=False)
