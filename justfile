@@ -13,9 +13,16 @@ unexport PYTHONDONTWRITEBYTECODE
 jobs := env("FIVESPOT_TEST_JOBS", "3")
 server_jobs := env("FIVESPOT_TEST_JOBS", "4")
 
+# In the order of collection: sorted by size, files with a single test would come last, and they take longest.
+by_file := "--dist loadfile --no-loadscope-reorder"
+just := quote(just_executable()) + " --justfile " + quote(justfile())
+
+# The tests of code that needs neither I/O nor a clock.
+pure := "tests/unit/api tests/unit/contract tests/unit/controllers/test_decide*.py"
+
 # List the recipes
 default:
-    @just --justfile "{{ justfile() }}" --list --unsorted
+    @{{ just }} --list --unsorted
 
 # Make .venv (what ./dev does before anything else)
 setup:
@@ -34,64 +41,68 @@ docs *ARGS:
     @python tests/support/doc_commands.py
     @exec python -m docsite "$@"
 
-# Everything that has to pass (about 14 minutes on two cores); --order-seed N changes the order, arguments go to pytest
-test *ARGS:
+# Lint and the pure tests, in under a minute; with a PATH, the tests in it
+quick *ARGS:
     #!/usr/bin/env bash
     set -euo pipefail
-    recipe() { "{{ just_executable() }}" --justfile "{{ justfile() }}" "$@"; }
-    export FIVESPOT_TEST_SUMMARY="$PWD/.cache/test-summary.txt"
-    mkdir -p .cache && : >"$FIVESPOT_TEST_SUMMARY"
-    # mypy leaves a core idle. Compile the tests there once, or every worker of a fresh checkout would.
-    test -d tests/unit/__pycache__ || pytest tests --collect-only >/dev/null 2>&1 &
-    trap wait EXIT
-    recipe lint
-    wait
-    recipe unit "$@"
-    recipe browser "$@"
-    code=0
-    if recipe build-controlplane; then
-        recipe embedded "$@"
-        recipe server "$@"
-    else
-        echo "left out: every test on a server; kubectl and the control plane cannot be built here" >>"$FIVESPOT_TEST_SUMMARY"
-        code=1
-    fi
-    cat "$FIVESPOT_TEST_SUMMARY"
-    PYTHONPATH="$PYTHONPATH:tests" python -m support.contract_page
+    for argument in "$@"; do
+        [[ $argument == -* || ! -e ${argument%%::*} ]] || exec {{ just }} _beside-lint -q "$@"
+    done
+    exec {{ just }} _beside-lint -q {{ pure }} "$@"
+
+# Lint and all tests that need no build and no root, in under 7 minutes; arguments go to pytest
+test *ARGS:
+    @{{ just }} _beside-lint -n {{ jobs }} {{ by_file }} "$@"
+    @PYTHONPATH="$PYTHONPATH:tests" python -m support.contract_page
+
+# Tests on a real control plane, Cluster API and node, in under 20 minutes once built; arguments go to pytest
+test-real *ARGS: build-controlplane
+    #!/usr/bin/env bash
+    set -uo pipefail
+    code=5 # pytest's for "no test was selected"
+    stage() {
+        pytest "$@"
+        local ended=$?
+        ((ended != 2)) || exit 2
+        if ((code == 5 || (code == 0 && ended != 5))); then code=$ended; fi
+    }
+    stage --server real -m alone "$@"
+    stage --server real -m "(server or programs) and not alone" -n {{ server_jobs }} {{ by_file }} "$@"
+    # The embedded server again, with kubectl and with Cluster API's own definitions.
+    stage --programs -m server -n {{ jobs }} {{ by_file }} "$@"
     exit $code
 
-# Checks that take longer (simulation, mutants, order, comparison); results go to docs/proofs (--help for options)
-prove *ARGS:
-    @PYTHONPATH="$PYTHONPATH:tests" exec nice python -m proofs "$@"
+[private]
+alias unit := test
+[private]
+alias server := test-real
 
-# Style, types, import directions (20 s)
+# mypy keeps one core busy, and pytest's start the other. Its findings are printed last, where they are seen.
+_beside-lint *ARGS:
+    #!/usr/bin/env bash
+    set -uo pipefail
+    findings=$(mktemp)
+    trap 'rm -f "$findings"' EXIT
+    {{ just }} lint >"$findings" 2>&1 &
+    pytest "$@"
+    code=$?
+    if wait $!; then echo "lint passed"; else cat "$findings"; code=1; fi
+    exit $code
+
+# Style, types and import directions
 lint:
     ruff check .
     ruff format --check .
-    mypy fivespot tools benchmarks examples hatch_build.py
     lint-imports --no-cache
+    mypy fivespot tools benchmarks examples hatch_build.py
 
-# Tests that need no server (three minutes)
-unit *ARGS:
-    pytest tests/unit tests/simulation -n {{ jobs }} --dist worksteal "$@"
+# The tests of `test` with a report of the package's coverage, also in htmlcov/; arguments go to pytest
+coverage *ARGS:
+    pytest -n {{ jobs }} {{ by_file }} --timeout 600 --cov --cov-report term:skip-covered --cov-report html "$@"
 
-# The web UI in Chromium, where that is installed (--long adds what ./dev prove ui runs)
-browser *ARGS:
-    pytest tests/browser "$@"
-
-# tests/server on the embedded API server, the contract's tests in virtual time (a minute; --long adds slow ones)
-embedded *ARGS:
-    pytest tests/server --server embedded -n {{ jobs }} --dist loadfile "$@"
-
-# Not sorted by size: files with a single test would come last, and they take longest.
-# Tests on the real control plane, those with the real Cluster API included (9 minutes; --long adds slow ones)
-server *ARGS: build-controlplane
-    pytest tests/server -m alone "$@" || test $? = 5 # no tests selected
-    pytest tests/e2e tests/server tests/apiserver -m "not alone" -n {{ server_jobs }} --dist loadfile --no-loadscope-reorder "$@"
-
-# Tests with the real Cluster API alone (3 minutes; FIVESPOT_CLUSTER_API_VERSION=1.10.7 takes an older one)
-e2e *ARGS: build-controlplane
-    pytest tests/e2e -n {{ jobs }} --dist loadfile "$@"
+# Checks that take longer, such as random days and mutants; reports go to .cache/proofs (--help for options)
+prove *ARGS:
+    @PYTHONPATH="$PYTHONPATH:tests" exec nice python -m proofs "$@"
 
 # Build the control plane, Cluster API, a Go client and, as root, test hosts once per machine (11 to 14 minutes; nothing when they are there)
 build-controlplane:

@@ -1,4 +1,4 @@
-"""Fixtures for every test: the real control plane, and namespaces on it."""
+"""Fixtures for every test: a control plane, real or embedded, and namespaces on it."""
 
 from __future__ import annotations
 
@@ -6,8 +6,7 @@ import asyncio
 import gc
 import os
 import shutil
-from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, cast
 
@@ -16,11 +15,9 @@ from hypothesis import HealthCheck, settings
 
 from controlplane import (
     Api,
-    ApiError,
     BuildFailed,
     ControlPlane,
     GoUnavailable,
-    KubectlFailed,
     build,
     cluster_api_crds,
     kubernetes_version,
@@ -28,15 +25,16 @@ from controlplane import (
     read_crds,
     stand_in_crds,
 )
-from fivespot.runtime import FivespotError
+from controlplane.versions import NO_PROGRAMS
+from fivespot.testing.virtual_time import VirtualTimeLoop
 from harness import ManagerProcess, install
-from real_only import LONG, REAL_ONLY, REAL_TIME
 from support import make_namespace
 from support.cluster import empty_namespace
 from support.contract_page import ContractMarks
 from support.embedded import RealOnly, ServedControlPlane
 from support.folder_scheduler import FolderScheduling
 from support.log_folder import begin_run, log_folder, worker_name
+from support.selection import Selection, has_programs, on_embedded
 
 REPOSITORY = Path(__file__).resolve().parents[1]
 OWN_CRDS = REPOSITORY / "manifests" / "crds"
@@ -45,9 +43,6 @@ OWN_CRDS = REPOSITORY / "manifests" / "crds"
 settings.register_profile("fivespot", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("fivespot")
 
-_SERVER_FIXTURES = frozenset({"control_plane", "session_control_plane", "module_control_plane", "own_control_plane"})
-_MISSING = (RealOnly, ApiError, FivespotError, KubectlFailed, pytest.fail.Exception)
-"""The errors expected of a test that needs a feature which the embedded server lacks."""
 _FAILED = pytest.StashKey[bool]()
 _COLLECT_AFTER = 20_000
 """Allocations between garbage collections; Python's default suits a much smaller heap than that of a test run."""
@@ -56,7 +51,8 @@ _COLLECT_AFTER = 20_000
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add this repository's options to pytest's."""
     group = parser.getgroup("fivespot", "fivespot's own tests")
-    group.addoption("--server", choices=("real", "embedded"), default="real", help="which API server to test on")
+    group.addoption("--server", choices=("real", "embedded"), default="embedded", help="the API server (embedded)")
+    group.addoption("--programs", action="store_true", help="also tests that need built programs, as --server real")
     group.addoption("--long", action="store_true", help="also what takes long on the chosen server")
     group.addoption("--contract", metavar="ID[,ID]", help="only tests of these rules of docs/contract.md")
     group.addoption("--contract-report", metavar="FILE", help="write which tests prove which rule, as JSON")
@@ -67,8 +63,13 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     """Register this repository's plugins."""
     gc.set_threshold(_COLLECT_AFTER)
+    config.pluginmanager.register(Selection(), "selection")
     marks = ContractMarks(config.getoption("--contract"), config.getoption("--contract-report"))
     config.pluginmanager.register(marks, "contract-marks")
+    if not has_programs(config):
+        # A test that lacks its marker then fails on every machine, not only on those that have built nothing.
+        os.environ[NO_PROGRAMS] = "1"
+        os.environ.pop("KUBEBUILDER_ASSETS", None)
     # pytest-randomly would draw a new seed for every run.
     if config.getoption("randomly_seed", None) == "default":
         config.option.randomly_seed = config.getoption("--order-seed")
@@ -79,42 +80,21 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> FolderSchedu
     return FolderScheduling(config, log) if config.getvalue("dist") == "loadfile" else None
 
 
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Marks what needs the server by what it asks for, so that nobody has to remember it; begins with the longest."""
-    if _embedded(config):
-        chosen = {item: None for item in items if _on_embedded(item)}
-        seen: set[str] = set()
-        for item in list(chosen):
-            if reason := reason_of(item, REAL_ONLY):
-                file = item.nodeid.partition("::")[0]
-                if reason.startswith(REAL_TIME) or (file in REAL_ONLY and file in seen):
-                    del chosen[item]
-                item.add_marker(pytest.mark.xfail(reason=reason, strict=True, raises=_MISSING))
-                seen.add(file)
-        config.hook.pytest_deselected(items=[item for item in items if item not in chosen])
-        items[:] = chosen
-    elif not config.getoption("--long"):
-        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("long")])
-        items[:] = [item for item in items if not item.get_closest_marker("long")]
-    for item in items:
-        if isinstance(item, pytest.Function) and _SERVER_FIXTURES & set(item.fixturenames):
-            item.add_marker("server")
-        if item.get_closest_marker("looptime"):
-            # By default the loop makes 42 empty turns before each step of its clock.
-            item.add_marker(pytest.mark.looptime(noop_cycles=1))
-    # What takes longest must not come last, when the other workers have nothing left to do.
-    items.sort(key=lambda item: (not item.nodeid.startswith("tests/e2e/"), item.get_closest_marker("first") is None))
+@pytest.hookimpl(tryfirst=True)
+def pytest_asyncio_loop_factories(item: pytest.Item) -> dict[str, type[VirtualTimeLoop]] | None:
+    """Run tests that are marked ``virtual_time`` on a loop whose clock jumps to the next timer."""
+    return {"virtual": VirtualTimeLoop} if item.get_closest_marker("virtual_time") else None
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:
     """Builds the control plane before the first test, outside its time limit."""
-    if session.config.option.collectonly or not any(item.get_closest_marker("server") for item in session.items):
+    needed = has_programs(session.config) and any(item.get_closest_marker("server") for item in session.items)
+    if session.config.option.collectonly or not needed:
         return
     try:
-        if not _embedded(session.config):
-            build(kubernetes_version())
+        build(kubernetes_version())
         cluster_api_crds()
-    except (BuildFailed, GoUnavailable) as error:
+    except (BuildFailed, GoUnavailable, ValueError) as error:
         pytest.exit(f"the control plane for the tests cannot be built: {error}", returncode=2)
 
 
@@ -127,16 +107,11 @@ def pytest_sessionstart(session: pytest.Session) -> None:
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
-    """Name the logs of servers after a failure, and tests that were left out, for the end of ``./dev test`` as well."""
+    """Name the logs of servers after a failure."""
     if _is_worker(config) or config.option.collectonly:
         return
     if log_folder().is_dir():
         terminalreporter.write_line(f"logs of the control plane: {log_folder().relative_to(REPOSITORY)}")
-    skipped: list[pytest.TestReport] = terminalreporter.stats.get("skipped", [])
-    reasons = Counter(report.longrepr[2] for report in skipped if isinstance(report.longrepr, tuple))
-    if summary := os.environ.get("FIVESPOT_TEST_SUMMARY"):
-        with Path(summary).open("a") as file:
-            file.writelines(f"left out: {count} tests: {reason}\n" for reason, count in sorted(reasons.items()))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -148,22 +123,10 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     return report
 
 
-def _on_embedded(item: pytest.Item) -> bool:
-    """Whether a test has a run of its own there: it asks for a server, and is quick."""
-    asks = isinstance(item, pytest.Function) and bool(_SERVER_FIXTURES & set(item.fixturenames))
-    return asks and bool(reason_of(item, REAL_ONLY) or item.config.getoption("--long") or not reason_of(item, LONG))
-
-
-def reason_of(item: pytest.Item, listed: Mapping[str, str]) -> str:
-    """Why a test is in a list; "" if it is not. A file may be listed as a whole."""
-    test = item.nodeid.partition("[")[0]
-    return listed.get(test) or listed.get(test.partition("::")[0]) or ""
-
-
 @pytest.fixture(scope="session")
 def control_plane(request: pytest.FixtureRequest) -> Iterator[ControlPlane]:
     """The control plane of this test run (of this worker): for tests that keep to a namespace of their own."""
-    if _embedded(request.config):
+    if on_embedded(request.config):
         with ServedControlPlane() as served:
             yield cast("ControlPlane", served)
         return
@@ -211,7 +174,7 @@ def _starting(request: pytest.FixtureRequest) -> Iterator[Callable[..., ControlP
     started: list[ControlPlane] = []
 
     def start(**options: Any) -> ControlPlane:
-        if _embedded(request.config):
+        if on_embedded(request.config):
             plane = cast("ControlPlane", ServedControlPlane(**options))
         else:
             crds = options.pop("crds") if "crds" in options else read_crds(OWN_CRDS)
@@ -244,7 +207,7 @@ def kubectl(control_plane: ControlPlane) -> Callable[..., str]:
 @pytest.fixture
 def namespace(request: pytest.FixtureRequest, control_plane: ControlPlane, api: Api) -> Iterator[str]:
     """A namespace of this test's own on the shared control plane, with a Cluster named ``prod`` in it."""
-    if _embedded(request.config):
+    if on_embedded(request.config):
         name = make_namespace(api, request.node.name)
         yield name
         api.delete("v1", "Namespace", name, missing_ok=True)
@@ -266,17 +229,13 @@ def _frozen_heap() -> None:
 def _no_real_server(request: pytest.FixtureRequest) -> Iterator[None]:
     """A test that starts a real server all the same proves nothing on the one in memory."""
     with pytest.MonkeyPatch.context() as patch:
-        if _embedded(request.config):
+        if on_embedded(request.config):
             patch.setattr(ControlPlane, "start", _refuse)
         yield
 
 
 def _refuse(plane: ControlPlane) -> None:
     raise RealOnly("a control plane of its own: of a fixture, which knows both servers")
-
-
-def _embedded(config: pytest.Config) -> bool:
-    return bool(config.getoption("--server") == "embedded")
 
 
 def _is_worker(config: pytest.Config) -> bool:

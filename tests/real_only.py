@@ -1,7 +1,8 @@
 """Tests of ``tests/server`` that need more than the server in memory has, and what; all others run on both servers.
 
-``--server embedded`` runs these too, and they have to fail there: what passes is no entry of this list. Those that need
-real time are not run, since they may pass by chance; of a file that is listed as a whole the first test is enough.
+``pytest --programs`` runs these on the embedded server too, and they have to fail there: what passes is no entry of
+this list. Those that need real time are not run, since they may pass by chance; of a file that is listed as a whole the
+first test is enough.
 
 The server in memory stores roles and enforces none, so only the real server shows that a role is sufficient.
 """

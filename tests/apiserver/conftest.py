@@ -19,7 +19,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         return
     skipped = pytest.mark.skip(reason=f"the embedded server is as Kubernetes {minor}")
     for item in items:
-        if Path(__file__).parent in item.path.parents:
+        if Path(__file__).parent in item.path.parents and item.get_closest_marker("server"):
             item.add_marker(skipped)
 
 

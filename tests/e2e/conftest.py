@@ -30,13 +30,12 @@ _SECONDS = 300.0
 """Time limit for a test and the start of its environment. The first of tests that run together includes all of them."""
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Mark every test as one that needs the server."""
-    for item in items:
-        if isinstance(item, pytest.Function) and {"environment", "own_environment"} & set(item.fixturenames):
-            item.add_marker("server")
-            if item.get_closest_marker("timeout") is None:
-                item.add_marker(pytest.mark.timeout(_SECONDS))
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Mark a test with an environment as one that needs the server."""
+    if isinstance(item, pytest.Function) and {"environment", "own_environment"} & set(item.fixturenames):
+        item.add_marker("server")
+        if item.get_closest_marker("timeout") is None:
+            item.add_marker(pytest.mark.timeout(_SECONDS))
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:

@@ -48,6 +48,7 @@ def reported(plane: ControlPlane, kind: str, namespace: str, text: str) -> dict[
 
 
 @pytest.mark.contract("C4")
+@pytest.mark.programs
 def test_a_schedule_follows_its_config_map_and_holds_while_that_is_unreadable(plane: ControlPlane) -> None:
     allowed, other = (make_namespace(plane.api, "feeds", cluster=None) for _ in range(2))
     plane.kubectl("apply", "-n", allowed, "-f", str(ROLE))

@@ -24,6 +24,8 @@ from harness import MANIFESTS
 from release.chart import CHART, LAYOUTS, NAMESPACE, layout_values, outdated, render
 from release.programs import HELM, ReleaseError, run
 
+pytestmark = pytest.mark.programs
+
 Json = dict[str, Any]
 Objects = dict[str, Json]
 

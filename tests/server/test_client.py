@@ -192,6 +192,7 @@ def machine(namespace: str, **spec: Any) -> dict[str, Any]:
     }
 
 
+@pytest.mark.programs
 async def test_what_the_schema_refuses_names_the_fields(client: Client, namespace: str) -> None:
     with pytest.raises(errors.InvalidError) as caught:
         await client.create(MACHINES, machine(namespace, clusterName=7))

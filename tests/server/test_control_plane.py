@@ -31,6 +31,8 @@ from controlplane.crds import is_established
 from support import CLUSTER_NAME, eventually, make_namespace
 from support.processes import LOOPBACK, alive, listening
 
+pytestmark = pytest.mark.programs
+
 TOOLS = Path(__file__).resolve().parents[2] / "tools"
 CLUSTER_API = "cluster.x-k8s.io/v1beta2"
 

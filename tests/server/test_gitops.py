@@ -77,6 +77,7 @@ def checks(control_plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory
     return HealthChecks(built["argocd-cm"]["data"], {entry["kind"]: entry for entry in expressions})
 
 
+@pytest.mark.programs
 def test_every_kind_has_both_checks(checks: HealthChecks) -> None:
     assert {key.partition("_")[2] for key in checks.lua} == checks.cel.keys() >= {"ScheduledMachine", *SHIPPED}
 
@@ -136,6 +137,7 @@ def test_helm_waits_for_a_controller(own_control_plane: Callable[..., ControlPla
 
 
 @pytest.mark.usefixtures("manager")
+@pytest.mark.programs
 def test_health_follows_a_machine_and_its_schedule(api: Api, namespace: str, checks: HealthChecks) -> None:
     def health(kind: tuple[str, str], reason: str, condition: str = "Ready", name: str = "web") -> tuple[str, str]:
         def reported() -> Json:

@@ -74,6 +74,7 @@ def installed(request: pytest.FixtureRequest, module_control_plane: Callable[...
     return plane
 
 
+@pytest.mark.programs
 def test_get_shows_the_columns_that_people_know(installed: ControlPlane) -> None:
     """Runs without a manager, which would overwrite the status written here."""
     kubectl, api = installed.kubectl, installed.api

@@ -47,6 +47,7 @@ def test_its_tests_pass_as_generated_and_every_rule_is_kept(project: Path, contr
 
 
 @pytest.mark.contract("A14")
+@pytest.mark.programs
 def test_it_works_under_the_rights_of_its_own_manifests(project: Path, control_plane: ControlPlane) -> None:
     plane = control_plane
     plane.kubectl("apply", "--server-side", "-k", str(project / "manifests"))

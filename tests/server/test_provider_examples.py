@@ -26,7 +26,7 @@ from fivespot.testing.conformance import (
     read_samples,
 )
 
-pytestmark = pytest.mark.first
+pytestmark = [pytest.mark.first, pytest.mark.programs]
 
 EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
 TIMING = Timing(settle=20.0, steady=4.0, total=300.0)

@@ -11,6 +11,8 @@ import pytest
 from controlplane import ControlPlane
 from support.doc_pages import read_page
 
+pytestmark = pytest.mark.programs
+
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "write-a-provider.md"
 SECONDS = 270.0
 """Two minutes on two busy cores; most of it is waiting for what the page waits for."""

@@ -24,7 +24,7 @@ from support.machines import (
     without_rules,
 )
 
-pytestmark = pytest.mark.server
+pytestmark = [pytest.mark.server, pytest.mark.programs]
 
 Json = dict[str, Any]
 

@@ -89,6 +89,7 @@ def used(plane: ControlPlane, group: str) -> set[tuple[str, str]]:
     }
 
 
+@pytest.mark.programs
 def test_the_roles_without_wildcards_are_enough(own_control_plane: Start) -> None:
     plane, provider = started(own_control_plane)
     command = [sys.executable, "-m", "fivespot.cli", "rbac", "--kubeconfig", str(plane.admin_kubeconfig)]

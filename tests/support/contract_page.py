@@ -55,17 +55,20 @@ class ContractMarks:
     """Pytest plugin for ``@pytest.mark.contract``: refuse unknown ids, choose tests by id, report which test has which.
 
     ``--contract B1.6,B7.1`` keeps the tests of these rules; ``--contract-report FILE`` writes all of them as JSON.
+
+    :ivar tests: the collected tests of each rule, before any is deselected.
     """
 
     def __init__(self, chosen: str | None, report: str | None) -> None:
         self._rows = contract_rows()
         self._chosen = frozenset(filter(None, (chosen or "").upper().split(",")))
         self._report = report
+        self.tests: dict[str, list[str]] = {}
         if unknown := self._chosen - self._rows.keys():
             raise pytest.UsageError(f"docs/contract.md has no rule {', '.join(sorted(unknown))}")
 
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
-        tests: dict[str, list[str]] = {}
+        tests = self.tests
         for item in items:
             for row in contract_ids(item):
                 tests.setdefault(row, []).append(item.nodeid)

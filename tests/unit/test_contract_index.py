@@ -18,16 +18,24 @@ from support.contract_page import Row, contract_problems, contract_rows
 REPOSITORY = Path(__file__).resolve().parents[2]
 
 
-@pytest.mark.timeout(400)
-def test_every_rule_has_a_test_or_is_planned(tmp_path: Path) -> None:
+@pytest.fixture
+def tests_by_rule(pytestconfig: pytest.Config, tmp_path: Path) -> dict[str, list[str]]:
+    """The tests of each rule: from this run if it collected every test, else from a collection of their own."""
+    partial = any(pytestconfig.getoption(name) for name in ("ignore", "ignore_glob", "deselect", "lf"))
+    if pytestconfig.args == pytestconfig.getini("testpaths") and not partial:
+        return pytestconfig.pluginmanager.get_plugin("contract-marks").tests
     report = tmp_path / "rows.json"
-    command = [sys.executable, "-m", "pytest", "tests", "--long", "--collect-only", "-qq"]
+    command = [sys.executable, "-m", "pytest", "tests", "--collect-only", "-qq"]
     collected = subprocess.run(
         [*command, f"--contract-report={report}"], cwd=REPOSITORY, capture_output=True, text=True, check=False
     )
     assert collected.returncode == 0, collected.stdout[-2000:] + collected.stderr[-2000:]
-    tests: dict[str, list[str]] = json.loads(report.read_text())
-    assert list(contract_problems(contract_rows(), tests)) == []
+    return json.loads(report.read_text())
+
+
+@pytest.mark.timeout(400)
+def test_every_rule_has_a_test_or_is_planned(tests_by_rule: dict[str, list[str]]) -> None:
+    assert list(contract_problems(contract_rows(), tests_by_rule)) == []
 
 
 def test_a_rule_without_a_test_a_planned_one_with_a_test_and_an_unknown_id_are_found() -> None:

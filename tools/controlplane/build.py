@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from .gotool import find_go, go_environment
-from .versions import ETCD, cache_root, release_dir
+from .versions import ETCD, cache_root, envtest_assets, kubernetes_version, release_dir
 
 # Required by Kubernetes 1.37, and sufficient for older releases.
 MINIMUM_GO = (1, 26)
@@ -45,8 +45,7 @@ class Binaries:
     @classmethod
     def of(cls, version: str) -> Binaries:
         """Return the paths of a release's programs, built or not."""
-        bin_dir = release_dir(version) / "bin"
-        return cls(*(bin_dir / step.name for step in STEPS))
+        return cls(*(_program(version, step.name) for step in STEPS))
 
     def present(self) -> bool:
         """Whether nothing remains to be built."""
@@ -71,6 +70,14 @@ STEPS = (
     _Step("kubectl", "kubernetes", "k8s.io/kubernetes/cmd/kubectl", "half a minute"),
     _Step("etcd", "etcd", "go.etcd.io/etcd/server/v3", "20 seconds"),
 )
+
+
+def _program(version: str, name: str) -> Path:
+    """Prefer envtest's program. Its assets lack kube-controller-manager, which is built in the same release."""
+    assets = envtest_assets()
+    if assets and version == kubernetes_version() and (assets / name).is_file():
+        return assets / name
+    return release_dir(version) / "bin" / name
 
 
 def say_to_stderr(line: str) -> None:
@@ -99,7 +106,7 @@ def _build_missing(version: str, say: Say) -> None:
     target = release_dir(version)
     bin_dir = target / "bin"
     bin_dir.mkdir(parents=True, exist_ok=True)
-    missing = [step for step in STEPS if not (bin_dir / step.name).is_file()]
+    missing = [step for step in STEPS if not _program(version, step.name).is_file()]
     if not missing:
         return
     go = find_go(MINIMUM_GO, say)

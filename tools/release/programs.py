@@ -70,9 +70,9 @@ class GoProgram:
 
         :raises ReleaseError: it cannot be installed.
         """
+        binary = cache() / f"{self.name}-{self.version}" / "bin" / self.name
         if found := shutil.which(self.name):
             return Path(found)
-        binary = cache() / f"{self.name}-{self.version}" / "bin" / self.name
         with locked(cache() / f"{self.name}.lock", say):
             if not binary.is_file() and not self._download(binary.parents[1]):
                 self._compile(binary.parent)

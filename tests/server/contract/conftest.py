@@ -17,14 +17,15 @@ from harness.providers import ProviderKind
 from support.embedded import EmbeddedControlPlane, EmbeddedManager, on_virtual_time
 from support.measurements import caught_up
 from support.scenario import Scenario
+from support.selection import on_embedded
 
 Start = Callable[..., ControlPlane]
 
 
 @pytest.fixture(scope="session")
 def control_plane(request: pytest.FixtureRequest) -> Iterator[ControlPlane]:
-    """The shared control plane; with ``--server embedded`` it runs in virtual time."""
-    if not embedded(request):
+    """The shared control plane; on the embedded server it runs in virtual time."""
+    if not on_embedded(request.config):
         yield request.getfixturevalue("control_plane")
         return
     plane = EmbeddedControlPlane()
@@ -34,8 +35,8 @@ def control_plane(request: pytest.FixtureRequest) -> Iterator[ControlPlane]:
 
 @pytest.fixture(scope="session")
 def manager(request: pytest.FixtureRequest, control_plane: ControlPlane) -> Iterator[ManagerProcess]:
-    """The shared manager; with ``--server embedded`` it runs in this process."""
-    if not embedded(request):
+    """The shared manager; on the embedded server it runs in this process."""
+    if not on_embedded(request.config):
         yield request.getfixturevalue("manager")
         return
     with EmbeddedManager(cast("EmbeddedControlPlane", control_plane)) as running:
@@ -44,18 +45,18 @@ def manager(request: pytest.FixtureRequest, control_plane: ControlPlane) -> Iter
 
 @pytest.fixture
 def own_control_plane(request: pytest.FixtureRequest) -> Iterator[Start]:
-    """Start a control plane for one test; with ``--server embedded`` it runs in virtual time."""
+    """Start a control plane for one test; on the embedded server it runs in virtual time."""
     yield from starting(request, "own_control_plane")
 
 
 @pytest.fixture(scope="module")
 def module_control_plane(request: pytest.FixtureRequest) -> Iterator[Start]:
-    """Start a control plane for one module; with ``--server embedded`` it runs in virtual time."""
+    """Start a control plane for one module; on the embedded server it runs in virtual time."""
     yield from starting(request, "module_control_plane")
 
 
 def starting(request: pytest.FixtureRequest, overridden: str) -> Iterator[Start]:
-    if not embedded(request):
+    if not on_embedded(request.config):
         yield request.getfixturevalue(overridden)
         return
     started: list[EmbeddedControlPlane] = []
@@ -72,7 +73,7 @@ def starting(request: pytest.FixtureRequest, overridden: str) -> Iterator[Start]
 @pytest.fixture(autouse=True)
 def _virtual_time(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the test wait on the embedded server's virtual clock."""
-    if not embedded(request):
+    if not on_embedded(request.config):
         return
     on_virtual_time(monkeypatch, request.module, harness.wait, support.measurements)
     values = (request.getfixturevalue(name) for name in ("plane", "control_plane") if name in request.fixturenames)
@@ -80,10 +81,6 @@ def _virtual_time(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatc
         if isinstance(plane, EmbeddedControlPlane):
             plane.enter()
             break
-
-
-def embedded(request: pytest.FixtureRequest) -> bool:
-    return bool(request.config.getoption("--server") == "embedded")
 
 
 @pytest.fixture(scope="session")

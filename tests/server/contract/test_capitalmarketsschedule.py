@@ -203,6 +203,7 @@ def test_a_zone_that_does_not_exist_is_reported_and_active_stays_as_it_was(scena
 
 
 @pytest.mark.contract("C2")
+@pytest.mark.programs
 def test_people_see_the_columns_of_5_spot(scenario: Scenario, control_plane: ControlPlane) -> None:
     spec = {"timezone": "Asia/Tokyo", "sessions": [ALWAYS]}
     scenario.api.create(market("exchange", scenario.namespace, spec))

@@ -7,6 +7,7 @@ or sleeps, and sleeping takes no real time.
 from __future__ import annotations
 
 import asyncio
+import os
 import subprocess
 import tempfile
 from collections.abc import Callable, Coroutine, Iterable
@@ -16,16 +17,15 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
-import pytest
-
-from controlplane import Api, cluster_api_crds, kubernetes_version, read_crds, stand_in_crds
+from controlplane import Api, build, cluster_api_crds, kubernetes_version, read_crds, stand_in_crds
 from controlplane.audit import COMPLETE
-from controlplane.build import Binaries
 from controlplane.credentials import ADMIN
 from controlplane.server import KubectlFailed
+from controlplane.versions import NO_PROGRAMS
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler, HttpListener, kubeconfig, write_kubeconfig
 from fivespot.apiserver.messages import parse_query
 from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.clusterapi.core import core_definitions
 from harness import MANAGER_USER, MANIFESTS, SYSTEM_NAMESPACE
 
 from .audit import Audit
@@ -191,16 +191,13 @@ def user_of(request: ApiRequest) -> str:
 
 @cache
 def definitions() -> list[Json]:
-    """Cluster API's own definitions and the stand-ins, as the real control plane has them."""
-    return [*cluster_api_crds(), *stand_in_crds()]
+    """Return the stand-ins and Cluster API's kinds: its own definitions, or the simulation's in a run without Go."""
+    return [*(core_definitions() if NO_PROGRAMS in os.environ else cluster_api_crds()), *stand_in_crds()]
 
 
 def kubectl_binary() -> Path:
-    """The real kubectl; a test that needs it is skipped where nobody has built it."""
-    binary = Binaries.of(kubernetes_version()).kubectl
-    if not binary.is_file():
-        pytest.skip("kubectl is not built: ./dev build-controlplane")
-    return binary
+    """Return the real kubectl."""
+    return build(kubernetes_version()).kubectl
 
 
 async def _call(function: Callable[[], T]) -> T:

@@ -58,7 +58,7 @@ async def events(stream: Stream) -> list[tuple[str, str]]:
     return [(e["type"], e["object"].get("reason") or e["object"]["metadata"].get("name", "")) for e in lines]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_watch_is_driven_by_the_clock_of_the_loop(server: ApiServer) -> None:
     """Bookmarks once a minute, one shortly before the end, and the end when it was agreed."""
     stream = await watch(server, f"{MAPS}?watch=1&resourceVersion=5&allowWatchBookmarks=true&timeoutSeconds=150")
@@ -71,7 +71,7 @@ async def test_a_watch_is_driven_by_the_clock_of_the_loop(server: ApiServer) -> 
     assert round(loop.time() - began) == 150
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_without_bookmarks_nothing_is_said_until_something_happens(server: ApiServer) -> None:
     stream = await watch(server, f"{MAPS}?watch=1&resourceVersion=5")
 

@@ -8,7 +8,7 @@ import pytest
 
 from fivespot.runtime.turn_budget import TurnBudget
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 
 async def turns_of(sizes: list[int], limit: int) -> list[int]:

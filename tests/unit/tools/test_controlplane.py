@@ -18,7 +18,7 @@ import trustme
 from controlplane import Api, ApiError, AuditLog, free_ports, kubernetes_version, select, stand_in_crds, tally
 from controlplane.build import Binaries, build, kubernetes_go_mod, linker_flags, locked
 from controlplane.credentials import MARK, Credentials, write_kubeconfig
-from controlplane.versions import DEFAULT_KUBERNETES, cache_root
+from controlplane.versions import DEFAULT_KUBERNETES, NO_PROGRAMS, cache_root
 from support import eventually, unique_name
 
 # -- releases and the build --------------------------------------------------------------------------------------------
@@ -81,6 +81,45 @@ def test_what_is_there_is_not_built_again(monkeypatch: pytest.MonkeyPatch, tmp_p
     said: list[str] = []
     assert build("1.37.2", said.append) == expected
     assert said == []
+
+
+@pytest.fixture
+def assets(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
+    """A folder as setup-envtest fills it."""
+    folder = tmp_path / "assets"
+    folder.mkdir()
+    for name in ("etcd", "kube-apiserver", "kubectl"):
+        (folder / name).write_text("#!/bin/sh\necho Kubernetes v1.34.1\n")
+        (folder / name).chmod(0o755)
+    monkeypatch.setenv("KUBEBUILDER_ASSETS", str(folder))
+    return folder
+
+
+def test_the_assets_of_envtest_choose_the_release_and_only_the_rest_is_built(assets: Path) -> None:
+    assert kubernetes_version() == "1.34.1"
+    manager = cache_root() / "1.34.1" / "bin" / "kube-controller-manager"
+    assert Binaries.of("1.34.1") == Binaries(assets / "kube-apiserver", manager, assets / "kubectl", assets / "etcd")
+    assert cache_root() in Binaries.of("1.37.2").kube_apiserver.parents
+
+
+def test_assets_of_another_release_than_the_chosen_one_are_refused(
+    assets: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("FIVESPOT_KUBERNETES_VERSION", "1.37.2")
+    with pytest.raises(ValueError, match="KUBEBUILDER_ASSETS"):
+        kubernetes_version()
+
+
+def test_assets_without_a_server_are_refused(assets: Path) -> None:
+    (assets / "kube-apiserver").unlink()
+    with pytest.raises(ValueError, match="KUBEBUILDER_ASSETS"):
+        kubernetes_version()
+
+
+def test_a_run_without_programs_is_refused_even_those_that_are_built(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(NO_PROGRAMS, "1")
+    with pytest.raises(RuntimeError, match="--programs"):
+        build("1.37.2")
 
 
 def test_who_waits_for_another_build_says_so(tmp_path: Path) -> None:

@@ -13,7 +13,7 @@ from fivespot.providers.settings import ProviderSettings
 from harness.feeds import NEVER, event, feed, recurring
 from unit.providers.sdk.stage import START, Stage, on_stage
 
-pytestmark = [pytest.mark.looptime, pytest.mark.contract("C4")]
+pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("C4")]
 
 KIND = PROVIDER.resource
 

@@ -23,7 +23,7 @@ from fivespot.providers.sdk.context import NoDependencies
 from fivespot.runtime import Key, Resource
 from unit.providers.sdk.stage import START, Stage, on_stage
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 PLAYED: Final = Resource("spotschedules.5spot.finos.org", "v1alpha1", "playedschedules", "PlayedSchedule")
 

@@ -17,7 +17,7 @@ from unit.runtime.reconcile.test_controller import running
 from .stage import Stage, at, on_stage, schedules_of
 from .test_reconciler import BELL, BELLS, GAUGES, GaugeSpec, World, rings
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 KEY = Key("ns", "a")
 WIDGETS = Resource("example.com", "v1", "widgets", "Widget")

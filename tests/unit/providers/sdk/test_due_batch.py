@@ -18,7 +18,7 @@ async def free(key: Key) -> None:
     """A work budget that never waits."""
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_what_is_no_longer_expected_does_not_pile_up() -> None:
     batch = DueBatch(LoopClock(NOON), lambda key, at: None, free)
     for number in range(10_000):
@@ -26,7 +26,7 @@ async def test_what_is_no_longer_expected_does_not_pile_up() -> None:
     assert len(batch._queue) < 100
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_all_that_are_due_are_decided_at_the_first_look_and_once() -> None:
     asked: list[tuple[str, datetime]] = []
     batch = DueBatch(LoopClock(NOON), lambda key, at: asked.append((key.name, at)), free)

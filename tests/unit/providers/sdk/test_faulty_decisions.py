@@ -40,7 +40,7 @@ FAULTS: Final[dict[str, tuple[Callable[[], object], str]]] = {
 }
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("asynchronous", [False, True], ids=["def", "async def"])
 @pytest.mark.parametrize(("fault", "said"), FAULTS.values(), ids=FAULTS)
 async def test_a_faulty_decision_is_reported_and_the_verdict_is_held(
@@ -61,7 +61,7 @@ async def test_a_faulty_decision_is_reported_and_the_verdict_is_held(
     assert said in status["conditions"][0]["message"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_time_to_decide_again_that_has_passed_causes_no_further_decision() -> None:
     calls: list[datetime] = []
 
@@ -77,7 +77,7 @@ async def test_a_time_to_decide_again_that_has_passed_causes_no_further_decision
     assert len(calls) == 1
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_an_override_holds_although_the_rule_of_a_verdict_fails() -> None:
     def decide(spec: ApiModel, now: datetime, context: Context) -> Verdict:
         return Verdict(False, rule=lambda _: throw(KeyError("x")))

@@ -24,7 +24,7 @@ from fivespot.runtime.errors import ConnectError
 
 from .stage import START, Stage, at, on_stage
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 
 class BellSpec(ApiModel):

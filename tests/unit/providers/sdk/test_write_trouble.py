@@ -20,7 +20,7 @@ from unit.runtime.cache.fakes import TEXT_404, encode, failing
 
 from .stage import START, Stage, SteppedClock, at, on_stage
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 
 class GateSpec(ApiModel):

@@ -17,7 +17,7 @@ from fivespot.schedule import Timeline, read_schedule
 from fivespot.schedule.search import Search
 from unit.providers.sdk.stage import START, Stage, on_stage
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 KIND: Final = PROVIDER.resource
 

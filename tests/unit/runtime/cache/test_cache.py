@@ -15,7 +15,7 @@ from fivespot.runtime.objects import FULL, METADATA, Change, Key, Projection, Re
 
 from .fakes import PAGED, WIDGETS, Recorder, Server, make_cache, make_client, settle
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 A, B = Key("ns", "a"), Key("ns", "b")
 

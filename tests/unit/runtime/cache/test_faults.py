@@ -27,7 +27,7 @@ from .fakes import (
     status,
 )
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 A = Key("ns", "a")
 STREAMING = ReflectorSettings()

@@ -15,7 +15,7 @@ from fivespot.runtime.objects import CRDS, GroupKind, KindAbsent, KindState, Kin
 
 from .fakes import Server, failing, make_cache, make_client, settle
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 GADGET = GroupKind("example.com", "Gadget")
 ESTABLISHED = {"conditions": [{"type": "Established", "status": "True"}], "acceptedNames": {"kind": "Gadget"}}

@@ -14,7 +14,7 @@ from fivespot.runtime.errors import BrokenStreamError, ConnectError, DeadlineErr
 
 from .fakes import WIDGETS, Recorder, Server, encode, make_cache, make_client
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 
 def now():

@@ -17,7 +17,7 @@ from fivespot.runtime.telemetry import Metrics
 
 from .fakes import PAGED, WIDGETS, Recorder, Server, failing, make_cache, make_client, settle, status
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 DEEP = msgspec.Raw(b'{"x":%b%b}' % (b"[" * 20_000, b"]" * 20_000))
 LONG_INTEGER = msgspec.Raw(b'{"x":%b}' % (b"1" * 5_000))

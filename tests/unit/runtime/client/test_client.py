@@ -529,14 +529,14 @@ UNREACHABLE = errors.ConnectError("refused")
 THROTTLED = answer("later", 429, retry_after="1")
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_get_is_repeated_until_it_is_answered() -> None:
     setup = Setup(LOST, UNREACHABLE, THROTTLED, answer(machine()))
     await setup.client.get(MACHINES, WEB)
     assert setup.observed == [("GET", 0), ("GET", 0), ("GET", 429), ("GET", 200)]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("step", [LOST, THROTTLED, answer("x", 503), answer("x", 504, retry_after="1")])
 async def test_a_create_is_never_repeated_once_its_bytes_were_sent(step: Step) -> None:
     setup = Setup(step)
@@ -545,21 +545,21 @@ async def test_a_create_is_never_repeated_once_its_bytes_were_sent(step: Step) -
     assert len(setup.transport.requests) == 1
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_create_that_never_left_is_sent_again() -> None:
     setup = Setup(UNREACHABLE, UNREACHABLE, answer(machine(), 201))
     await setup.client.create(MACHINES, machine())
     assert len(setup.transport.requests) == 3
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_delete_whose_answer_was_lost_is_sent_again_and_finds_it_done() -> None:
     setup = Setup(LOST, answer(status_body(404, "NotFound", name="web"), 404))
     assert await setup.client.delete(MACHINES, WEB, uid="u1") is None
     assert setup.writes.told == [("removed", "Machine", WEB, "u1")]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_patch_of_unknown_fate_is_left_to_the_caller() -> None:
     setup = Setup(LOST)
     with pytest.raises(errors.TransportError):
@@ -569,7 +569,7 @@ async def test_a_patch_of_unknown_fate_is_left_to_the_caller() -> None:
     assert len(setup.transport.requests) == 2
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_giving_up_raises_what_came_last() -> None:
     setup = Setup(LOST, THROTTLED, retry=RetryPolicy(attempts=2))
     with pytest.raises(errors.ThrottledError):

@@ -32,7 +32,7 @@ def connection(transport: ScriptedTransport) -> Connection:
     return Connection(client, http, "default", False, "https://api:6443", "kubeconfig k")
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize(
     ("answer", "words"),
     [

@@ -83,7 +83,7 @@ async def test_a_version_that_goes_between_two_looks_is_left_out() -> None:
 DOWN = [answer("service unavailable\n", 503)] * 4
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_version_that_is_down_hides_neither_the_others_nor_its_failure() -> None:
     machines, racks = ("machines", "Machine", True), ("racks", "Rack", True)
     discovery, _, clock = make(
@@ -98,7 +98,7 @@ async def test_a_version_that_is_down_hides_neither_the_others_nor_its_failure()
     assert (await discovery.group(GROUP)).failures == {}
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_group_whose_only_version_is_down_is_not_taken_for_an_empty_one() -> None:
     discovery, _, _ = make(group("v1"), *DOWN)
     with pytest.raises(ServerError):

@@ -15,7 +15,7 @@ from fivespot.runtime.clock import LoopClock
 from fivespot.runtime.manager import Health
 from fivespot.runtime.manager.clock_skew import SKEW_LIMIT, ClockSkew, DatedTransport
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 START = datetime(2026, 12, 1, 12, 0, 0, 250_000, tzinfo=UTC)
 GET = Request("GET", "/version", Limits(1, 1, 1))

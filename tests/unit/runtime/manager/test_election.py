@@ -9,7 +9,6 @@ from collections.abc import Callable, Coroutine
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-import looptime
 import pytest
 import structlog.testing
 from hypothesis import given, settings
@@ -26,6 +25,7 @@ from fivespot.runtime.errors import (
     api_error,
 )
 from fivespot.runtime.manager import Election, ElectionSettings, ElectionTimings
+from fivespot.testing.virtual_time import VirtualTimeLoop
 
 from .fakes import Fault, LeaseServer, hang, hang_deaf, no_fault
 
@@ -102,7 +102,7 @@ def stage() -> Stage:
     return Stage()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_the_first_candidate_leads_at_once_and_the_second_stands_by(stage: Stage) -> None:
     first, second = stage.process("a"), stage.process("b")
     async with stopping(stage.start(first, "a"), stage.start(second, "b")):
@@ -114,7 +114,7 @@ async def test_the_first_candidate_leads_at_once_and_the_second_stands_by(stage:
     assert stage.server.body["metadata"]["annotations"] == {ANNOTATION: "machines"}
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_clean_stop_lets_the_lease_go_after_the_work_has_ended(stage: Stage) -> None:
     first = stage.start(stage.process("a"), "a")
     second = stage.start(stage.process("b"), "b")
@@ -129,7 +129,7 @@ async def test_a_clean_stop_lets_the_lease_go_after_the_work_has_ended(stage: St
     assert stage.server.spec["leaseTransitions"] == 1
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_the_lease_of_a_killed_process_is_taken_over_in_its_duration(stage: Stage) -> None:
     """Leftovers of a dead peer freeze nobody."""
     dead = False
@@ -147,7 +147,7 @@ async def test_the_lease_of_a_killed_process_is_taken_over_in_its_duration(stage
         assert stage.working == ["b"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("fault", [hang, hang_deaf], ids=["hangs", "hangs and ignores cancellation"])
 async def test_a_renewal_that_hangs_ends_the_work_by_the_deadline(stage: Stage, fault: Fault) -> None:
     broken_at = 20.0
@@ -165,7 +165,7 @@ async def test_a_renewal_that_hangs_ends_the_work_by_the_deadline(stage: Stage, 
     await deaf_ones_have_ended()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_work_ends_at_the_instant_of_the_deadline_and_not_a_heartbeat_later(stage: Stage) -> None:
     renewed: list[float] = []
 
@@ -191,7 +191,7 @@ async def forbid(when: str) -> None:
     raise api_error(403, "Forbidden", "no", request="x")
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("fault", [hang, refuse_connections], ids=lambda fault: fault.__name__)
 async def test_a_leader_that_loses_contact_says_so_when_it_stops_and_once_per_silence(
     stage: Stage, fault: Fault
@@ -223,7 +223,7 @@ async def test_a_leader_that_loses_contact_says_so_when_it_stops_and_once_per_si
             assert stage.working == ["a"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_standby_without_contact_says_so_too(stage: Stage) -> None:
     broken = False
     told: list[str] = []
@@ -242,7 +242,7 @@ async def test_a_standby_without_contact_says_so_too(stage: Stage) -> None:
         assert told == ["b"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_server_that_answers_is_not_silent_whatever_it_says(stage: Stage) -> None:
     broken = False
     told: list[str] = []
@@ -260,7 +260,7 @@ async def test_a_server_that_answers_is_not_silent_whatever_it_says(stage: Stage
         assert not told
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("errors", [-3600.0, 3600.0])
 async def test_clocks_that_are_an_hour_apart_change_nothing(stage: Stage, errors: float) -> None:
     first = stage.start(stage.process("a"), "a")
@@ -271,7 +271,7 @@ async def test_clocks_that_are_an_hour_apart_change_nothing(stage: Stage, errors
         assert not stage.overlap
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_candidate_waits_for_the_duration_of_the_holder(stage: Stage) -> None:
     dead = False
 
@@ -292,7 +292,7 @@ async def test_a_candidate_waits_for_the_duration_of_the_holder(stage: Stage) ->
         assert not stage.overlap
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_work_that_dies_lets_the_lease_go_and_its_error_through(stage: Stage) -> None:
     """A failed leader must not renew its Lease for ever."""
 
@@ -307,7 +307,7 @@ async def test_work_that_dies_lets_the_lease_go_and_its_error_through(stage: Sta
     assert stage.server.holder == ""
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_work_that_returns_is_an_error_too(stage: Stage) -> None:
     async def end() -> None:
         pass
@@ -330,7 +330,7 @@ ERRORS = [
 ]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("error", ERRORS, ids=lambda error: f"{type(error).__name__}")
 @pytest.mark.parametrize("where", ["before get", "after get", "before replace", "after replace"])
 async def test_whatever_a_request_raises_work_ends_by_the_deadline_and_begins_again_afterwards(
@@ -354,7 +354,7 @@ async def test_whatever_a_request_raises_work_ends_by_the_deadline_and_begins_ag
         assert not task.done()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_an_unforeseen_error_ends_the_work_and_is_raised(stage: Stage) -> None:
     async def bug(when: str) -> None:
         if asyncio.get_running_loop().time() > 10:
@@ -366,7 +366,7 @@ async def test_an_unforeseen_error_ends_the_work_and_is_raised(stage: Stage) -> 
     assert not stage.working
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_an_answer_that_was_lost_costs_the_lease_nothing(stage: Stage) -> None:
     lose = True
 
@@ -384,7 +384,7 @@ async def test_an_answer_that_was_lost_costs_the_lease_nothing(stage: Stage) -> 
         assert len(stage.at("a", "begins")) == 1
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_work_begins_on_a_fresh_claim_and_not_on_one_that_was_found_to_have_arrived(stage: Stage) -> None:
     async def lossy(when: str) -> None:
         now = asyncio.get_running_loop().time()
@@ -405,7 +405,7 @@ async def test_work_begins_on_a_fresh_claim_and_not_on_one_that_was_found_to_hav
         assert stage.working == ["a"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_lease_deleted_by_other_hands_is_made_again_without_losing_it(stage: Stage) -> None:
     task = stage.start(stage.process("a"), "a")
     async with stopping(task):
@@ -416,7 +416,7 @@ async def test_a_lease_deleted_by_other_hands_is_made_again_without_losing_it(st
         assert stage.server.holder == "a"
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_lease_taken_by_other_hands_ends_the_work_at_the_next_renewal(stage: Stage) -> None:
     task = stage.start(stage.process("a"), "a")
     async with stopping(task):
@@ -431,7 +431,7 @@ async def test_a_lease_taken_by_other_hands_ends_the_work_at_the_next_renewal(st
         assert len(stage.at("a", "begins")) == 2
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_work_that_does_not_stop_after_the_loss_ends_the_process_with_its_name(stage: Stage) -> None:
     """It never lets go of a lease that work of ours may still rely on."""
 
@@ -455,7 +455,7 @@ async def test_work_that_does_not_stop_after_the_loss_ends_the_process_with_its_
     await deaf_ones_have_ended()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_lease_is_renewed_while_the_work_winds_down(stage: Stage) -> None:
     async def slow_to_stop() -> None:
         try:
@@ -475,7 +475,7 @@ async def test_a_lease_is_renewed_while_the_work_winds_down(stage: Stage) -> Non
         assert stage.working == ["b"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("after", [0.0, 0.001, 0.5, 1.0, 1.5, 2.0, 2.5, 10.0])
 async def test_a_standby_that_is_stopped_at_any_moment_never_begins_to_work(stage: Stage, after: float) -> None:
     """It also releases a Lease that it acquired just before stopping."""
@@ -492,7 +492,7 @@ async def test_a_standby_that_is_stopped_at_any_moment_never_begins_to_work(stag
     assert stage.server.holder == ""
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_stopping_does_not_wait_for_a_server_that_is_away(stage: Stage) -> None:
     broken = False
 
@@ -511,7 +511,7 @@ async def test_stopping_does_not_wait_for_a_server_that_is_away(stage: Stage) ->
     assert not stage.working
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_process_that_may_not_write_the_lease_that_nobody_holds_is_not_ready_and_says_why(
     stage: Stage,
 ) -> None:
@@ -533,7 +533,7 @@ async def test_a_process_that_may_not_write_the_lease_that_nobody_holds_is_not_r
         assert election.not_ready_reason() == ""
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_standby_whose_claims_fail_in_between_terms_is_ready_while_another_leads(stage: Stage) -> None:
     async def read_only(when: str) -> None:
         if when in ("before create", "before replace"):
@@ -547,7 +547,7 @@ async def test_a_standby_whose_claims_fail_in_between_terms_is_ready_while_anoth
             assert standby.not_ready_reason() == ""
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_process_that_is_cut_off_for_long_is_not_ready_and_says_why(stage: Stage) -> None:
     broken = False
 
@@ -569,7 +569,7 @@ async def test_a_process_that_is_cut_off_for_long_is_not_ready_and_says_why(stag
         assert election.not_ready_reason() == ""
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_lease_shared_by_mistake_ends_the_second_deployment(stage: Stage) -> None:
     first = stage.start(stage.process("a", members=("machines",)), "a")
     async with stopping(first):
@@ -580,7 +580,7 @@ async def test_a_lease_shared_by_mistake_ends_the_second_deployment(stage: Stage
         assert stage.server.holder == "a"
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("theirs", ["machines,calendars", None])
 async def test_a_holder_with_other_reconcilers_or_none_named_is_stood_by_for_with_a_warning(
     stage: Stage, theirs: str | None
@@ -602,7 +602,7 @@ async def test_a_holder_with_other_reconcilers_or_none_named_is_stood_by_for_wit
     ]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_steady_leader_sends_one_write_per_retry_period_and_reads_nothing(stage: Stage) -> None:
     client = stage.server.client()
     election = stage.process("a")
@@ -662,11 +662,11 @@ def test_never_two_leaders_whatever_the_network_does_and_one_again_when_it_is_we
             assert not any(task.done() for task in tasks)
         assert stage.server.holder == ""
 
-    with asyncio.Runner(loop_factory=lambda: looptime.new_event_loop(start=0, noop_cycles=4)) as runner:
+    with asyncio.Runner(loop_factory=VirtualTimeLoop) as runner:
         runner.run(run())
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("in_progress", [0.05, 0.3, 1.0, 2.0])
 @pytest.mark.parametrize("stopped_after", [0.01, 0.04])
 async def test_a_release_that_meets_a_renewal_in_progress_is_tried_again(
@@ -709,7 +709,7 @@ async def test_a_release_that_meets_a_renewal_in_progress_is_tried_again(
         assert stage.working == ["b"], "and no late renewal takes it back"
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_an_ex_leader_that_stops_leaves_the_lease_of_another_alone(stage: Stage) -> None:
     cut_off = False
 
@@ -731,7 +731,7 @@ async def test_an_ex_leader_that_stops_leaves_the_lease_of_another_alone(stage: 
         assert len(stage.at("b", "ends")) == 0
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("seconds", [1.0, 4.0, 4.9])
 async def test_requests_that_are_slow_but_answered_cost_no_term(stage: Stage, seconds: float) -> None:
     """Renewals are paced from their sends: a period on top of each would leave too little time for the next."""
@@ -749,7 +749,7 @@ async def test_requests_that_are_slow_but_answered_cost_no_term(stage: Stage, se
         assert len(stage.at("a", "begins")) == 1
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_standby_whose_reads_are_slow_takes_over_all_the_same(stage: Stage) -> None:
     async def late(when: str) -> None:
         if when == "before get":
@@ -763,7 +763,7 @@ async def test_a_standby_whose_reads_are_slow_takes_over_all_the_same(stage: Sta
         assert stage.working == ["b"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("cut_off_for", [0.0, 4.0, 9.0])
 async def test_a_lease_that_is_deleted_gives_no_second_leader(stage: Stage, cut_off_for: float) -> None:
     """The holder does not know yet and works on until its deadline."""
@@ -783,7 +783,7 @@ async def test_a_lease_that_is_deleted_gives_no_second_leader(stage: Stage, cut_
         assert stage.working
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("cut_off_for", [0.0, 9.0])
 async def test_a_holder_that_is_removed_by_hand_gives_no_second_leader(stage: Stage, cut_off_for: float) -> None:
     cut_until = 0.0
@@ -803,7 +803,7 @@ async def test_a_holder_that_is_removed_by_hand_gives_no_second_leader(stage: St
         assert stage.working
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_lease_that_vanished_with_its_holder_is_taken_after_the_holders_duration(stage: Stage) -> None:
     dead = False
 
@@ -821,7 +821,7 @@ async def test_a_lease_that_vanished_with_its_holder_is_taken_after_the_holders_
         assert stage.working == ["b"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_server_that_never_answered_is_reported_as_silent(stage: Stage) -> None:
     silence = asyncio.Event()
     async with stopping(stage.start(stage.process("a", fault=hang, on_silence=silence.set), "a")):
@@ -829,7 +829,7 @@ async def test_a_server_that_never_answered_is_reported_as_silent(stage: Stage) 
         assert silence.is_set()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_leader_that_was_suspended_during_a_renewal_stops_at_once_and_stands_again(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -849,7 +849,7 @@ async def test_a_leader_that_was_suspended_during_a_renewal_stops_at_once_and_st
         assert stage.working == ["a"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_an_election_that_is_run_again_has_no_claim_to_the_lease_that_it_failed_to_release(stage: Stage) -> None:
     broken = False
 

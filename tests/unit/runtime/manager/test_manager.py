@@ -120,7 +120,7 @@ class Bench:
         return next((float(line.split()[1]) for line in lines if line.startswith(f"{name} ")), None)
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_caches_run_before_controllers_are_built_and_until_they_have_stopped() -> None:
     bench = Bench()
     await bench.start()
@@ -131,7 +131,7 @@ async def test_caches_run_before_controllers_are_built_and_until_they_have_stopp
     assert bench.manager.health.stopping
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_runnables_start_before_controllers_and_stop_after_them() -> None:
     bench = Bench()
 
@@ -148,7 +148,7 @@ async def test_runnables_start_before_controllers_and_stop_after_them() -> None:
     assert bench.lines == ["+cache", "built", "+aide", "+machines", "-machines", "-aide", "-cache"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_controller_that_dies_ends_the_manager_with_its_error_and_everything_is_stopped() -> None:
     bench = Bench()
     bench.controller.failure = RuntimeError("bug in a worker")
@@ -160,7 +160,7 @@ async def test_a_controller_that_dies_ends_the_manager_with_its_error_and_everyt
     assert bench.lines[-1] == "-cache"
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_controller_that_returns_ends_the_manager_too() -> None:
     bench = Bench()
     await bench.start()
@@ -170,7 +170,7 @@ async def test_a_controller_that_returns_ends_the_manager_too() -> None:
         await bench.task
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_controller_that_does_not_stop_is_named_within_the_grace_period() -> None:
     bench = Bench()
     bench.controller.deaf = True
@@ -183,7 +183,7 @@ async def test_a_controller_that_does_not_stop_is_named_within_the_grace_period(
     await asyncio.sleep(300)
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_it_is_named_under_an_election_as_well_and_the_lease_is_not_let_go() -> None:
     server = LeaseServer()
     bench = Bench(server=server)
@@ -197,7 +197,7 @@ async def test_it_is_named_under_an_election_as_well_and_the_lease_is_not_let_go
     await asyncio.sleep(300)
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_factory_that_fails_ends_the_manager_before_anything_works() -> None:
     bench = Bench()
 
@@ -210,7 +210,7 @@ async def test_a_factory_that_fails_ends_the_manager_before_anything_works() -> 
     assert bench.lines == ["+cache", "built", "-cache"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_stop_before_and_during_the_start_is_clean() -> None:
     early = Bench()
     early.stop.set()
@@ -227,7 +227,7 @@ async def test_a_stop_before_and_during_the_start_is_clean() -> None:
         assert ("+machines" in bench.lines) == ("-machines" in bench.lines)
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_cancelling_a_manager_stops_it_in_order_too() -> None:
     bench = Bench()
     await bench.start()
@@ -238,7 +238,7 @@ async def test_cancelling_a_manager_stops_it_in_order_too() -> None:
     assert bench.lines[-2:] == ["-machines", "-cache"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_readiness_follows_the_controllers_and_the_log_says_what_is_waited_for() -> None:
     bench = Bench()
     bench.controller.ready = False
@@ -260,7 +260,7 @@ async def test_readiness_follows_the_controllers_and_the_log_says_what_is_waited
     ]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_source_that_cannot_be_read_for_long_makes_the_manager_not_ready() -> None:
     bench = Bench()
     bench.controller.staleness = "machines cannot be read since 61 s: forbidden"
@@ -270,7 +270,7 @@ async def test_a_source_that_cannot_be_read_for_long_makes_the_manager_not_ready
     await bench.end()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_standby_runs_caches_only_and_takes_over_after_a_clean_stop() -> None:
     server = LeaseServer()
     first, second = Bench(server=server, name="pod-1"), Bench(server=server, name="pod-2")
@@ -290,7 +290,7 @@ async def test_a_standby_runs_caches_only_and_takes_over_after_a_clean_stop() ->
     assert server.holder == ""
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_losing_the_lease_stops_the_controllers_and_winning_it_back_runs_them_again() -> None:
     server, broken = LeaseServer(), False
 
@@ -312,7 +312,7 @@ async def test_losing_the_lease_stops_the_controllers_and_winning_it_back_runs_t
     assert bench.lines[-2:] == ["-machines", "-cache"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_stop_while_the_lease_is_being_lost_and_the_server_is_away_ends_in_time() -> None:
     server, broken = LeaseServer(), False
 
@@ -330,7 +330,7 @@ async def test_a_stop_while_the_lease_is_being_lost_and_the_server_is_away_ends_
     assert bench.lines[-1] == "-cache"
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_debug_views_show_queues_tasks_and_plans() -> None:
     bench = Bench()
     await bench.start()
@@ -349,7 +349,7 @@ def build(name: str, bench: Bench, *, order: int = 0) -> Any:
     return made
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_two_controllers_or_runnables_of_one_name_are_an_error() -> None:
     bench = Bench()
     bench.manager.add(lambda context: build("machines", bench))
@@ -371,7 +371,7 @@ async def test_two_controllers_or_runnables_of_one_name_are_an_error() -> None:
         await bench.manager.run(bench.stop)
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("elected", [False, True])
 async def test_controllers_and_runnables_may_be_added_and_removed_while_it_runs(elected: bool) -> None:
     bench = Bench(server=LeaseServer() if elected else None)
@@ -403,7 +403,7 @@ async def test_controllers_and_runnables_may_be_added_and_removed_while_it_runs(
         bench.manager.add(lambda context: build("too late", bench))
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_controller_that_was_added_later_and_dies_ends_the_manager() -> None:
     bench = Bench()
     await bench.start()
@@ -417,7 +417,7 @@ async def test_a_controller_that_was_added_later_and_dies_ends_the_manager() -> 
         await bench.task
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_controller_added_on_a_standby_runs_once_it_leads() -> None:
     server = LeaseServer()
     first, second = Bench(server=server, name="pod-1"), Bench(server=server, name="pod-2")
@@ -432,7 +432,7 @@ async def test_a_controller_added_on_a_standby_runs_once_it_leads() -> None:
     await second.end()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("leader_only", [False, True])
 async def test_a_runnable_that_may_end_ends_nothing_else(leader_only: bool) -> None:
     bench = Bench(server=LeaseServer())
@@ -449,7 +449,7 @@ async def test_a_runnable_that_may_end_ends_nothing_else(leader_only: bool) -> N
     await bench.end()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_check_that_raises_fails_and_ends_nothing() -> None:
     bench = Bench()
 
@@ -468,7 +468,7 @@ async def test_a_check_that_raises_fails_and_ends_nothing() -> None:
 
 
 @pytest.mark.contract("B5.6")
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_controller_of_a_higher_order_starts_after_the_first_pass_of_the_others() -> None:
     server = LeaseServer()
     first, second = Bench(server=server, name="pod-1"), Bench(server=server, name="pod-2")
@@ -487,7 +487,7 @@ async def test_a_controller_of_a_higher_order_starts_after_the_first_pass_of_the
     await second.end()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_first_pass_is_waited_for_no_longer_than_its_limit() -> None:
     bench = Bench()
     provider = build("provider", bench)
@@ -507,7 +507,7 @@ def test_an_empty_list_of_namespaces_is_refused_by_name() -> None:
         ControllerSettings(namespaces=())
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_timer_that_fires_late_is_measured_as_loop_lag(monkeypatch: pytest.MonkeyPatch) -> None:
     bench = Bench()
     await bench.start()

@@ -48,7 +48,7 @@ def lifetime(grace: float = 30) -> RunnableGroup:
     return RunnableGroup(clock=SystemClock(), grace=grace)
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_stages_stop_in_the_reverse_of_their_start() -> None:
     book, life, stop = Book(), lifetime(), asyncio.Event()
     await life.enter("endpoints", book.manager("endpoints"))
@@ -65,7 +65,7 @@ async def test_stages_stop_in_the_reverse_of_their_start() -> None:
     assert not life.running
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_member_that_dies_is_reported_at_once_and_the_others_stop() -> None:
     book, life = Book(), lifetime()
 
@@ -83,7 +83,7 @@ async def test_a_member_that_dies_is_reported_at_once_and_the_others_stop() -> N
     assert book.lines == ["+good", "-good"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_member_that_died_before_anybody_watched_is_reported_too() -> None:
     life = lifetime()
 
@@ -97,7 +97,7 @@ async def test_a_member_that_died_before_anybody_watched_is_reported_too() -> No
     await life.close()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_member_that_returns_has_failed_unless_it_may() -> None:
     life, stop = lifetime(), asyncio.Event()
 
@@ -116,7 +116,7 @@ async def test_a_member_that_returns_has_failed_unless_it_may() -> None:
     await life.close()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_member_cancelled_by_somebody_else_is_a_failure() -> None:
     life = lifetime()
 
@@ -132,7 +132,7 @@ async def test_a_member_cancelled_by_somebody_else_is_a_failure() -> None:
     await life.close()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_what_does_not_stop_in_time_is_named_and_left_behind() -> None:
     book, life = Book(), lifetime(grace=30)
     life.spawn("early", book.member("early"))
@@ -148,7 +148,7 @@ async def test_what_does_not_stop_in_time_is_named_and_left_behind() -> None:
     await asyncio.sleep(300)
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_an_error_while_stopping_is_raised_once_everything_has_stopped() -> None:
     book, life = Book(), lifetime()
 
@@ -167,7 +167,7 @@ async def test_an_error_while_stopping_is_raised_once_everything_has_stopped() -
     assert book.lines == ["+early", "-early"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_the_first_failure_is_the_one_that_is_reported() -> None:
     life = lifetime()
 
@@ -188,7 +188,7 @@ async def test_the_first_failure_is_the_one_that_is_reported() -> None:
     await life.close()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_what_cannot_be_entered_raises_and_leaves_the_rest_to_be_closed() -> None:
     book, life = Book(), lifetime()
 
@@ -206,7 +206,7 @@ async def test_what_cannot_be_entered_raises_and_leaves_the_rest_to_be_closed() 
     assert book.lines == ["+cache", "-cache"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_closing_twice_and_being_cancelled_meanwhile_still_stops_everything_once() -> None:
     book, life = Book(), lifetime()
     life.spawn("slow", book.member("slow", stop_takes=10))
@@ -224,7 +224,7 @@ async def test_closing_twice_and_being_cancelled_meanwhile_still_stops_everythin
     await life.close()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_getting_ready_to_stop_comes_before_the_cancellation_and_is_bounded() -> None:
     book, life = Book(), lifetime(grace=10)
 
@@ -240,7 +240,7 @@ async def test_getting_ready_to_stop_comes_before_the_cancellation_and_is_bounde
     assert now() - began <= 10
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_stop_that_was_asked_for_before_the_start_is_honoured() -> None:
     life, stop = lifetime(), asyncio.Event()
     stop.set()

@@ -29,7 +29,7 @@ from fivespot.runtime.workqueue import Backoff
 
 from .fakes import WIDGET, FakeInformer, FakeKinds, RecordingMetrics, Runs, make_object
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 BACKOFF = Backoff(base=1, factor=2, cap=1000, jitter=0)
 A = Key("ns", "a")

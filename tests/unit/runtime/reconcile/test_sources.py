@@ -15,7 +15,7 @@ from unit.runtime.cache.fakes import WIDGETS, Server, make_cache, make_client
 
 from .fakes import WIDGET, FakeInformer, FakeKinds, Runs, kind_state, make_object
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 
 class World:

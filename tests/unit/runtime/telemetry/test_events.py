@@ -20,7 +20,7 @@ from fivespot.runtime.telemetry import EventLimits, EventRecorder, Metrics, Obje
 
 WEB = ObjectRef("5spot.finos.org/v1beta1", "ScheduledMachine", "prod", "web", "uid-1")
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 
 class FakeServer:

@@ -115,7 +115,7 @@ def said(span: ReadableSpan) -> dict[str, Any]:
     return dict(span.attributes or {})
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_a_run_is_the_parent_of_its_requests_which_carry_the_trace(
     exported: InMemorySpanExporter, tracer: OpenTelemetryTracer
 ) -> None:
@@ -172,7 +172,7 @@ async def test_neither_query_nor_body_nor_header_is_shown_and_names_are_those_of
     assert "word" not in "".join(span.to_json() for span in spans)
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_what_the_server_refuses_is_reported_by_its_status_also_for_a_watch(
     exported: InMemorySpanExporter, tracer: OpenTelemetryTracer
 ) -> None:
@@ -189,7 +189,7 @@ async def test_what_the_server_refuses_is_reported_by_its_status_also_for_a_watc
         assert not span.events
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_only_what_nobody_expected_comes_with_its_place(
     exported: InMemorySpanExporter, tracer: OpenTelemetryTracer
 ) -> None:

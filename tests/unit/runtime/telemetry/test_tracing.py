@@ -85,7 +85,7 @@ def clock() -> LoopClock:
     return LoopClock(datetime(2026, 3, 1, tzinfo=UTC))
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_runs_and_the_requests_in_them_get_spans_with_all_attempts_and_how_they_ended() -> None:
     spans, wire = Spans(), Wire()
     client = Client(wire, clock=clock(), rng=random.Random(1), tracer=spans, server="https://here:6443")
@@ -127,7 +127,7 @@ async def test_runs_and_the_requests_in_them_get_spans_with_all_attempts_and_how
     assert wire.carried == [*["request"] * 5, "watch"]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_an_informer_that_a_run_asked_for_is_no_part_of_that_run() -> None:
     spans, wire = Spans(), Wire()
     client = Client(wire, clock=clock(), rng=random.Random(1), tracer=spans)

@@ -7,7 +7,6 @@ import math
 import random
 from dataclasses import dataclass, field
 
-import looptime
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
@@ -16,6 +15,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, pr
 from fivespot.runtime.clock import SystemClock
 from fivespot.runtime.objects import Key
 from fivespot.runtime.workqueue import Backoff, EntryState, WorkQueue
+from fivespot.testing.virtual_time import VirtualTimeLoop
 
 from .recorder import RecordingMetrics
 
@@ -137,7 +137,7 @@ class Model:
 class QueueAgainstModel(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
-        self.loop = looptime.new_event_loop(start=0, noop_cycles=1)
+        self.loop = VirtualTimeLoop()
 
     @initialize()
     def start(self) -> None:

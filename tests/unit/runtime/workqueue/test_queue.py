@@ -17,7 +17,7 @@ from fivespot.runtime.workqueue import Backoff, EntryState, WorkQueue
 
 from .recorder import RecordingMetrics
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 A, B, C = Key("one", "a"), Key("one", "b"), Key("two", "c")
 YEARS = 10 * 365.25 * 86_400

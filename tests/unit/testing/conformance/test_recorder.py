@@ -63,7 +63,7 @@ def recorder(client: Client) -> Recorder:
     return Recorder(client, RESOURCE, KEY.namespace, SystemClock())  # type: ignore[arg-type]
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_registered_objects_are_recorded_and_an_ended_watch_resumes_at_its_version() -> None:
     first = Watch(event(8, kind="ADDED"), event(9, name="other"), event(10, kind="BOOKMARK"), WatchEnd.CLEAN)
     client = Client(first, Watch(event(11, active=True)))
@@ -79,7 +79,7 @@ async def test_registered_objects_are_recorded_and_an_ended_watch_resumes_at_its
     assert set(found.records) == {KEY}
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 async def test_waiting_ends_at_its_limit() -> None:
     found = recorder(Client(Watch(event(8))))
     found.register(KEY)
@@ -90,7 +90,7 @@ async def test_waiting_ends_at_its_limit() -> None:
     task.cancel()
 
 
-@pytest.mark.looptime
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("end", [WatchEnd.EXPIRED, WatchEnd.GARBAGE, WatchEnd.REFUSED])
 async def test_a_lost_watch_ends_the_recording(end: WatchEnd) -> None:
     with pytest.raises(RecordingLostError, match=f"officehours.*was lost: ended: {end.value}"):
