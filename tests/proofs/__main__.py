@@ -1,4 +1,4 @@
-"""Run proofs and write their pages (``./dev prove``)."""
+"""Run proofs and write their reports (``./dev prove``)."""
 
 from __future__ import annotations
 
@@ -7,14 +7,15 @@ import os
 import sys
 from dataclasses import replace
 
-from proofs.proof import PAGES, Budget, page
+from proofs.proof import REPORTS, Budget, page
 from proofs.registry import PROOFS
 
 DESCRIPTION = """\
-Run checks that take longer than ./dev test, and write each result to docs/proofs/NAME.md with its seed and commit.
+Run checks that take longer than ./dev test, and write each result to .cache/proofs/NAME.md with its seed and commit.
 
-  ./dev prove                          every proof with its default budget
-  ./dev prove simulation --for 3600    an hour of random days
+  ./dev prove                                  every proof with its default budget
+  ./dev prove simulation --for 3600            an hour of random days
+  ./dev prove mutation --seed 2 --cases 200    the share of 200 new mutants that the tests catch
 
 Exit code: 0 everything passed, 1 there were failures, 2 wrong arguments.
 """
@@ -32,7 +33,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--seed", type=int, default=1, metavar="N", help="where random choices start (1)")
     parser.add_argument("--for", dest="seconds", type=float, metavar="SECONDS", help="time for each proof")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, metavar="N", help="processes (one per CPU)")
-    parser.add_argument("--cases", type=int, metavar="N", help="stop early after this many days, answers or freezes")
+    parser.add_argument("--cases", type=int, metavar="N", help="only so many days, answers, freezes or mutants")
     parser.add_argument("--resume", action="store_true", help="skip the days and answers that passed in the last run")
     return parser
 
@@ -45,16 +46,18 @@ def main(argv: list[str] | None = None) -> int:
     if unknown := [name for name in arguments.names if name not in known]:
         parser.error(f"no proof is named {', '.join(unknown)}; there are {', '.join(known)}")
     failed = False
+    REPORTS.mkdir(parents=True, exist_ok=True)
     for name in arguments.names or known:
         proof = known[name]
         budget = Budget(arguments.seed, proof.seconds, arguments.jobs, arguments.cases, arguments.resume)
         if arguments.seconds is not None:
             budget = replace(budget, seconds=arguments.seconds)
-        sys.stderr.write(f"{name}: {budget.seconds:g} s\n")
+        sys.stderr.write(f"{name}: at most {budget.seconds:g} s\n")
         result = proof.run(budget)
-        PAGES.mkdir(exist_ok=True)
-        (PAGES / f"{name}.md").write_text(page(proof, budget, result))
+        (REPORTS / f"{name}.md").write_text(page(proof, budget, result))
         failed = failed or bool(result.failures)
+        for fact, value in result.facts:
+            sys.stderr.write(f"{name}: {fact}: {value}\n")
         for line in result.failures or ["passed"]:
             sys.stdout.write(f"{name}: {line}\n")
     return int(failed)

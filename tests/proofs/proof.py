@@ -1,4 +1,4 @@
-"""A proof is a long check with a seed and a time budget; its result becomes a page of the documentation."""
+"""A proof is a long check with a seed and a time budget; its result becomes a report."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
 
-__all__ = ["PAGES", "Budget", "Proof", "Result", "current_commit", "page", "table"]
+__all__ = ["REPORTS", "Budget", "Proof", "Result", "current_commit", "page", "table"]
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-PAGES = REPOSITORY / "docs" / "proofs"
+REPORTS = REPOSITORY / ".cache" / "proofs"
 
 
 @dataclass(frozen=True)
@@ -21,7 +21,7 @@ class Budget:
     """The limits of one run.
 
     :param seconds: of real time; nothing is started afterwards.
-    :param cases: the most days, answers or freezes to run; None for as many as the time allows.
+    :param cases: the most days, answers, freezes or mutants to run; None for as many as the time allows.
     :param resume: skip the days and answers that passed in the last run.
     """
 
@@ -87,8 +87,7 @@ def table(heads: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
 def current_commit() -> str:
     """Name the checkout's commit, as Markdown."""
     commit = _git("rev-parse", "--short=12", "HEAD")
-    changed = [line for line in _git("status", "--porcelain").splitlines() if "docs/proofs/" not in line]
-    return f"`{commit}` with local changes" if changed else f"`{commit}`"
+    return f"`{commit}` with local changes" if _git("status", "--porcelain") else f"`{commit}`"
 
 
 def _git(*arguments: str) -> str:

@@ -32,7 +32,7 @@ from .fuzz.proof import fuzz
 from .install import IMAGE, INSTALL, UPGRADE
 from .load_balancer import load_balancer
 from .mutation.proof import mutation
-from .proof import REPOSITORY, Budget, Proof, Result, current_commit
+from .proof import REPORTS, REPOSITORY, Budget, Proof, Result, current_commit
 from .soak.proof import soak
 
 __all__ = ["PROOFS"]
@@ -99,9 +99,9 @@ def order(budget: Budget) -> Result:
 
 
 def server(budget: Budget) -> Result:
-    """Run all tests of the real servers, those included that ./dev test runs on the server in memory alone."""
+    """Run all tests of the real servers, those included that ./dev test-real leaves out as long."""
     folders = ["tests/e2e", "tests/server", "tests/apiserver"]
-    arguments = [*folders, "--long", "-m", "not alone", "-n", str(budget.jobs + 1), "--dist", "loadfile"]
+    arguments = [*folders, "--server=real", "--long", "-m", "not alone", "-n", str(budget.jobs + 1), "--dist=loadfile"]
     began = time.monotonic()
     failures = _pytest([*arguments, "--no-loadscope-reorder"])
     return Result([("Seconds", f"{time.monotonic() - began:.0f}")], failures)
@@ -111,7 +111,8 @@ def ui(_: Budget) -> Result:
     """Run all tests of the web UI in Chromium, collect their measurements, and renew the pictures of its page."""
     with tempfile.NamedTemporaryFile("r") as measured:
         images = str(REPOSITORY / "docs" / "images")
-        failures = _pytest(["tests/browser", "--long"], FIVESPOT_UI_FACTS=measured.name, FIVESPOT_UI_IMAGES=images)
+        arguments = ["tests/browser", "--server=real", "--long"]
+        failures = _pytest(arguments, FIVESPOT_UI_FACTS=measured.name, FIVESPOT_UI_IMAGES=images)
         facts = [line.rstrip().partition("\t")[::2] for line in measured]
     return Result(facts, failures if facts or failures else ["nothing was measured: Chromium is not installed"])
 
@@ -127,8 +128,8 @@ PROOFS = (
     ),
     Proof(
         "answers",
-        "Whatever the API server answers to any request of any plan, the truth is reported within a minute, nothing is "
-        "done against what is wanted, and all is well when the answers are.",
+        "Whatever the API server answers to any request of any plan, the status shows it within a minute, nothing is "
+        "done against the schedule, and the machine converges once the errors end.",
         answers,
         1800.0,
     ),
@@ -172,7 +173,7 @@ PROOFS = (
 
 def _run_cases(name: str, budget: Budget, cases: Iterator[C], work: Callable[[C], tuple[C, str]]) -> CaseLog:
     """Run the cases that have not passed yet; ``work`` returns its case and the failure, if any."""
-    log = CaseLog(REPOSITORY / ".cache" / "proofs" / f"{name}.jsonl", current_commit(), resume=budget.resume)
+    log = CaseLog(REPORTS / f"{name}.jsonl", current_commit(), resume=budget.resume)
     left = (case for case in islice(cases, budget.cases) if str(case) not in log.passed)
     for case, failure in _parallel(budget, left, work):
         log.add(str(case), failure)

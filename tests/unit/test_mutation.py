@@ -7,10 +7,12 @@ from pathlib import Path
 
 import pytest
 
+from proofs.mutation import proof
+from proofs.mutation.campaign import Fate
 from proofs.mutation.mutants import draw, mutants_of
 from proofs.mutation.proof import in_new_process
 from proofs.mutation.sample import read_sample, replenish, write_sample
-from proofs.proof import REPOSITORY
+from proofs.proof import REPOSITORY, Budget
 
 PRODUCT = """
 def fee(age):
@@ -49,6 +51,22 @@ def test_a_mutant_is_killed_only_by_a_test_that_passes_without_it(
         "age <= 18": (None, 1),
         "a - b": (None, 0),
     }
+
+
+@pytest.mark.parametrize(
+    ("last", "rate", "complete"),
+    [(Fate(None), "3 of 4 (75%)", True), (Fate(None, finished=False), "at least 3 of 4 (75%)", False)],
+)
+def test_a_new_sample_gives_the_plain_rate_and_fails_only_if_it_is_unfinished(monkeypatch, last, rate, complete):
+    def campaign(folder, mutants, tests, seconds):
+        fates = [Fate("test_a"), Fate("test_b"), Fate("test_c", hung=True), last]
+        return {mutant.id: fate for mutant, fate in zip(mutants, fates, strict=True)}
+
+    monkeypatch.setattr(proof, "STRATA", {"contract": ["contract/hold.py"]})
+    monkeypatch.setattr(proof, "in_new_process", campaign)
+    result = proof.mutation(Budget(seed=2, seconds=1, jobs=1, cases=4))
+    assert dict(result.facts)["Caught"] == rate
+    assert (not result.failures) is complete
 
 
 def test_a_mutant_keeps_its_id_when_other_code_changes() -> None:

@@ -20,7 +20,7 @@ def play(monkeypatch: pytest.MonkeyPatch, folder: Path, result: Result) -> list[
         return result
 
     monkeypatch.setattr(command, "PROOFS", (Proof("sample", "The sample holds.", run, 7.0),))
-    monkeypatch.setattr(command, "PAGES", folder)
+    monkeypatch.setattr(command, "REPORTS", folder)
     return budgets
 
 

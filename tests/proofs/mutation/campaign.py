@@ -88,10 +88,9 @@ class _Campaign:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> Generator[None]:
-        """Keep the unit tests, which ``--server embedded`` deselects."""
-        units = [item for item in items if "unit" in item.path.parts]
+        """Put the unit tests first, and the tests of a file together."""
         yield
-        items[:] = [item for item in dict.fromkeys([*units, *items]) if not item.get_closest_marker("xfail")]
+        items.sort(key=lambda item: ("unit" not in item.path.parts, item.path))
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> bool:
@@ -110,6 +109,8 @@ class _Campaign:
             self._run_baseline(units_only=effort in _EFFORTS[:2])
             for mutant in self._mutants:
                 self._attack(mutant, effort)
+            caught = sum(bool(self._killer(mutant.id)) for mutant in self._mutants)
+            sys.stderr.write(f"{caught} of {len(self._mutants)} caught with {effort:g} s of tests for each\n")
         return True
 
     def fate(self, mutant: str) -> Fate:

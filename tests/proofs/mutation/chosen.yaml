@@ -1,4 +1,4 @@
-# Mutants that were chosen for their effect on a user. They are tried with every sample.
+# Mutants that were chosen for their effect on a user. They are tried with the kept sample.
 - effect: a stale cache counts as fresh, and its verdict creates or deletes
   site: [fivespot.contract.reader, resolve_schedule, not status.synced or status.error_since is not None]
   replacement: not status.synced

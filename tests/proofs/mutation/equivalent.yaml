@@ -1,4 +1,4 @@
-# Mutants that change no result: id, and the reason. They are not run.
+# Mutants that change no result: id, and the reason. A model judged them by reading; they are not run.
 "2b1eed47cd": a count of replacements always comes with the time of the last
 "8735e8d761": the next parser refuses an instant without an offset, with the same result
 "c01d1b3a22": the flag is not read without a Lease, and is set anew when one appears

@@ -1,4 +1,4 @@
-"""The mutation proof: its sample, its tests and its page."""
+"""The mutation proof: its sample, its tests and its report."""
 
 from __future__ import annotations
 
@@ -18,10 +18,12 @@ import yaml
 from proofs.proof import REPOSITORY, Budget, Result, table
 
 from .campaign import Fate
-from .mutants import Mutant, Site, mutants_of, nodes_of
+from .mutants import Mutant, Site, draw, mutants_of, nodes_of
 from .sample import read_sample, replenish, write_sample
 
 __all__ = ["mutation"]
+
+Strata = Mapping[str, Sequence[Mutant]]
 
 SAMPLE: Final = 600
 STRATA: Final = {
@@ -41,42 +43,57 @@ _TESTS: Final = (
     *(f"tests/unit/{name}" for name in _UNITS),
     *(f"tests/unit/runtime/{name}" for name in _RUNTIME_UNITS),
     "tests/server/contract",
-    "--server=embedded",
 )
 _HERE: Final = Path(__file__).parent
 _VERDICTS: Final = ("Failed a test", "Hung a test", "Equivalent", "Alive", "Unfinished")
 
 
 def mutation(budget: Budget) -> Result:
-    """Try the sample of a seed and the chosen mutants, and record the test that catches each."""
+    """Check the kept sample of a seed; for any other seed, or with ``--cases``, measure a new one."""
     sources = {name: _sources(patterns) for name, patterns in STRATA.items()}
     modules = {module: source for each in sources.values() for module, source in each.items()}
     strata = {name: [m for module in each for m in mutants_of(module, each[module])] for name, each in sources.items()}
+    file = _HERE / f"sample-{budget.seed}.jsonl"
+    if file.exists() and budget.cases is None:
+        return _check_kept(file, strata, modules, budget)
+    return _measure(strata, modules, budget)
+
+
+def _measure(strata: Strata, modules: Mapping[str, str], budget: Budget) -> Result:
+    """Report the share of new mutants that tests catch. Survivors are expected, and none is excused as equivalent."""
+    sample = draw(strata, budget.cases or SAMPLE, budget.seed)
+    fates = _try(dict.fromkeys(sample), modules, budget)
+    verdicts = {mutant: _verdict(fates[mutant.id]) for mutant in sample}
+    caught, unfinished = sum(bool(fate.killer) for fate in fates.values()), Counter(verdicts.values())["Unfinished"]
+    survivors = [(_describe(each), fates[each.id].reaching) for each in sample if verdicts[each] == "Alive"]
+    facts = [
+        ("Mutants", f"{len(sample)} of {sum(map(len, strata.values()))} possible ones"),
+        ("Caught", f"{'at least ' if unfinished else ''}{caught} of {len(sample)} ({caught / len(sample):.0%})"),
+    ]
+    alive = table(("Mutant", "Tests that reach it"), survivors)
+    failures = [f"the time ran out for {unfinished} mutants; the same command continues"] if unfinished else []
+    return Result(facts, failures, {"The sample": _summary(strata, verdicts), "Survivors": alive})
+
+
+def _check_kept(file: Path, strata: Strata, modules: Mapping[str, str], budget: Budget) -> Result:
+    """Try a kept sample and the chosen mutants, all of which have to be caught, and record the test for each."""
     listed = yaml.safe_load((_HERE / "chosen.yaml").read_text())
     effects = {Mutant(Site(*entry["site"]), entry["replacement"]): entry["effect"] for entry in listed}
     chosen = [mutant for mutant in effects if _exists(mutant.site, modules)]
-    file = _HERE / f"sample-{budget.seed}.jsonl"
     kept = read_sample(file)
     unchosen = {name: [mutant for mutant in each if mutant not in effects] for name, each in strata.items()}
     sample = replenish(kept, unchosen, SAMPLE, budget.seed)
     equivalent: dict[str, str] = yaml.safe_load((_HERE / "equivalent.yaml").read_text())
     mutants = sorted([*chosen, *sample], key=repr)
-    folder = REPOSITORY / ".cache" / "mutation" / hashlib.sha256(repr((modules, mutants)).encode()).hexdigest()[:12]
     suspects = {mutant: kept.get(mutant) for mutant in mutants if mutant.id not in equivalent}
-    fates = in_new_process(folder, suspects, _TESTS, budget.seconds)
+    fates = _try(suspects, modules, budget)
     killers = {mutant: fates[mutant.id].killer or known for mutant, known in suspects.items()}
     write_sample(file, {mutant: killers.get(mutant) for mutant in mutants})
 
     verdicts = {mutant: _verdict(fates[mutant.id]) if mutant in suspects else "Equivalent" for mutant in mutants}
-    groups = {name: [mutant for mutant in sample if mutant.site.module in each] for name, each in sources.items()}
-    counts = {name: Counter(verdicts[mutant] for mutant in each) for name, each in {**groups, "all": sample}.items()}
-    notes = file.with_suffix(".md")
     sections = {
-        "How to read this": notes.read_text().strip() if notes.exists() else "",
-        "The sample": table(
-            ("Part", "Mutants", *_VERDICTS),
-            [(name, each.total(), *(each[verdict] for verdict in _VERDICTS)) for name, each in counts.items()],
-        ),
+        "How to read this": "Tests were written for this sample, so it gives no rate. Another seed does.",
+        "The sample": _summary(unchosen, verdicts),
         "Chosen mutants": table(
             ("Effect", "Caught by"), [(effects[each], f"`{fates[each.id].killer or '-'}`") for each in chosen]
         ),
@@ -96,11 +113,26 @@ def mutation(budget: Budget) -> Result:
         for each in mutants
         if verdicts[each] == "Unfinished"
     ]
-    if not failures:
-        # Only a run with work left is continued; the next one tries everything again.
-        shutil.rmtree(folder)
     drawn = f"{len(sample)} of {sum(map(len, strata.values()))} possible ones, and {len(chosen)} chosen"
     return Result([("Mutants", drawn)], failures, sections)
+
+
+def _try(mutants: Mapping[Mutant, str | None], modules: Mapping[str, str], budget: Budget) -> dict[str, Fate]:
+    """Run a campaign, or continue that of the same mutants and code."""
+    name = hashlib.sha256(repr((modules, list(mutants))).encode()).hexdigest()[:12]
+    folder = REPOSITORY / ".cache" / "mutation" / name
+    fates = in_new_process(folder, mutants, _TESTS, budget.seconds)
+    if all(fate.killer for fate in fates.values()):
+        # Only a run with work left is continued; the next one tries everything again.
+        shutil.rmtree(folder)
+    return fates
+
+
+def _summary(strata: Strata, verdicts: Mapping[Mutant, str]) -> str:
+    counts = {name: Counter(verdicts[mutant] for mutant in each if mutant in verdicts) for name, each in strata.items()}
+    counts["all"] = sum(counts.values(), Counter())
+    rows = [(name, each.total(), *(each[verdict] for verdict in _VERDICTS)) for name, each in counts.items()]
+    return table(("Part", "Mutants", *_VERDICTS), rows)
 
 
 def in_new_process(
@@ -117,6 +149,8 @@ def in_new_process(
 
 
 def _sources(patterns: Sequence[str]) -> dict[str, str]:
+    if gone := [pattern for pattern in patterns if not any((REPOSITORY / "fivespot").glob(pattern))]:
+        raise FileNotFoundError(f"STRATA in {__file__} names no module with {', '.join(gone)}")
     paths = sorted(path for pattern in patterns for path in (REPOSITORY / "fivespot").glob(pattern))
     return {
         ".".join(path.relative_to(REPOSITORY).with_suffix("").parts): path.read_text()

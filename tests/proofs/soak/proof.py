@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from itertools import cycle
 from random import Random
 
-from proofs.proof import PAGES, REPOSITORY, Budget, Result, table
+from proofs.proof import REPORTS, REPOSITORY, Budget, Result, table
 from support.environment import Environment
 
 from .audit import against_the_schedule, manager_writes, without_the_lease
@@ -54,7 +54,7 @@ def soak(budget: Budget) -> Result:
         environment.keep_logs(_LOGS)
         for name, manager in fleet.managers.items():
             (_LOGS / f"manager-{name}.log").write_bytes(manager.log.read_bytes())
-    draw(PAGES / "soak.png", curves, rounds.faults, rounds.began)
+    draw(REPORTS / "soak.png", curves, rounds.faults, rounds.began)
 
     unwanted, unled = against_the_schedule(writes, fleet.wants), without_the_lease(writes)
     machines = Counter(write.verb for write in writes if write.resource == "machines")
