@@ -381,7 +381,7 @@ MUTANTS: tuple[tuple[Mutant, Invariant, int], ...] = (
     (releasing_machines_can_start, Invariant.RELEASE, 2),
     (drain_has_no_timeout, Invariant.DRAIN, 2),
     (killed_machines_are_drained, Invariant.DRAIN, 4),
-    (leftovers_are_kept, Invariant.STATUS, 2),
+    (leftovers_are_kept, Invariant.STATUS, 9),
     (pause_is_ignored, Invariant.PAUSED, 4),
     (leader_never_steps_down, Invariant.LEASE, 1),
     (leader_gate_is_open, Invariant.LEASE, 1),

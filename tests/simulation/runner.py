@@ -19,7 +19,7 @@ from simulation.random_day import RandomDay
 
 __all__ = ["TEST_SEEDS", "DayResult", "TooLongError", "chosen_seeds", "cpu_limit", "kind_of", "run_day", "start_worker"]
 
-TEST_SEEDS: Final = tuple(range(1, 7))
+TEST_SEEDS: Final = (1, 2, 3, 4, 5, 6, 9)
 """The seeds that the tests run: two for each arrangement of managers, and those that the mutants need."""
 
 
