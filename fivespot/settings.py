@@ -1,19 +1,20 @@
 """Process settings of a manager: variables, defaults and checks, for ``fivespot manager`` and for the SDK's ``run``.
 
-The command line offers the same settings as flags. This module imports nothing heavy, so that ``--help`` stays quick.
+The command line offers the same settings as flags.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, ClassVar, Final, Generic, Literal, TypeVar
+from typing import ClassVar, Final, Generic, Literal, TypeVar
 
+from fivespot.api.names import ANNOTATION_RECONCILERS
+from fivespot.runtime import ElectionSettings, ManagerSettings, ServingSettings
 from fivespot.runtime.errors import ConfigError
-
-if TYPE_CHECKING:
-    from fivespot.runtime import ElectionSettings, ManagerSettings, ServingSettings
-    from fivespot.runtime.manager.entrypoint import EventLoop
+from fivespot.runtime.manager import ElectionTimings
+from fivespot.runtime.manager.entrypoint import EventLoop
+from fivespot.schedule import durations
 
 __all__ = [
     "ENABLE_LEADER_ELECTION",
@@ -74,8 +75,6 @@ def _port(text: str) -> int:
 
 
 def _seconds(text: str) -> float:
-    from fivespot.schedule import durations  # noqa: PLC0415 - the package brings the calendars
-
     try:
         seconds = durations.seconds(text)
     except ValueError:
@@ -200,8 +199,6 @@ class ProcessSettings:
         :param serve: whether to listen for metrics and health checks.
         :raises ConfigError: settings do not fit together.
         """
-        from fivespot.runtime import ManagerSettings  # noqa: PLC0415 - it brings an HTTP server
-
         names = tuple(sorted(reconcilers))
         return ManagerSettings(
             serving=self._serving(in_cluster) if serve else None,
@@ -218,8 +215,6 @@ class ProcessSettings:
             raise ConfigError("--metrics-cert-dir has no effect without --metrics-secure")
 
     def _serving(self, in_cluster: bool) -> ServingSettings:
-        from fivespot.runtime import ServingSettings  # noqa: PLC0415
-
         self.check()
         return ServingSettings(
             # The probes of a pod come from outside of it.
@@ -232,10 +227,6 @@ class ProcessSettings:
         )
 
     def _election(self, reconcilers: tuple[str, ...], in_cluster: bool, identity: str) -> ElectionSettings | None:
-        from fivespot.api.names import ANNOTATION_RECONCILERS  # noqa: PLC0415 - it brings the models
-        from fivespot.runtime import ElectionSettings  # noqa: PLC0415
-        from fivespot.runtime.manager import ElectionTimings  # noqa: PLC0415
-
         try:
             timings = ElectionTimings(self.lease_duration, self.lease_renew_deadline, self.lease_retry_period)
         except ValueError as error:

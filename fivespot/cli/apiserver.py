@@ -6,16 +6,17 @@ import asyncio
 import contextlib
 import json
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
+from fivespot.apiserver import ApiRequest, ApiServer, HttpListener, kubeconfig, write_kubeconfig
 from fivespot.cli.extras import require_modules
 from fivespot.runtime import ConfigError
 from fivespot.runtime.manager.entrypoint import stop_on_signals
 
-if TYPE_CHECKING:
-    from fivespot.apiserver import ApiServer
+from .crds.definitions import definitions
+from .simulated_cluster import run_simulated_cluster_api
 
 __all__ = ["apiserver"]
 
@@ -59,8 +60,6 @@ def apiserver(port: int, kubeconfig: Path | None, with_crds: bool, with_cluster_
 
 
 async def _serve(port: int, path: Path | None, *, with_crds: bool, with_cluster_api: bool) -> None:
-    from fivespot.apiserver import ApiServer, HttpListener, kubeconfig, write_kubeconfig  # noqa: PLC0415 - heavy
-
     stop = asyncio.Event()
     stop_on_signals(stop)
     async with ApiServer() as server:
@@ -78,8 +77,6 @@ async def _serve(port: int, path: Path | None, *, with_crds: bool, with_cluster_
                     click.echo(f"export KUBECONFIG={path}" if path is not None else front.url)
 
                 if with_cluster_api:
-                    from .simulated_cluster import run_simulated_cluster_api  # noqa: PLC0415 - the manager, and its models
-
                     await run_simulated_cluster_api(front.url, _TOKEN, stop, announce)
                 else:
                     announce()
@@ -89,10 +86,6 @@ async def _serve(port: int, path: Path | None, *, with_crds: bool, with_cluster_
 
 
 async def _install(server: ApiServer) -> None:
-    from fivespot.apiserver import ApiRequest  # noqa: PLC0415 - heavy
-
-    from .crds.definitions import definitions  # noqa: PLC0415 - the models are not needed to serve alone
-
     for definition in definitions():
         answer = await server.handle(ApiRequest.of("POST", _DEFINITIONS, definition))
         if answer.status != 201:

@@ -11,15 +11,37 @@ import tempfile
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any
+from typing import IO, Any
 
 import click
+import structlog
 
-from fivespot.runtime import ConfigError, FivespotError
+from fivespot.api.yaml_documents import decode_text
+from fivespot.providers.sdk import Provider
+from fivespot.runtime import ConfigError, FivespotError, SystemClock, configure_logging, connect
+from fivespot.runtime.clock import ThreadOffload, system_random
+from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped
+from fivespot.schedule.durations import seconds
+from fivespot.testing.conformance import (
+    MANAGER,
+    RULES,
+    SHIPPED,
+    ConformanceReport,
+    Restart,
+    RuleResult,
+    Samples,
+    Spec,
+    Subject,
+    Timing,
+    check_provider,
+    read_samples,
+    read_spec,
+    soon,
+    with_provider,
+)
 
-if TYPE_CHECKING:
-    from fivespot.providers.sdk import Provider
-    from fivespot.testing.conformance import ConformanceReport, Restart, RuleResult, Spec, Subject, Timing
+from .provider_loader import load_providers
+
 __all__ = ["Command", "conformance"]
 
 _COMMAND_TIMEOUT = 120.0
@@ -32,8 +54,6 @@ class _Seconds(click.FloatRange):
     """A number of seconds, or a duration."""
 
     def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> float:
-        from fivespot.schedule.durations import seconds  # noqa: PLC0415 - the package brings the calendars
-
         try:
             return float(super().convert(seconds(str(value)), param, ctx))
         except ValueError:
@@ -167,8 +187,6 @@ def conformance(ctx: click.Context, /, **given: Any) -> None:
 
 async def _until_signal(given: dict[str, Any], provider: Provider[Any] | None) -> ConformanceReport | None:
     """Run the kit until SIGTERM or SIGINT, which ends it with everything removed; None then."""
-    from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped  # noqa: PLC0415
-
     stop = asyncio.Event()
     stop_on_signals(stop)
     return await unless_stopped(stop, _check(given, provider))
@@ -183,12 +201,6 @@ async def _check(given: dict[str, Any], provider: Provider[Any] | None) -> Confo
 
     :raises ConfigError: also if the server fails, which says nothing about the provider.
     """
-    import structlog  # noqa: PLC0415 - the help must not import the runtime
-
-    from fivespot.runtime import SystemClock, configure_logging, connect  # noqa: PLC0415
-    from fivespot.runtime.clock import ThreadOffload, system_random  # noqa: PLC0415
-    from fivespot.testing.conformance import MANAGER, Timing, check_provider, with_provider  # noqa: PLC0415
-
     configure_logging("text", 0)
     # A provider in this process logs every verdict.
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))
@@ -246,8 +258,6 @@ def _provider(given: dict[str, Any]) -> Provider[Any] | None:
     """
     if not given["provider"]:
         return None
-    from .provider_loader import load_providers  # noqa: PLC0415 - the help must not import the kit
-
     found = load_providers([given["provider"]])
     if len(found) != 1:
         raise ConfigError(f"--provider {given['provider']}: only one provider can be checked at a time")
@@ -262,8 +272,6 @@ def _subject(given: dict[str, Any]) -> Subject:
 
     :raises ConfigError: files cannot be read, or a spec is missing.
     """
-    from fivespot.testing.conformance import SHIPPED, Samples, Subject, read_samples, soon  # noqa: PLC0415
-
     kind: str = given["kind"]
     samples = Samples()
     if given["file"] is not None:
@@ -293,8 +301,6 @@ def _subject(given: dict[str, Any]) -> Subject:
 
 
 def _spec(path: Path | None, kind: str) -> Spec | None:
-    from fivespot.testing.conformance import read_spec  # noqa: PLC0415
-
     return read_spec(_read(path), source=str(path), kind=kind) if path is not None else None
 
 
@@ -304,8 +310,6 @@ def _total(given: dict[str, Any]) -> float:
 
 
 def _read(path: Path) -> str:
-    from fivespot.api.yaml_documents import decode_text  # noqa: PLC0415 - --help needs no YAML parser
-
     try:
         return decode_text(path.read_bytes())
     except OSError as error:
@@ -322,8 +326,6 @@ def _write(path: Path, text: str) -> None:
 
 
 def _list_rules() -> None:
-    from fivespot.testing.conformance import RULES  # noqa: PLC0415
-
     for rule in RULES:
         need = "" if rule.required else " [recommended]"
         click.echo(f"{rule.id} ({rule.contract}): {rule.title}{need}\n    {rule.fix}")

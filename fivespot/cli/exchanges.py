@@ -3,22 +3,23 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
 from datetime import datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
-from fivespot.runtime import ConfigError
+from fivespot.runtime import ConfigError, SystemClock
+from fivespot.schedule import ScheduleError
+from fivespot.schedule.market.catalog import Catalog
+from fivespot.schedule.market.exchange import Exchange, describe_withdrawals
 
-if TYPE_CHECKING:
-    from fivespot.schedule.market.catalog import Catalog
-    from fivespot.schedule.market.exchange import Exchange
+from .console import table
 
 __all__ = ["exchange_data_option", "exchanges", "read_catalog"]
 
 _MAX_BYTES: Final = 4 << 20
+_HEADER: Final = ("CODE", "NAME", "TIMEZONE", "LAST DATE", "HOURS")
 
 exchange_data_option: Final = click.option(
     "--exchange-data",
@@ -34,8 +35,6 @@ def read_catalog(path: str | None) -> Catalog | None:
     """
     if path is None:
         return None
-    from fivespot.schedule.market.catalog import Catalog  # noqa: PLC0415
-
     try:
         with Path(path).open("rb") as file:
             data = file.read(_MAX_BYTES + 1)
@@ -55,11 +54,6 @@ def exchanges(codes: tuple[str, ...], exchange_data: str | None, output: str) ->
 
     With --exchange-data, check that file and show the open time that it removes from the packaged calendars.
     """
-    from fivespot.runtime import SystemClock  # noqa: PLC0415
-    from fivespot.schedule import ScheduleError  # noqa: PLC0415
-    from fivespot.schedule.market.catalog import Catalog  # noqa: PLC0415
-    from fivespot.schedule.market.exchange import describe_withdrawals  # noqa: PLC0415
-
     packaged, now = Catalog(), SystemClock().now()
     catalog = read_catalog(exchange_data) or packaged
     try:
@@ -69,11 +63,11 @@ def exchanges(codes: tuple[str, ...], exchange_data: str | None, output: str) ->
     if output == "json":
         click.echo(json.dumps([exchange.document() for exchange in chosen], indent=2))
         return
-    lines = list(_table([("CODE", "NAME", "TIMEZONE", "LAST DATE", "HOURS"), *(_row(each, now) for each in chosen)]))
+    lines = table([_HEADER, *(_row(each, now) for each in chosen)]).splitlines()
     for exchange in chosen:
         if codes:
             coming = exchange.document(exchange.date_at(now))["dates"]
-            lines += ["", f"{exchange.code} ({exchange.release})", *_table(list(coming.items()))]
+            lines += ["", f"{exchange.code} ({exchange.release})", *table(list(coming.items())).splitlines()]
         if exchange.code in catalog.mounted and exchange.code in packaged.codes():
             removed = list(describe_withdrawals(packaged.get(exchange.code), exchange, now))
             lines += ["", *(removed or [f"{exchange.code}: removes no open time from the packaged calendar"])]
@@ -84,9 +78,3 @@ def _row(exchange: Exchange, now: datetime) -> tuple[str, ...]:
     week = next(iter(exchange.document(exchange.date_at(now))["weeks"].values()))
     hours = "; ".join(f"{days} {times}" for days, times in week.items())
     return exchange.code, exchange.name, exchange.zone.name, str(exchange.last), hours
-
-
-def _table(rows: Sequence[Sequence[str]]) -> Iterator[str]:
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    for row in rows:
-        yield "   ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip()

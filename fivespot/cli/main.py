@@ -7,6 +7,7 @@ import sys
 from importlib import import_module
 
 import click
+import tzdata
 from click.shell_completion import CompletionItem
 
 from fivespot import __version__
@@ -100,9 +101,7 @@ class _LazyGroup(click.Group):
 
 
 def _version_text() -> str:
-    from fivespot.schedule.zones import TZDATA_RELEASE  # noqa: PLC0415 - imported only when the version is shown
-
-    return f"fivespot {__version__} (tzdata {TZDATA_RELEASE})"
+    return f"fivespot {__version__} (tzdata {tzdata.IANA_VERSION})"
 
 
 def _show_version(ctx: click.Context, param: click.Parameter, value: bool) -> None:

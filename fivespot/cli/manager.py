@@ -13,6 +13,7 @@ from fivespot.providers.settings import ProviderSettings
 from fivespot.settings import Setting
 
 from .options import ManagerOptions
+from .process import run_process
 
 __all__ = ["manager"]
 
@@ -235,7 +236,5 @@ def manager(**given: Any) -> None:
     Stops on SIGTERM or SIGINT within 30 seconds; a second signal ends the process at once.
     """
     options = ManagerOptions.parse(given)
-
-    from .process import run_process  # noqa: PLC0415 - the help must not import the runtime
 
     run_process(options)

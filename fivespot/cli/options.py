@@ -6,20 +6,19 @@ import difflib
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, ClassVar, Literal
+from typing import Any, ClassVar, Literal
 
+from fivespot.api import duration_seconds
 from fivespot.cli.exchanges import read_catalog
 from fivespot.providers.registry import SHIPPED
+from fivespot.providers.sdk import Provider
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime import ConfigError
+from fivespot.runtime.manager.entrypoint import EventLoop
 from fivespot.settings import ProcessSettings, lease_name
 
 from .prometheus_options import prometheus_endpoints
 from .provider_loader import load_providers
-
-if TYPE_CHECKING:
-    from fivespot.providers.sdk import Provider
-    from fivespot.runtime.manager.entrypoint import EventLoop
 
 __all__ = [
     "CONTROLLERS",
@@ -107,8 +106,6 @@ def api_version(text: str | None) -> str | None:
 
 
 def _shortest_grace(text: str) -> int:
-    from fivespot.api import duration_seconds  # noqa: PLC0415 - it brings the models
-
     try:
         seconds = duration_seconds(text)
     except ValueError as error:

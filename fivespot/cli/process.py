@@ -9,12 +9,13 @@ import sys
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING
 
 import structlog
 
 from fivespot import __version__
+from fivespot.controllers.scheduledmachine import ActivationLimits, Holds, MachineSettings, PolicyCheck, build
 from fivespot.providers.registry import SHIPPED, shipped_controller
+from fivespot.providers.sdk import build_controller
 from fivespot.runtime import (
     NULL_TRACER,
     Clock,
@@ -41,11 +42,10 @@ from fivespot.schedule.zones import TZDATA_RELEASE
 
 from .main import complain
 from .options import MACHINE_CONTROLLER, ManagerOptions
+from .ui.runnable import add_ui
 
 __all__ = ["assemble", "controller_factory", "machine_settings", "run_process"]
 
-if TYPE_CHECKING:
-    from fivespot.controllers.scheduledmachine import Holds, MachineSettings
 
 FIELD_MANAGER = "5spot-controller"
 
@@ -144,25 +144,15 @@ def assemble(
     holds = _administrators_holds(options, manager) if MACHINE_CONTROLLER in options.controllers else None
     for name in options.controllers:
         manager.add(controller_factory(name, options, holds))
-    if options.providers:
-        from fivespot.providers.sdk import build_controller  # noqa: PLC0415 - only a run with providers needs it
-
-        for provider in options.providers:
-            manager.add(partial(build_controller, provider))
+    for provider in options.providers:
+        manager.add(partial(build_controller, provider))
     if options.ui:
-        from .ui.runnable import add_ui  # noqa: PLC0415 - it costs no memory unless it is asked for
-
         add_ui(manager, options)
     return manager
 
 
 def _administrators_holds(options: ManagerOptions, manager: Manager) -> Holds:
     """Make the holds by administrators, kept up to date and shown while the manager runs."""
-    from fivespot.controllers.scheduledmachine import (  # noqa: PLC0415 - only where it runs
-        Holds,
-        PolicyCheck,
-    )
-
     holds = Holds(require_policy=options.require_admission_policy)
     context = manager.context
     check = PolicyCheck(context.ungated_client, context.clock, holds, whole_cluster=context.settings.namespaces is None)
@@ -200,18 +190,11 @@ def controller_factory(name: str, options: ManagerOptions, holds: Holds | None =
     for kind in SHIPPED:
         if kind.lower() == name:
             return shipped_controller(kind, options.provider_settings)
-    from fivespot.controllers.scheduledmachine import build  # noqa: PLC0415
-
     return partial(build, settings=machine_settings(options), holds=holds)
 
 
 def machine_settings(options: ManagerOptions) -> MachineSettings:
     """The settings of the machine controller that the command line chose."""
-    from fivespot.controllers.scheduledmachine import (  # noqa: PLC0415 - only where it runs
-        ActivationLimits,
-        MachineSettings,
-    )
-
     return MachineSettings(
         capi_version=options.capi_version,
         force_finalizer_on_timeout=options.force_finalizer_on_timeout,

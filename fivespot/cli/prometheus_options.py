@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
 
+from fivespot.providers.prometheus.credentials import load_access
 from fivespot.providers.settings import DNS_LABEL_PATTERN, PrometheusEndpoint
 from fivespot.runtime import ConfigError
 
@@ -56,8 +57,6 @@ def prometheus_endpoints(
             )
         )
         if folder is not None:
-            from fivespot.providers.prometheus.credentials import load_access  # noqa: PLC0415 - it brings TLS
-
             try:
                 load_access(endpoints[-1])
             except ConfigError as error:

@@ -8,14 +8,13 @@ from collections.abc import Iterable, Sequence
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any, TypeAlias
 
+from fivespot.providers.sdk import Provider
 from fivespot.runtime import ConfigError
 
-if TYPE_CHECKING:
-    from fivespot.providers.sdk import Provider
+Providers: TypeAlias = tuple[Provider[Any], ...]
 
-    Providers: TypeAlias = tuple[Provider[Any], ...]
 
 __all__ = ["load_providers", "refuse_duplicates"]
 
@@ -80,8 +79,6 @@ def _module(text: str, name: str) -> ModuleType:
 
 
 def _providers(text: str, module: ModuleType, name: str) -> list[Provider[Any]]:
-    from fivespot.providers.sdk import Provider  # noqa: PLC0415 - the help must not import it
-
     there = {key for key, value in vars(module).items() if isinstance(value, Provider)}
     if not hasattr(module, name):
         near = difflib.get_close_matches(name, there, n=1) or sorted(there)[:1]

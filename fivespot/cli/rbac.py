@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import click
+import yaml
 
-if TYPE_CHECKING:
-    from fivespot.runtime import Resource
+from fivespot import __version__
+from fivespot.runtime import ConfigError, Discovery, Resource, SystemClock, TransportError, connect
+from fivespot.runtime.clock import ThreadOffload, system_random
+from fivespot.runtime.errors import KindNotServedError
 
 __all__ = ["CHILD_GROUPS", "rbac", "roles"]
 
@@ -35,19 +38,12 @@ def rbac(kubeconfig: str | None, context: str | None) -> None:
 
     fivespot rbac | kubectl apply --server-side --force-conflicts -f -
     """
-    import yaml  # noqa: PLC0415 - the help must not import it
-
     served = asyncio.run(_served(kubeconfig, context))
     documents = (yaml.safe_dump(role, sort_keys=False, width=110) for role in roles(served))
     click.echo("---\n".join(documents), nl=False)
 
 
 async def _served(kubeconfig: str | None, context: str | None) -> dict[str, list[Resource]]:
-    from fivespot import __version__  # noqa: PLC0415 - the help must not import the runtime
-    from fivespot.runtime import ConfigError, Discovery, SystemClock, TransportError, connect  # noqa: PLC0415
-    from fivespot.runtime.clock import ThreadOffload, system_random  # noqa: PLC0415
-    from fivespot.runtime.errors import KindNotServedError  # noqa: PLC0415
-
     connection = await connect(
         kubeconfig=kubeconfig,
         context=context,

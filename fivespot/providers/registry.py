@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from functools import cache, partial
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import Any
+
+from fivespot.api.names import PROVIDER_GROUP, PROVIDER_VERSION
+from fivespot.providers.sdk import Provider
+from fivespot.providers.sdk.controller import build_controller, build_optional_controller
+from fivespot.providers.settings import ProviderSettings
+from fivespot.runtime import Resource
+from fivespot.runtime.manager import ControllerFactory
 
 from .shipped import REQUIRED, SHIPPED
-
-if TYPE_CHECKING:
-    from fivespot.providers.sdk import Provider
-    from fivespot.providers.settings import ProviderSettings
-    from fivespot.runtime import Resource
-    from fivespot.runtime.manager import ControllerFactory
 
 __all__ = ["REQUIRED", "SHIPPED", "shipped_controller", "shipped_provider", "shipped_providers", "shipped_resource"]
 
@@ -28,17 +29,11 @@ def shipped_provider(kind: str, settings: ProviderSettings | None = None) -> Pro
 @cache
 def shipped_resource(kind: str) -> Resource:
     """The resource of a shipped kind, without importing its provider."""
-    from fivespot.api.names import PROVIDER_GROUP, PROVIDER_VERSION  # noqa: PLC0415 - it brings the models
-    from fivespot.runtime import Resource  # noqa: PLC0415
-
     return Resource(PROVIDER_GROUP, PROVIDER_VERSION, f"{kind.lower()}s", kind)
 
 
 def shipped_controller(kind: str, settings: ProviderSettings | None = None) -> ControllerFactory:
     """The factory of the controller of a shipped kind, for ``Manager.add``. :raises KeyError: there is none."""
-    # Imported here: the definition of the kind is read by tools that run no controller.
-    from fivespot.providers.sdk.controller import build_controller, build_optional_controller  # noqa: PLC0415
-
     if kind in SHIPPED and kind not in REQUIRED:
         return partial(build_optional_controller, shipped_resource(kind), partial(shipped_provider, kind, settings))
     return partial(build_controller, shipped_provider(kind, settings))

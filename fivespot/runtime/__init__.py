@@ -7,9 +7,9 @@ world, a tutorial, and what is guaranteed and what is not; ``examples`` has prog
 ``client``, ``cache``, ``objects``, ``reconcile``, ``manager``, ``telemetry``, ``workqueue``, or of a module:
 ``errors``, ``clock``, ``backoff``, ``crd``.
 
-Nothing is imported before it is used: kubernetes_asyncio when a kubeconfig is read, prometheus_client with
-``Metrics.registry``, pydantic with :mod:`fivespot.runtime.crd` alone, opentelemetry where traces are asked for. Unless
-it says otherwise, everything here belongs to one thread, that of the event loop.
+Heavy libraries are imported where they are used: aiohttp and prometheus_client for endpoints, kubernetes_asyncio for
+its models, pydantic with :mod:`fivespot.runtime.crd`, opentelemetry for traces. Unless it says otherwise, everything
+here belongs to one thread, that of the event loop.
 """
 
 # Types and `__all__` share the one list below: star imports alone would tell type checkers more than that.
@@ -103,15 +103,16 @@ __all__ = [
     "set_conditions",
 ]
 
-_HOMES = ("clock", "errors", "objects", "client", "cache", "reconcile", "manager", "telemetry")
+_HOMES = ("errors", "objects", "clock", "telemetry", "client", "cache", "reconcile", "manager")
+"""From the lightest to the heaviest: a name is looked for in this order."""
 
 
 if not TYPE_CHECKING:  # or type checkers would take every misspelt name for Any
 
     def __getattr__(name: str) -> Any:
+        # On first use, so that schedules, API types and `fivespot --help` do not load asyncio and the manager.
         if name in __all__:
             for home in _HOMES:
-                # Each is light to import, and resolves its own heavy names as late as this.
                 package = import_module(f"{__name__}.{home}")
                 if name in package.__all__:
                     value = globals()[name] = getattr(package, name)

@@ -23,7 +23,7 @@ def pytest_asyncio_loop_factories(item: pytest.Item) -> Generator[None, _LoopFac
     """Run tests with the fixture on a virtual-time loop, others on their usual loop."""
     chosen = yield
     if _FIXTURE in getattr(item, "fixturenames", ()):
-        from .virtual_time import VirtualTimeLoop  # noqa: PLC0415 - most tests need none
+        from .virtual_time import VirtualTimeLoop  # noqa: PLC0415 - pytest loads this plugin in every project
 
         return {"virtual": VirtualTimeLoop}
     return chosen or {"asyncio": asyncio.new_event_loop}
@@ -32,7 +32,7 @@ def pytest_asyncio_loop_factories(item: pytest.Item) -> Generator[None, _LoopFac
 @pytest.fixture
 async def fivespot_cluster() -> AsyncIterator[EmbeddedCluster]:
     """An empty :class:`fivespot.testing.cluster.EmbeddedCluster` for one test; the time is Monday, midnight UTC."""
-    from .cluster import EmbeddedCluster  # noqa: PLC0415 - most tests need none
+    from .cluster import EmbeddedCluster  # noqa: PLC0415 - pytest loads this plugin in every project
 
     async with EmbeddedCluster() as cluster:
         yield cluster

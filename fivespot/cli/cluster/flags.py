@@ -1,18 +1,17 @@
-"""Flags that commands on a cluster share. Light to import, because help and completion load it."""
+"""Flags that commands on a cluster share."""
 
 from __future__ import annotations
 
 import functools
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import Any, Final, TypeVar
 
 import click
 
 from fivespot.runtime import ConfigError, FivespotError
 
-if TYPE_CHECKING:
-    from .session import Session
+from .session import Session, run_session
 
 __all__ = [
     "FLEET_LIMIT",
@@ -54,8 +53,6 @@ class ClusterFlags:
         :param limit: seconds for the work; None for commands that run until they are interrupted.
         :raises ConfigError: the cluster cannot be reached, denies a request, or takes too long.
         """
-        from .session import run_session  # noqa: PLC0415 - the help must not import the client
-
         return run_session(self, work, limit)
 
 

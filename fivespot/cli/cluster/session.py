@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import datetime
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import Final, Protocol, TypeVar
 
 import click
 
@@ -33,15 +33,23 @@ from .kinds import INSTALL, SCHEDULED_MACHINE, DiscoveredKind, schedule_kinds
 from .server_time import server_now
 from .snapshot_client import SnapshotClient
 
-if TYPE_CHECKING:
-    from .flags import ClusterFlags
-
 __all__ = ["NOT_INSTALLED", "Session", "run_session"]
 
 T = TypeVar("T")
 
 NOT_INSTALLED: Final = f"the server does not serve ScheduledMachines: {INSTALL}"
 _NAMESPACES: Final = Resource("", "v1", "namespaces", "Namespace", namespaced=False)
+
+
+class _Target(Protocol):
+    """The cluster and namespace to work in; None stands for the default."""
+
+    @property
+    def kubeconfig(self) -> str | None: ...
+    @property
+    def context(self) -> str | None: ...
+    @property
+    def namespace(self) -> str | None: ...
 
 
 class Session:
@@ -124,13 +132,13 @@ class Session:
         return [f"{kind.names[0]}/{name}" for kind in kinds for name in await self.names(kind.resource, namespace)]
 
 
-def run_session(flags: ClusterFlags, work: Callable[[Session], Awaitable[T]], limit: float | None) -> T:
+def run_session(flags: _Target, work: Callable[[Session], Awaitable[T]], limit: float | None) -> T:
     """Connect and do the work on a new event loop; see :meth:`ClusterFlags.run`."""
     configure_logging("text")
     return asyncio.run(_connected(flags, work, limit))
 
 
-async def _connected(flags: ClusterFlags, work: Callable[[Session], Awaitable[T]], limit: float | None) -> T:
+async def _connected(flags: _Target, work: Callable[[Session], Awaitable[T]], limit: float | None) -> T:
     context = click.get_current_context(silent=True)
     command = context.find_root().invoked_subcommand if context is not None else None
     agent = f"fivespot/{__version__} ({command or 'cli'})"

@@ -7,7 +7,11 @@ from pathlib import Path
 
 import click
 
+from fivespot.cli.provider_loader import load_providers
 from fivespot.runtime import ConfigError
+from fivespot.runtime.crd import SchemaError
+
+from .definitions import render, render_rbac, write
 
 __all__ = ["crds"]
 
@@ -41,11 +45,6 @@ def crds(output: Path | None, provider: tuple[str, ...], rbac: bool, service_acc
 
     To install them: fivespot crds | kubectl apply --server-side -f -
     """
-    from fivespot.cli.provider_loader import load_providers  # noqa: PLC0415
-    from fivespot.runtime.crd import SchemaError  # noqa: PLC0415 - the help must not import the models
-
-    from .definitions import render, render_rbac, write  # noqa: PLC0415
-
     if not _ACCOUNT.fullmatch(service_account):
         raise ConfigError(f"--service-account: {service_account!r} is not NAMESPACE/NAME")
     if rbac and output is not None:

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import yaml
 
 from fivespot.api import scheduledmachine
 from fivespot.providers.grants import grant_definition
 from fivespot.providers.registry import shipped_providers
-
-if TYPE_CHECKING:
-    from fivespot.providers.sdk import Provider
+from fivespot.providers.sdk import Provider, rbac_manifests
 
 __all__ = ["definitions", "render", "render_rbac", "write"]
 
@@ -52,8 +50,6 @@ def render(providers: Sequence[Provider[Any]] = ()) -> dict[str, str]:
 
 def render_rbac(providers: Sequence[Provider[Any]] = (), *, account: str = "") -> str:
     """Render the roles that providers need, bound to a ServiceAccount ``namespace/name``."""
-    from fivespot.providers.sdk import rbac_manifests  # noqa: PLC0415 - definitions alone do not need it
-
     namespace, _, name = (account or f"5spot-system/{_SERVICE_ACCOUNT}").rpartition("/")
     chosen = providers or shipped_providers()
     role = f"5spot-{'-'.join(sorted(provider.name for provider in chosen))}"

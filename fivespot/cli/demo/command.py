@@ -12,6 +12,8 @@ import click
 from fivespot.api.types import duration_seconds
 from fivespot.cli.extras import require_modules
 
+from .session import DemoOptions, run_demo
+
 __all__ = ["demo"]
 
 _FILE: Final = click.Path(dir_okay=False, path_type=Path)
@@ -71,8 +73,6 @@ def demo(
     """
     view = not headless and sys.stdout.isatty()
     require_modules("cel_expr_python", *(["rich"] if view else []), extra="demo")
-
-    from .session import DemoOptions, run_demo  # noqa: PLC0415 - the help must not import all of the system
 
     path = kubeconfig.absolute() if kubeconfig is not None else None
     run_demo(DemoOptions(view=view, speed=speed, seconds=seconds, port=port, kubeconfig=path, log=log))

@@ -12,9 +12,11 @@ from typing import Final
 
 import click
 
+from fivespot.api import duration_seconds
 from fivespot.cli.cluster.flags import ClusterFlags, cluster_options, output_option
 from fivespot.cli.console import colours, count, echo_json, progress, text_width
 
+from .checks import run_checks
 from .findings import CHECK_NAMES, CheckResult, Severity
 
 __all__ = ["doctor"]
@@ -28,8 +30,6 @@ _INDENT: Final = " " * 21
 
 
 def _duration(ctx: click.Context, param: click.Parameter, value: str) -> timedelta:
-    from fivespot.api import duration_seconds  # noqa: PLC0415 - the help must not import the models
-
     try:
         return timedelta(seconds=duration_seconds(value))
     except (ValueError, OverflowError) as error:
@@ -77,8 +77,6 @@ def doctor(
 
     Exit codes: 0 no errors, 1 errors, 2 the arguments or the cluster cannot be used.
     """
-    from .checks import run_checks  # noqa: PLC0415 - the help must not import the runtime
-
     with progress() as step:
         results = cluster.run(
             lambda session: run_checks(session, checks or CHECK_NAMES, service_account, stuck_after, step), limit=None

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
 
 import click
 
@@ -12,8 +11,7 @@ from fivespot.cli.cluster.flags import FLEET_LIMIT, ClusterFlags, cluster_option
 from fivespot.cli.console import echo_json, progress
 from fivespot.runtime import ConfigError
 
-if TYPE_CHECKING:
-    from .annotation import HoldResult
+from .annotation import HoldResult, HoldTerms, set_holds
 
 __all__ = ["hold", "release"]
 
@@ -64,8 +62,6 @@ def hold(
     _check_selection(names, everything)
     if (duration is None) == (until is None):
         raise ConfigError("give either --for or --until, such as --for 2h, --until 20:00 or --until forever")
-    from .annotation import HoldTerms, set_holds  # noqa: PLC0415 - the help must not import the runtime
-
     terms = HoldTerms.parse(duration, until, timezone, reason)
     with progress() as step:
         results = cluster.run(
@@ -86,8 +82,6 @@ def release(
     Exit codes: 0 done, 1 a machine could not be released, 2 the arguments or the cluster cannot be used.
     """
     _check_selection(names, everything)
-    from .annotation import set_holds  # noqa: PLC0415 - the help must not import the runtime
-
     with progress() as step:
         results = cluster.run(
             lambda session: set_holds(session, names, None, force=force, dry_run=dry_run, step=step), limit=FLEET_LIMIT

@@ -6,6 +6,8 @@ from pathlib import Path
 
 import click
 
+from .project import name_project, write_project
+
 __all__ = ["new_provider"]
 
 
@@ -23,8 +25,6 @@ def new_provider(kind: str, output: Path | None) -> None:
     NAME is the kind of its schedules, such as OfficeHours. The project has a model, a decision, tests, manifests, a
     Containerfile and a README that says what to do next; its tests pass as it is.
     """
-    from .project import name_project, write_project  # noqa: PLC0415 - the help needs none of it
-
     names = name_project(kind)
     folder = output if output is not None else Path(names.slug)
     for path in write_project(names, folder):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import click
 
@@ -16,13 +16,21 @@ from fivespot.cli.cluster.flags import (
     complete_schedules,
     output_option,
 )
+from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE, find_kind, named_kind
+from fivespot.cli.cluster.session import Session
+from fivespot.cli.cluster.summaries import ScheduleId, summarize_machine
+from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.console import echo_json, table
+from fivespot.cli.timeline.live import with_dependencies
+from fivespot.cli.timeline.period import read_zone
+from fivespot.contract import clean
+from fivespot.providers.sdk import Override
 from fivespot.runtime import ApiError, ConfigError, Key
 
-if TYPE_CHECKING:
-    from fivespot.cli.cluster.session import Session
-
-    from .schedule import LiveSchedule
+from .effect import describe, predict
+from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, owners, remove_entries
+from .instants import read_duration, read_until
+from .schedule import LiveSchedule, list_schedules, read_schedule
 
 __all__ = ["override"]
 
@@ -91,13 +99,6 @@ def set_override(
         raise ConfigError("--for and --until exclude each other")
 
     async def work(session: Session, found: LiveSchedule) -> None:
-        from fivespot.cli.timeline.period import read_zone  # noqa: PLC0415
-        from fivespot.providers.sdk import Override  # noqa: PLC0415
-
-        from .effect import predict  # noqa: PLC0415
-        from .entries import apply_entry, client_side_owner, entry_of  # noqa: PLC0415
-        from .instants import read_duration, read_until  # noqa: PLC0415
-
         now = found.free_start(await session.now())
         zone = read_zone(timezone, "--timezone") if timezone is not None else found.zone
         end = (
@@ -133,9 +134,6 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
     """Remove overrides; by default those that this command made."""
 
     async def work(session: Session, found: LiveSchedule) -> None:
-        from .effect import describe  # noqa: PLC0415
-        from .entries import FIELD_MANAGER, owners, remove_entries  # noqa: PLC0415
-
         present = [str(entry.get("name")) for entry in found.entries]
         managers = owners(found.body)
         if missing := [name for name in names if name not in present]:
@@ -184,11 +182,6 @@ def _report(output: str, found: LiveSchedule, message: str, **facts: object) -> 
 
 
 async def _rows(session: Session, schedule: str | None, *, all_namespaces: bool) -> list[dict[str, Any]]:
-    from fivespot.cli.cluster.kinds import find_kind  # noqa: PLC0415
-
-    from .entries import owners  # noqa: PLC0415
-    from .schedule import list_schedules, read_schedule  # noqa: PLC0415
-
     kind, _, name = (schedule or "").partition("/")
     namespace = "" if all_namespaces else session.namespace
     if "/" in name:
@@ -224,8 +217,6 @@ def _row(found: LiveSchedule, entry: dict[str, Any], managers: dict[str, tuple[s
 
 
 def _table(rows: list[dict[str, Any]]) -> str:
-    from fivespot.contract import clean  # noqa: PLC0415
-
     columns = ("namespace", "schedule", "name", "active", "state", "from", "until", "managers", "reason")
     lines = [[column.upper() for column in columns]]
     for row in rows:
@@ -236,13 +227,6 @@ def _table(rows: list[dict[str, Any]]) -> str:
 
 def _run(schedule: str, cluster: ClusterFlags, work: Callable[[Session, LiveSchedule], Awaitable[None]]) -> None:
     """Read the schedule that a person names, and work on it."""
-    from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE, find_kind, named_kind  # noqa: PLC0415
-    from fivespot.cli.cluster.summaries import ScheduleId, summarize_machine  # noqa: PLC0415
-    from fivespot.cli.cluster.targets import read_target  # noqa: PLC0415
-    from fivespot.cli.timeline.live import with_dependencies  # noqa: PLC0415
-
-    from .schedule import LiveSchedule  # noqa: PLC0415
-
     if "/" not in schedule:
         raise ConfigError(f"{schedule!r} is not KIND/NAME, such as tbss/office-hours")
 

@@ -12,7 +12,17 @@ import click
 from fivespot.cli.cluster.flags import ClusterFlags, cluster_options, complete_objects, output_option
 from fivespot.cli.console import colours, echo_json, shows
 from fivespot.cli.exchanges import exchange_data_option, read_catalog
-from fivespot.runtime import ConfigError
+from fivespot.cli.provider_loader import load_providers
+from fivespot.cli.timeline.documents import STDIN
+from fivespot.cli.timeline.files import read_files
+from fivespot.cli.timeline.live import read_live
+from fivespot.cli.timeline.period import read_period, read_zone
+from fivespot.cli.timeline.report import TimelineInputs, TimelineReport
+from fivespot.cli.timeline.samples import read_samples
+from fivespot.cli.timeline.text import ASCII, UNICODE
+from fivespot.forecast.schedules import ProviderKinds, followed_exchanges, listed, select, zone_name
+from fivespot.forecast.simulate import prepare
+from fivespot.runtime import ConfigError, SystemClock
 from fivespot.runtime.objects import rfc3339
 
 __all__ = ["timeline"]
@@ -86,26 +96,12 @@ def timeline(
     _check_source(target, filenames, name)
     if png == ics == "-":
         raise ConfigError("--png - and --ics - both write to standard output: name a file for one of them")
-    # The help must not import the models.
-    from fivespot.cli.provider_loader import load_providers  # noqa: PLC0415
-    from fivespot.cli.timeline.documents import STDIN  # noqa: PLC0415
-    from fivespot.cli.timeline.files import read_files  # noqa: PLC0415
-    from fivespot.cli.timeline.period import read_period, read_zone  # noqa: PLC0415
-    from fivespot.cli.timeline.report import TimelineInputs, TimelineReport  # noqa: PLC0415
-    from fivespot.cli.timeline.samples import read_samples  # noqa: PLC0415
-    from fivespot.cli.timeline.text import ASCII, UNICODE  # noqa: PLC0415
-    from fivespot.forecast.schedules import ProviderKinds, followed_exchanges, listed, select, zone_name  # noqa: PLC0415
-    from fivespot.forecast.simulate import prepare  # noqa: PLC0415
-    from fivespot.runtime import SystemClock  # noqa: PLC0415
-
     exchanges, recordings = read_catalog(exchange_data), read_samples(samples)
     own = load_providers(providers)
     if recordings and start == "now":
         start = rfc3339(min(each.start for each in recordings.values()), fraction=True)
         end = rfc3339(max(each.end for each in recordings.values()), fraction=True) if end == "+14d" else end
     if target is not None:
-        from fivespot.cli.timeline.live import read_live  # noqa: PLC0415
-
         live = cluster.run(lambda session: read_live(session, target))
         exchanges = exchanges or followed_exchanges(live.bodies)
         known = ProviderKinds(own, exchanges)

@@ -5,7 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import timedelta
 from io import BytesIO
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
+
+import matplotlib as mpl
+from matplotlib.axes import Axes
+from matplotlib.backends.backend_agg import FigureCanvasAgg
+from matplotlib.collections import PolyCollection
+from matplotlib.figure import Figure
+from matplotlib.patches import Patch
 
 from fivespot.cli.timeline.days import Day, days_of, total
 from fivespot.cli.timeline.formats import length, moment, offset, share
@@ -13,9 +20,6 @@ from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, OverriddenTimes
 from fivespot.runtime import ConfigError
 from fivespot.schedule import Zone
-
-if TYPE_CHECKING:
-    from matplotlib.axes import Axes
 
 __all__ = ["MOST_DAYS", "draw", "size"]
 
@@ -73,15 +77,8 @@ def draw(
     matplotlib).
 
     :param core: the same schedule without lead and lag time, if it has any.
-    :raises ConfigError: matplotlib is not installed, or the period has too many days.
+    :raises ConfigError: the period has too many days.
     """
-    try:
-        import matplotlib as mpl  # noqa: PLC0415 - half a second that only a picture costs
-        from matplotlib.backends.backend_agg import FigureCanvasAgg  # noqa: PLC0415
-        from matplotlib.figure import Figure  # noqa: PLC0415
-    except ImportError as error:
-        raise ConfigError("--png: matplotlib is not installed; pip install matplotlib") from error
-
     intervals, covered = forecast.intervals(period), forecast.covered(period)
     unknown = [Interval(covered.end, period.end, None)] if covered != period else []
     days = days_of(zone, period, intervals)
@@ -186,8 +183,6 @@ def _active_corners(days: Sequence[Day]) -> list[_Corners]:
 
 
 def _fill(axes: Axes, corners: list[_Corners], colour: str) -> None:
-    from matplotlib.collections import PolyCollection  # noqa: PLC0415
-
     axes.add_collection(PolyCollection(corners, facecolors=colour, edgecolors="none", linewidths=0), autolim=False)
 
 
@@ -247,8 +242,6 @@ def _frame(axes: Axes, days: Sequence[Day]) -> None:
 def _legend(
     axes: Axes, days: Sequence[Day], below: float, height: float, *, margins: bool, marked: dict[str, str]
 ) -> None:
-    from matplotlib.patches import Patch  # noqa: PLC0415
-
     shown = [Patch(facecolor=_ACTIVE, label="active"), Patch(facecolor=_EMPTY, label="not active")]
     if margins:
         shown.insert(1, Patch(facecolor=_MARGIN, label="active: lead and lag time"))

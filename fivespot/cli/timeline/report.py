@@ -95,13 +95,16 @@ class TimelineReport:
         )
 
     def png(self) -> bytes:
-        from fivespot.cli.timeline.png import draw  # noqa: PLC0415 - few runs need it
+        try:
+            from fivespot.cli.timeline.png import draw  # noqa: PLC0415 - matplotlib is an extra
+        except ImportError as error:
+            raise ConfigError("--png: matplotlib is not installed; pip install matplotlib") from error
 
         title = self._schedule.title
         return draw(title, self._forecast, self._period, self._zone, core=self._core, overridden=self._overridden)
 
     def ics(self, now: datetime) -> bytes:
-        from fivespot.cli.timeline.ics import export  # noqa: PLC0415 - few runs need it
+        from fivespot.cli.timeline.ics import export  # noqa: PLC0415 - icalendar takes 6 MiB
 
         return export(self._schedule.title, self._schedule.identity, self._forecast, self._period, now, core=self._core)
 

@@ -8,6 +8,9 @@ import click
 
 from fivespot.cli.cluster.flags import ClusterFlags, all_namespaces_option, cluster_options, output_option
 from fivespot.cli.extras import require_modules
+from fivespot.cli.timeline.period import read_zone
+
+from .monitor import Monitor
 
 __all__ = ["top"]
 
@@ -29,10 +32,6 @@ def top(*, all_namespaces: bool, zone: str | None, headless: bool, output: str, 
     screen = output == "text" and not headless and sys.stdout.isatty()
     if screen:
         require_modules("rich", extra="demo", alternative=", or use --headless")
-    from fivespot.cli.timeline.period import read_zone  # noqa: PLC0415 - the help must not import the runtime
-
-    from .monitor import Monitor  # noqa: PLC0415
-
     chosen = read_zone(zone) if zone else None
     cluster.run(
         lambda session: Monitor(session, all_namespaces, chosen, "screen" if screen else output).run(), limit=None

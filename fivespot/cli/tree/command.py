@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 import sys
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
@@ -20,8 +20,7 @@ from fivespot.cli.cluster.flags import (
 from fivespot.cli.console import colours, echo_json, shows, table
 from fivespot.runtime import ConfigError
 
-if TYPE_CHECKING:
-    from .branches import Branch
+from .branches import Branch, read_tree
 
 __all__ = ["tree"]
 
@@ -46,8 +45,6 @@ def tree(*, name: str | None, all_namespaces: bool, output: str, cluster: Cluste
     """
     if name is not None and all_namespaces:
         raise ConfigError("a name and --all-namespaces exclude each other; write NAMESPACE/NAME")
-    from .branches import read_tree  # noqa: PLC0415 - the help must not import the runtime
-
     roots = cluster.run(lambda session: read_tree(session, name, all_namespaces=all_namespaces), limit=FLEET_LIMIT)
     if output == "json":
         echo_json([root.to_json() for root in roots])

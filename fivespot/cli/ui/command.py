@@ -6,6 +6,11 @@ import click
 
 from fivespot.cli.cluster.flags import ClusterFlags, cluster_options
 from fivespot.cli.exchanges import exchange_data_option, read_catalog
+from fivespot.cli.provider_loader import load_providers
+from fivespot.providers.settings import ProviderSettings
+from fivespot.ui import UiSettings
+
+from .local import serve_locally
 
 __all__ = ["ui"]
 
@@ -30,11 +35,6 @@ def ui(
     that keeps other users of this computer out. Without --namespace it shows all namespaces if you may watch them all,
     and otherwise that of the context.
     """
-    from fivespot.cli.provider_loader import load_providers  # noqa: PLC0415 - the help must not import the runtime
-    from fivespot.providers.settings import ProviderSettings  # noqa: PLC0415
-    from fivespot.ui import UiSettings  # noqa: PLC0415
-
-    from .local import serve_locally  # noqa: PLC0415
 
     def announce(address: str) -> None:
         click.echo(address)

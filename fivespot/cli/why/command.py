@@ -19,7 +19,11 @@ from fivespot.cli.cluster.flags import (
     output_option,
 )
 from fivespot.cli.console import colours, echo_json, progress, text_width
+from fivespot.cli.options import api_version
 from fivespot.runtime import ApiError, ConfigError
+
+from .ask import Answer, WhyQuery
+from .render import as_json, render, render_all, render_change
 
 __all__ = ["EXIT", "why"]
 
@@ -59,11 +63,6 @@ def why(
     """
     if (name is not None) == (everything or all_namespaces):
         raise ConfigError("give either a name, such as web-1 or tbss/office-hours, or --all or --all-namespaces")
-    # The help must not import the runtime.
-    from fivespot.cli.options import api_version  # noqa: PLC0415
-
-    from .ask import Answer, WhyQuery  # noqa: PLC0415
-    from .render import as_json, render, render_all, render_change  # noqa: PLC0415
 
     def show_change(answer: Answer) -> None:
         if output == "json":

@@ -5,15 +5,18 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import date, datetime
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from fivespot.api.names import ProviderReason
 from fivespot.providers.calendar_notes import both_times, cause_text, skipped_around
 from fivespot.providers.sdk import Column, Context, Provider, SpecError, Verdict
+from fivespot.providers.settings import ProviderSettings
 from fivespot.schedule import Cause, Evaluation, ScheduleError, parse_date
 from fivespot.schedule.market import MarketTimeline, read_calendar
 from fivespot.schedule.market.advice import advice_on_calendar
+from fivespot.schedule.market.catalog import Catalog
 
+from .coverage import Coverage
 from .remarks import Remarks
 from .spec import (
     CALENDAR_CHANGED,
@@ -24,12 +27,6 @@ from .spec import (
     CapitalMarketsScheduleSpec,
     CapitalMarketsScheduleStatus,
 )
-
-if TYPE_CHECKING:
-    from fivespot.providers.settings import ProviderSettings
-    from fivespot.schedule.market.catalog import Catalog
-
-    from .coverage import Coverage
 
 __all__ = ["PROVIDER", "Market", "configure", "decide", "prepare"]
 
@@ -67,8 +64,6 @@ def prepare(spec: CapitalMarketsScheduleSpec, catalog: Catalog | None = None) ->
         calendar = read_calendar(spec.model_dump(by_alias=True, exclude_none=True))
         holidays = tuple(parse_date(day) for day in spec.holidays)
         if spec.exchange is not None:
-            from .coverage import Coverage  # noqa: PLC0415 - only managers that use an exchange pay for it
-
             endless = spec.after_horizon == "Sessions"
             coverage = Coverage(calendar, spec.exchange, spec.extend_until, catalog, endless=endless)
             return Market(coverage.timeline, holidays, coverage)

@@ -7,18 +7,16 @@ import socket
 import sys
 from collections.abc import Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from fivespot.runtime import ConfigError
+from fivespot.runtime import ConfigError, Manager, ManagerSettings
+from fivespot.runtime import run as run_manager
 from fivespot.runtime.clock import system_random
+from fivespot.runtime.telemetry import LogFormat
 from fivespot.settings import EVENT_LOOP, in_pod, program_settings
 
 from .controller import build_controller
 from .definition import Provider
-
-if TYPE_CHECKING:
-    from fivespot.runtime import Manager, ManagerSettings
-    from fivespot.runtime.telemetry import LogFormat
 
 __all__ = ["run"]
 
@@ -48,8 +46,6 @@ def run(
 
     The other parameters, and what else is raised, are those of :func:`fivespot.runtime.run`.
     """
-    # Importing a provider to look at its decision must not load an HTTP server.
-    from fivespot.runtime import run  # noqa: PLC0415
 
     def setup(manager: Manager) -> None:
         for provider in providers:
@@ -66,7 +62,7 @@ def run(
     except ConfigError as error:
         sys.stderr.write(f"{name}: {error}\n")
         raise SystemExit(2) from None
-    run(
+    run_manager(
         setup,
         name=name,
         kubeconfig=kubeconfig,

@@ -1,26 +1,15 @@
-"""Client of the Kubernetes API: transport, verbs, watches, discovery, connecting.
-
-The HTTP parser and kubernetes_asyncio (:class:`HttpTransport`, :func:`connect`) are imported when first used, so that
-a program with another transport pays for neither.
-"""
-
-from __future__ import annotations
-
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
+"""Client of the Kubernetes API: transport, verbs, watches, discovery, connecting."""
 
 from .client import Client, Getter, WriteResult
+from .connection import Connection, connect
 from .discovery import Discovery, GroupServed
 from .dry_run import DryRunTransport
+from .http import HttpTransport
 from .reader import REQUEST_LIMITS, WATCH_LIMITS
 from .responses import Page, Propagation, WriteObserver
 from .retry import NO_RETRY, Repeat, RetryPolicy
 from .transport import ByteStream, Limits, Request, Response, SendPermit, Transport
 from .watch import Watch, WatchEnd, WatchEnded, WatchEvent
-
-if TYPE_CHECKING:
-    from .connection import Connection, connect
-    from .http import HttpTransport
 
 __all__ = [
     "NO_RETRY",
@@ -51,14 +40,3 @@ __all__ = [
     "WriteResult",
     "connect",
 ]
-
-_LAZY = {"Connection": ".connection", "HttpTransport": ".http", "connect": ".connection"}
-
-
-if not TYPE_CHECKING:  # or type checkers would take every misspelt name for Any
-
-    def __getattr__(name: str) -> Any:
-        module = _LAZY.get(name)
-        if module is None:
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return getattr(import_module(module, __name__), name)

@@ -5,21 +5,18 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any, TypeAlias
 
 from fivespot._deprecated import deprecated, renamed, reordered
+from fivespot.runtime.cache import Cache
+from fivespot.runtime.client import Client
 from fivespot.runtime.clock import Clock, Offload, Random
-from fivespot.runtime.telemetry import NULL_TRACER, Tracer
+from fivespot.runtime.objects import Key
+from fivespot.runtime.reconcile import Controller, Reconciler, Records
+from fivespot.runtime.telemetry import NULL_TRACER, EventRecorder, Metrics, Tracer
+from fivespot.runtime.workqueue import Backoff
 
 from .debug import PlanBook
-
-if TYPE_CHECKING:
-    from fivespot.runtime.cache import Cache
-    from fivespot.runtime.client import Client
-    from fivespot.runtime.objects import Key
-    from fivespot.runtime.reconcile import Controller, Reconciler, Records
-    from fivespot.runtime.telemetry import EventRecorder, Metrics
-    from fivespot.runtime.workqueue import Backoff
 
 __all__ = ["ControllerFactory", "ControllerSettings", "ManagerContext"]
 
@@ -96,8 +93,6 @@ class ManagerContext:
         The parameters are those of :class:`~fivespot.runtime.reconcile.Controller`. The manager runs the controller
         that a factory *returns*; calling this alone starts nothing.
         """
-        from fivespot.runtime.reconcile import Controller  # noqa: PLC0415 - contexts are also made without controllers
-
         return Controller(
             name,
             reconciler,

@@ -35,7 +35,7 @@ def resident_bytes() -> int:
 @cache
 def _malloc_trim() -> Callable[[int], int] | None:
     try:
-        import ctypes  # noqa: PLC0415 - a small process never needs it
+        import ctypes  # noqa: PLC0415 - some builds of Python lack it
 
         trim = ctypes.CDLL(None).malloc_trim
     except (ImportError, OSError, AttributeError):

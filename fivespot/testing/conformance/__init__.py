@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from fivespot._deprecated import keep_old_names
 
 from .history import MANAGER
+from .host import with_provider
 from .recorder import RecordingLostError
 from .report import ConformanceReport, RuleOutcome, RuleResult
 from .rules import RULES, ConformanceRule
@@ -31,7 +32,6 @@ from .subject import (
 
 if TYPE_CHECKING:
     from .cases import ProviderConformance
-    from .host import with_provider
 
 __all__ = [
     "MANAGER",
@@ -62,14 +62,9 @@ if not TYPE_CHECKING:  # otherwise type checkers would accept every misspelt nam
 
     def __getattr__(name: str) -> Any:
         if name == "ProviderConformance":
-            from .cases import ProviderConformance  # noqa: PLC0415
+            from .cases import ProviderConformance  # noqa: PLC0415 - pytest is an extra
 
             return ProviderConformance
-        if name == "with_provider":
-            # It imports the manager.
-            from .host import with_provider  # noqa: PLC0415
-
-            return with_provider
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 

@@ -49,7 +49,9 @@ def terminal(running: tuple[asyncio.Runner, EmbeddedSystem], monkeypatch: pytest
         return replace(system.cluster.connect("cli"), namespace=terminal.namespace)
 
     monkeypatch.setattr(session, "connect", connect)
-    monkeypatch.setattr(session, "run_session", lambda *arguments: runner.run(session._connected(*arguments)))
+    monkeypatch.setattr(
+        "fivespot.cli.cluster.flags.run_session", lambda *arguments: runner.run(session._connected(*arguments))
+    )
     terminal.do(system.add_cluster(terminal.namespace))
     terminal.create(SWITCHES, "hours", {"enabled": True})
     terminal.add_machine("web")

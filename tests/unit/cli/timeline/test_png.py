@@ -5,10 +5,13 @@ from __future__ import annotations
 import sys
 from datetime import UTC, datetime
 from io import BytesIO
+from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 from PIL import Image
 
+from fivespot.cli.main import cli
 from fivespot.cli.timeline.period import read_period
 from fivespot.cli.timeline.png import DPI, MOST_DAYS, draw, size
 from fivespot.runtime import ConfigError
@@ -76,10 +79,13 @@ def test_too_many_days_are_refused_with_what_to_do() -> None:
         picture(OFFICE, "2027-01-01", "+401d")
 
 
-def test_without_matplotlib_the_error_names_the_extra(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_without_matplotlib_the_error_names_the_extra(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setitem(sys.modules, "matplotlib", None)
-    with pytest.raises(ConfigError, match=r"--png: matplotlib is not installed; pip install matplotlib"):
-        picture(OFFICE, "2027-01-01", "+1d")
+    monkeypatch.delitem(sys.modules, "fivespot.cli.timeline.png")
+    schedule = Path(__file__).parents[4] / "manifests" / "examples" / "new-york-exchange.yaml"
+    result = CliRunner().invoke(cli, ["timeline", "-f", str(schedule), "--png", str(tmp_path / "a.png")])
+    assert isinstance(result.exception, ConfigError)
+    assert "pip install matplotlib" in str(result.exception)
 
 
 def test_settings_of_the_user_do_not_change_it() -> None:

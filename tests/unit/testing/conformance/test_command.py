@@ -53,7 +53,7 @@ def invoke(
 
     ran = Ran(outcome)
     monkeypatch.setattr("fivespot.runtime.connect", connect)
-    monkeypatch.setattr("fivespot.testing.conformance.check_provider", ran)
+    monkeypatch.setattr("fivespot.cli.conformance.check_provider", ran)
     monkeypatch.setattr("fivespot.runtime.configure_logging", lambda *_: None)
     monkeypatch.setattr("structlog.configure", lambda **_: None)
     return ran, CliRunner().invoke(cli, ["conformance", *arguments])
