@@ -14,8 +14,6 @@ from functools import cache
 from importlib.resources import files
 from typing import Final, NamedTuple
 
-from icalendar.timezone.windows_to_olson import WINDOWS_TO_OLSON
-
 from ._places import ABBREVIATIONS, PLACES, SEVERAL_ZONES
 
 __all__ = ["ABBREVIATIONS", "OFFSET_HINT", "ZoneHint", "abbreviation_hint", "squeezed", "zone_hint", "zone_names"]
@@ -154,6 +152,8 @@ def _either(zones: Iterable[str]) -> str:
 
 @cache
 def _by_windows_name() -> dict[str, str]:
+    from icalendar.timezone.windows_to_olson import WINDOWS_TO_OLSON  # noqa: PLC0415 - 6 MiB, for a misspelt zone
+
     places = {name.lower(): zone for name, zone in WINDOWS_TO_OLSON.items() if not zone.startswith("Etc/")}
     return {name: _RENAMED.get(zone, zone) for name, zone in places.items()}
 
