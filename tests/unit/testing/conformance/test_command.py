@@ -52,9 +52,9 @@ def invoke(
         return Connected()
 
     ran = Ran(outcome)
-    monkeypatch.setattr("fivespot.runtime.connect", connect)
+    monkeypatch.setattr("fivespot.cli.conformance.connect", connect)
     monkeypatch.setattr("fivespot.cli.conformance.check_provider", ran)
-    monkeypatch.setattr("fivespot.runtime.configure_logging", lambda *_: None)
+    monkeypatch.setattr("fivespot.cli.conformance.configure_logging", lambda *_: None)
     monkeypatch.setattr("structlog.configure", lambda **_: None)
     return ran, CliRunner().invoke(cli, ["conformance", *arguments])
 
