@@ -103,7 +103,10 @@ class Decider(Generic[Spec]):
         if self._provider.pauses:
             return await self._in_turns(self._steps(prepared, at, context), take_turn)
         if not self._provider.asynchronous:
-            return self.decide_now(prepared, at, context)
+            found = self.decide_now(prepared, at, context)
+            # Only overrides ask a verdict's rule. It may hold many other schedules, while the status waits its turn.
+            unasked = isinstance(found, Verdict) and found.rule is not None and not prepared.overrides
+            return replace(found, rule=None) if unasked else found
         limit = asyncio.timeout(self._provider.timeout)
         try:
             async with limit:
