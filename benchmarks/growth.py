@@ -2,6 +2,9 @@
 
 Memory is the peak of what Python allocates during the measured part, from a run of its own, because tracing is slow.
 Controllers run on the embedded cluster in virtual time, whose work is included.
+
+In "flip" and "deep" each composite keeps its number of members at both sizes. In "dense" it refers to the whole level
+below it, so the references grow much faster than the composites: compare its ratios with the column "input".
 """
 
 from __future__ import annotations
@@ -45,6 +48,7 @@ class _Meter:
     def __init__(self, *, memory: bool) -> None:
         self._memory = memory
         self.value = 0.0
+        self.references = 0
 
     @contextmanager
     def __call__(self) -> Iterator[None]:
@@ -74,8 +78,11 @@ def _row(name: str, repeat: int) -> Row:
     case, usual, unit = _CASES[name]
     progress(name)
 
+    inputs: dict[int, int] = {}
+
     def cost(size: int, *, memory: bool = False) -> float:
         case(size, meter := _Meter(memory=memory))
+        inputs[size] = meter.references or size
         return meter.value
 
     sizes = (usual, 10 * usual)
@@ -85,6 +92,7 @@ def _row(name: str, repeat: int) -> Row:
     return {
         "case": name,
         "size": f"{usual} {unit}",
+        "input": inputs[10 * usual] / inputs[usual],
         **times,
         "KiB": little,
         "KiB x10": much,
@@ -124,6 +132,7 @@ def _flip(size: int, meter: _Meter, *, levels: int, members: int) -> None:
             for n in range(size // levels)
         ]
         objects = [*objects, *level]
+    meter.references = sum(len(each["spec"]["all"]) for each in objects[1:])
 
     async def run() -> None:
         async with EmbeddedCluster() as cluster:
@@ -173,6 +182,7 @@ _CASES: dict[str, tuple[Callable[[int, _Meter], None], int, str]] = {
     "alternating": (partial(_timeline, [_DAY, _NIGHT, _composite("always", "any", [_DAY, _NIGHT])]), 3, "days"),
     "frozen": (partial(_timeline, [_FROZEN, _composite("never", "all", [_FROZEN])]), 3, "days"),
     "flip": (partial(_flip, levels=4, members=2), 16, "composites"),
+    "deep": (partial(_flip, levels=6, members=4), 24, "composites"),
     "dense": (partial(_flip, levels=6, members=32), 12, "composites"),
     "groups": (_groups, 1000, "groups"),
 }
