@@ -37,7 +37,7 @@ class Evaluator:
         :param proceed: called whenever the decision pauses; if it returns False, the decision fails.
         """
         while True:
-            # Other decisions may evaluate further schedules, whose work would be lost with theirs.
+            # Only a pure decision can be repeated freely: others advance the simulations of the schedules they read.
             with timer(), suppress(SliceOver), work_slice() if self.provider.pure else nullcontext():
                 return self._decider.decide_now(self.prepared, at, context, proceed)
 
