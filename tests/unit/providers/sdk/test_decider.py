@@ -29,6 +29,13 @@ def now(decider: Decider[Switch], **spec: Any) -> Verdict | DecisionFailure:
     return decider.decide_now(decider.prepare("u", 1, {"enabled": True} | spec), NOW, HERE)
 
 
+@pytest.mark.parametrize("overrides", [[], [{"name": "a", "active": True, "until": "forever"}]])
+async def test_the_rule_of_a_verdict_is_kept_only_for_overrides(overrides):
+    decider = provider(lambda spec, at: Verdict(True, rule=lambda at: None))
+    found = await decider.decide(decider.prepare("u", 1, {"enabled": True, "overrides": overrides}), NOW, HERE)
+    assert (found.active, found.rule is not None) == (True, bool(overrides))
+
+
 def test_a_verdict_is_passed_on() -> None:
     assert now(provider()) == Verdict(True)
     assert now(provider(), enabled=False) == Verdict(False)
