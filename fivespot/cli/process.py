@@ -42,7 +42,6 @@ from fivespot.schedule.zones import TZDATA_RELEASE
 
 from .main import complain
 from .options import MACHINE_CONTROLLER, ManagerOptions
-from .ui.runnable import add_ui
 
 __all__ = ["assemble", "controller_factory", "machine_settings", "run_process"]
 
@@ -147,6 +146,8 @@ def assemble(
     for provider in options.providers:
         manager.add(partial(build_controller, provider))
     if options.ui:
+        from .ui.runnable import add_ui  # noqa: PLC0415 - the web UI is optional, and takes more than 1 MiB
+
         add_ui(manager, options)
     return manager
 
