@@ -16,6 +16,6 @@ _ON_EVERY_LOOP = frozenset({"test_http", "test_http1", "test_permit", "test_pool
 def pytest_asyncio_loop_factories(item: pytest.Item) -> dict[str, Callable[[], asyncio.AbstractEventLoop]]:
     """The loops for a test; those without a network are the same on all."""
     factories: dict[str, Callable[[], asyncio.AbstractEventLoop]] = {"asyncio": BatchLoop}
-    if item.path.stem in _ON_EVERY_LOOP:
+    if item.path.stem in _ON_EVERY_LOOP or (item.path.stem == "test_kubeconfig" and "plugin" in item.name):
         factories["uvloop"] = uvloop.new_event_loop
     return factories
