@@ -1,7 +1,7 @@
 """Server address and credentials of a connection, and their renewal.
 
-Both are loaded by one function: at the start, when one of its files changes (checked once a
-minute, on use), shortly before they expire, and once when the server answers 401.
+Both are loaded by one function: at the start, when one of its files changes (checked once a minute, on use),
+shortly before they expire, and once when the server answers 401.
 """
 
 from __future__ import annotations

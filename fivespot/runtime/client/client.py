@@ -18,6 +18,7 @@ from fivespot.runtime.objects import Head, Key, Object, Patch, Resource, Write, 
 from fivespot.runtime.objects.models import Body, encode_json, fields_of
 from fivespot.runtime.telemetry import NULL_TRACER, Tracer
 
+from .changes import apply_mutation, has_values
 from .reader import REQUEST_LIMITS, WATCH_LIMITS, Reader
 from .requests import create_request, delete_request, demanded_version, encode_body, json_headers, update_request
 from .responses import Propagation, WriteObserver, as_observer, decode_object, decode_status, is_kind, is_removed
@@ -32,7 +33,6 @@ __all__ = ["Client", "Getter", "RunWrites", "WriteResult", "run_writes"]
 
 _APPLY: Final = "application/apply-patch+yaml"
 _JSON: Final = "application/json"
-_IDENTITY: Final = ("name", "namespace", "uid")
 
 
 class RunWrites:
@@ -291,7 +291,7 @@ class Client(Reader):
         :raises NotFoundError: the object does not exist.
         """
         wanted = msgspec.json.decode(encode_json(status))
-        if isinstance(obj, Object) and _has_values(obj.decode(truncate=True).get("status"), wanted):
+        if isinstance(obj, Object) and has_values(obj.decode(truncate=True).get("status"), wanted):
             return obj
         head = obj.head if isinstance(obj, Object) else obj
         return await self.patch(
@@ -365,10 +365,10 @@ class Client(Reader):
         if current is None:
             metadata = {"name": key.name, "namespace": key.namespace} if resource.namespaced else {"name": key.name}
             body = {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": metadata}
-            _mutate(body, mutate)
+            apply_mutation(body, mutate)
             return await self.create(resource, body, field_manager=field_manager), WriteResult.CREATED
         body = current.decode()
-        _mutate(body, mutate)
+        apply_mutation(body, mutate)
         change = merge_diff(current.decode(), body)
         if not change:
             return current, WriteResult.UNCHANGED
@@ -470,42 +470,3 @@ class Client(Reader):
                 observer.removed(resource, key, uid, write)
             else:
                 observer.wrote(resource, state, write)
-
-
-def _has_values(present: Any, wanted: Any) -> bool:
-    """Whether a merge patch of ``wanted`` would leave ``present`` as it is."""
-    if not isinstance(wanted, Mapping):
-        return _is_same(present, wanted)
-    if not isinstance(present, Mapping):
-        return False
-    return all(
-        name not in present if value is None else name in present and _has_values(present[name], value)
-        for name, value in wanted.items()
-    )
-
-
-def _is_same(present: Any, wanted: Any) -> bool:
-    """Equality, but a model's time in whole seconds equals the shorter form in which the server stores it."""
-    if present == wanted:
-        return True
-    if isinstance(present, list) and isinstance(wanted, list):
-        return len(present) == len(wanted) and all(map(_is_same, present, wanted))
-    if isinstance(present, dict) and isinstance(wanted, dict):
-        return present.keys() == wanted.keys() and all(_is_same(present[name], wanted[name]) for name in wanted)
-    return isinstance(wanted, str) and wanted.endswith(".000000Z") and present == f"{wanted.removesuffix('.000000Z')}Z"
-
-
-def _mutate(body: dict[str, Any], mutate: Callable[[dict[str, Any]], None]) -> None:
-    before = _identity(body)
-    mutate(body)
-    if _identity(body) != before:
-        raise ValueError(f"mutate changed the identity of {before['kind']} {before['name']}")
-
-
-def _identity(body: Mapping[str, Any]) -> dict[str, Any]:
-    metadata = body.get("metadata") or {}
-    return {
-        "apiVersion": body.get("apiVersion"),
-        "kind": body.get("kind"),
-        **{name: metadata.get(name) for name in _IDENTITY},
-    }
