@@ -56,7 +56,9 @@ class MarketPattern:
         for special in calendar.special_sessions:
             self._special.setdefault(day_of(special.date), []).extend(special.hours.pieces(calendar.breaks))
         self._cuts = closed_spans(calendar)
-        self._exception_days = sorted(self._cuts)
+        # What is left of a special session after a break may begin on the next date, which a search must not pass over.
+        later = {day + start // DAY for day, pieces in self._special.items() for start, _ in pieces}
+        self._exception_days = sorted({*self._cuts, *later})
         self.last_exception: int | None = self._exception_days[-1] if self._exception_days else 0
         ends = [end for pieces in (*self._weekly, *self._special.values()) for _, end in pieces]
         self.reach = (max(ends, default=0) + DAY - 1) // DAY

@@ -494,3 +494,9 @@ def test_however_far_ahead_the_next_change_is_few_weeks_are_looked_at(
 def test_the_example_in_the_package_is_true() -> None:
     assert doctest.testmod(fivespot.schedule.market).failed == 0
     assert doctest.testmod(fivespot.schedule.market).attempted > 0
+
+
+def test_a_special_session_that_is_on_a_break_until_midnight_opens_on_the_next_day() -> None:
+    night = {"date": "2027-03-28", "open": "09:30", "close": "02:30", "breaks": [{"start": "09:30", "end": "24:00"}]}
+    timeline = MarketTimeline(read_calendar({"specialSessions": [night], "breaks": "GiveBack"}))
+    assert timeline.evaluate(datetime(2027, 3, 22, tzinfo=UTC)).until == datetime(2027, 3, 29, tzinfo=UTC)
