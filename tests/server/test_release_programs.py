@@ -12,16 +12,20 @@ import sys
 from pathlib import Path
 
 import pytest
+import yaml
 
 from compat import RELEASES
 from compat.programs import write_programs
 from controlplane import ControlPlane
+from harness import ManagerProcess
+from support import eventually
 
 OPTIONS = "-v --rootdir=. -p no:cacheprovider -o asyncio_mode=auto -o asyncio_default_fixture_loop_scope=function"
 GENERATED_AGAIN = "test_the_definition_is_that_of_the_model"
 """Its purpose is to fail until `fivespot crds` has been run again, as its message says."""
 
 
+@pytest.mark.long
 @pytest.mark.timeout(400)
 @pytest.mark.parametrize("release", RELEASES)
 def test_the_tests_of_a_releases_pages_and_generated_provider_pass(
@@ -41,3 +45,32 @@ def test_the_tests_of_a_releases_pages_and_generated_provider_pass(
     assert done.returncode == 0, done.stdout + done.stderr
     passed = set(re.findall(r"^(\S+\.py)::.* PASSED", done.stdout, re.MULTILINE))
     assert passed == {str(file.relative_to(folder)) for file in folder.rglob("test_*.py")}, done.stdout
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_generated_provider_runs_with_the_definition_and_rights_of_its_release(
+    own_control_plane, release: str, tmp_path: Path
+) -> None:
+    project = write_programs(release, tmp_path) / "provider"
+
+    def read(name: str) -> list[dict]:
+        return list(yaml.safe_load_all((project / name).read_text()))
+
+    plane: ControlPlane = own_control_plane(crds=read("manifests/crd.yaml"), audit=False)
+    namespace, account = read("manifests/namespace.yaml")
+    slug = namespace["metadata"]["name"]
+    for body in (namespace, account, *read("manifests/rbac.yaml")):
+        plane.api.create(body)
+    example = read("examples/example.yaml")[0]
+    example["metadata"]["namespace"] = "default"
+    plane.api.create(example)
+    where = example["apiVersion"], example["kind"], example["metadata"]["name"], "default"
+    with ManagerProcess(
+        plane,
+        *("--provider", "night_shift_provider:PROVIDER", "--enable-leader-election"),
+        kubeconfig=plane.service_account_kubeconfig(slug, slug, tmp_path / "kubeconfig"),
+        environment={"PYTHONPATH": str(project), "POD_NAMESPACE": slug, "POD_NAME": "one"},
+    ) as manager:
+        status = eventually(lambda: plane.api.get(*where)["status"], 60, what="a verdict")
+        assert [each["status"] for each in status["conditions"] if each["type"] == "Ready"] == ["True"]
+        assert not [record for record in manager.logs() if "forbidden" in str(record).lower()]
