@@ -167,7 +167,7 @@ def _is_our_class(value: object) -> bool:
 
 @cache
 def _members(cls: type) -> dict[str, str]:
-    found = {}
+    found: dict[str, str] = {}
     for base in filter(_is_our_class, getattr(cls, "__mro__", ())[::-1]):
         attributes = _assigned(base.__module__).get(base.__name__, ())
         found |= dict.fromkeys([*inspect.get_annotations(base), *attributes], "value")
