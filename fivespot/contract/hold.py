@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import msgspec
 
-from fivespot._deprecated import renamed
+from fivespot._deprecated import renamed, was_dataclass
 
 from .resolution import Reference, Resolution, Resolved, Unreadable
 
 __all__ = ["EffectiveVerdict", "HeldVerdict", "effective_verdict"]
 
 
+@was_dataclass
 class HeldVerdict(msgspec.Struct, frozen=True):
     """The last verdict, as status records it.
 
@@ -23,6 +24,7 @@ class HeldVerdict(msgspec.Struct, frozen=True):
     reference: Reference | None = None
 
 
+@was_dataclass
 class EffectiveVerdict(msgspec.Struct, frozen=True):
     """The verdict to act on.
 

@@ -19,6 +19,7 @@ from fivespot.providers import sdk
 from fivespot.runtime import (
     DONE,
     ElectionSettings,
+    KindUnknown,
     ManagerSettings,
     Resource,
     Result,
@@ -135,6 +136,7 @@ def test_a_family_of_metrics_collects_its_own_samples() -> None:
 def test_values_that_were_dataclasses_can_be_copied_as_such() -> None:
     assert dataclasses.replace(CONFIG_MAPS, version="v2") == Resource("", "v2", "configmaps", "ConfigMap")
     assert Result(**dataclasses.asdict(DONE)) == DONE
+    assert dataclasses.replace(KindUnknown("denied"), why="slow") == KindUnknown("slow")
 
 
 async def test_an_observer_with_two_short_methods_sees_writes_until_it_is_removed(fivespot_cluster) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
+from fivespot._deprecated import was_dataclass
 from fivespot.runtime.objects import (
     Key,
     Projection,
@@ -15,6 +16,7 @@ from fivespot.runtime.objects import (
 __all__ = ["InformerStatus", "merged_status"]
 
 
+@was_dataclass
 class InformerStatus(msgspec.Struct, frozen=True):
     """State of an informer.
 

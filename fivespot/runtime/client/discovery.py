@@ -9,6 +9,7 @@ from typing import Final, TypeVar
 import msgspec
 import structlog
 
+from fivespot._deprecated import was_dataclass
 from fivespot.runtime.errors import KindNotServedError, NotFoundError, NotServedError, ProtocolError, ServerError
 from fivespot.runtime.objects import UNDECODABLE, GroupKind, Resource
 
@@ -26,6 +27,7 @@ kind then cost one request, and a kind that was installed meanwhile is soon foun
 version is kept no longer than this."""
 
 
+@was_dataclass
 class GroupServed(msgspec.Struct, frozen=True):
     """The resources of one API group at one moment.
 

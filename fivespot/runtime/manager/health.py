@@ -7,7 +7,7 @@ from typing import TypeAlias
 
 import msgspec
 
-from fivespot._deprecated import renamed
+from fivespot._deprecated import renamed, was_dataclass
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.telemetry.logs import error_text
 
@@ -17,6 +17,7 @@ Check: TypeAlias = Callable[[], str]
 """Returns the reason why something is not healthy, in one line; "" when it is. Must not block the loop."""
 
 
+@was_dataclass
 class HealthReport(msgspec.Struct, frozen=True):
     """Outcome of all checks of one kind by name, in the order they were added; "" is healthy.
 
