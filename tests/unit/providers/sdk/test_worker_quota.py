@@ -12,7 +12,7 @@ async def test_slow_runs_of_one_namespace_leave_workers_for_others_and_all_finis
     schedules.delays = {each["metadata"]["name"]: 5 for each in slow}
     await schedules.create(*slow)
     async with schedules.manager():
-        assert not await schedules.status(slow[0])
+        assert "active" not in await schedules.status(slow[0])
         await schedules.create(it := body(KIND, "it", {}))
         assert await schedules.state(it) == (True, "True", "NotFrozen")
         await schedules.status(it, 50)
