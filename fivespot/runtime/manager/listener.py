@@ -47,8 +47,8 @@ class Listener:
     A handler is cancelled when its peer leaves or stops reading.
 
     :param what: the port in logs, such as ``health``.
-    :param tls: the context for TLS on the next connection; None for no TLS. The handshake has to be over within the
-        time for the head of a request.
+    :param tls: the context for TLS on the next connection; None for no TLS. The handshake has as much time as the
+        head of a request.
     :param speed: seconds on the loop's clock per real second. Peers live in real time, so time limits are scaled by it.
     :param metrics: gets the duration of each request.
     """
@@ -185,12 +185,11 @@ class _Connection(web.RequestHandler):
         self._deadline: asyncio.TimerHandle | None = None
         self._unanswered = 0
         self._between_requests = False
+        self._in_head = False
         self._in_handler = False
 
     async def serve(self, tls: ssl.SSLContext | None) -> None:
         """Serve requests until the connection ends."""
-        self._limit(HEAD_SECONDS)
-        # asyncio's own limit of a minute would be too short on a simulated clock.
         handshake = HEAD_SECONDS * self._speed if tls is not None else None
         try:
             await asyncio.get_running_loop().connect_accepted_socket(
@@ -212,7 +211,7 @@ class _Connection(web.RequestHandler):
                 self._socket.shutdown(socket.SHUT_RDWR)
 
     def enter_handler(self) -> None:
-        self._between_requests, self._in_handler = False, True
+        self._between_requests, self._in_head, self._in_handler = False, False, True
         self._limit(None)
 
     def leave_handler(self) -> None:
@@ -222,6 +221,10 @@ class _Connection(web.RequestHandler):
     def await_request(self) -> None:
         self._between_requests = True
         self._limit(IDLE_SECONDS)
+
+    def _await_head(self) -> None:
+        self._between_requests, self._in_head, self._unanswered = False, True, 0
+        self._limit(HEAD_SECONDS)
 
     def _limit(self, seconds: float | None) -> None:
         if self._deadline is not None:
@@ -234,6 +237,7 @@ class _Connection(web.RequestHandler):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         # aiohttp forgets its transport when it closes it, which then still waits for the peer to read.
         self._wire = cast("asyncio.Transport", transport)
+        self._await_head()
         super().connection_made(transport)
 
     def connection_lost(self, exc: BaseException | None) -> None:
@@ -243,8 +247,11 @@ class _Connection(web.RequestHandler):
 
     def data_received(self, data: bytes) -> None:
         if self._between_requests:
-            self._between_requests, self._unanswered = False, 0
-            self._limit(HEAD_SECONDS)
+            self._await_head()
+        if self._in_head and b"\r\n\r\n" in data.lstrip(b"\r\n"):
+            # The peer was in time. A loop that is short of CPU time may need longer to reach the handler.
+            self._in_head = False
+            self._limit(SEND_SECONDS)
         self._unanswered += len(data)
         if self._unanswered > REQUEST_BYTES:
             self._warn("a request is too large", bytes=REQUEST_BYTES)

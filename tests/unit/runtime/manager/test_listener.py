@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import resource
+import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager
 
@@ -12,6 +13,7 @@ import pytest
 import structlog
 from aiohttp import web
 
+from fivespot.runtime.clock import block_thread
 from fivespot.runtime.manager import listener
 from fivespot.runtime.manager.endpoints import raise_descriptor_limit
 from fivespot.runtime.manager.listener import MAX_CONNECTIONS, Listener
@@ -115,6 +117,25 @@ async def test_peers_that_do_not_read_their_responses_keep_no_probe_out(
             writer.write(b"GET /large HTTP/1.1\r\nHost: x\r\n%b\r\n" % header)
             await reader.readline()
             assert b"200 OK" in await probe(port)
+
+
+async def test_a_request_that_came_in_time_is_answered_by_a_loop_that_is_slower_than_the_limit(monkeypatch) -> None:
+    monkeypatch.setattr(listener, "HEAD_SECONDS", 0.01)
+    monkeypatch.setattr(listener, "SEND_SECONDS", 60.0)
+
+    async def stall() -> None:
+        while True:
+            block_thread(0.02)
+            await asyncio.sleep(0)
+
+    async with serving() as port, asyncio.TaskGroup() as tasks:
+        with socket.create_connection(("127.0.0.1", port)) as peer:
+            peer.sendall(PROBE)
+            peer.setblocking(False)
+            stalling = tasks.create_task(stall())
+            response = await asyncio.get_running_loop().sock_recv(peer, 1024)
+            stalling.cancel()
+    assert b"200 OK" in response
 
 
 async def test_a_connection_without_a_request_ends_at_its_limit() -> None:
