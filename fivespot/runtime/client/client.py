@@ -39,16 +39,16 @@ class RunWrites:
     """What the run of a controller has written.
 
     :ivar statuses: the objects whose status it has tried to write.
-    :ivar states: uid and resourceVersion of the last states that its conditional writes made.
+    :ivar updates: of its last conditional writes, the uid and the resourceVersions before and after; 0 before a create.
     """
 
     def __init__(self) -> None:
         self.statuses: dict[Key, Resource] = {}
-        self.states: deque[tuple[str, int]] = deque(maxlen=32)
+        self.updates: deque[tuple[str, int, int]] = deque(maxlen=32)
 
     def clear(self) -> None:
         self.statuses.clear()
-        self.states.clear()
+        self.updates.clear()
 
 
 run_writes: ContextVar[RunWrites | None] = ContextVar("run_writes", default=None)
@@ -456,8 +456,9 @@ class Client(Reader):
         response = await self._sender.send(request, repeat)
         obj = decode_object(response.body, request.description, dry_run=dry_run)
         if not dry_run and (subresource in {"", "status"} or is_kind(obj, resource)):
-            if write.demanded not in (None, obj.head.version) and (run := run_writes.get()) is not None:
-                run.states.append((obj.head.uid, obj.head.version))
+            before, after = write.demanded, obj.head.version
+            if before is not None and before != after and (run := run_writes.get()) is not None:
+                run.updates.append((obj.head.uid, before, after))
             self._notify(resource, obj.key, obj.head.uid, None if is_removed(obj) else obj, write)
             if obj.head.version < known and obj.head.version != write.demanded:
                 for observer in self._observers:

@@ -3,32 +3,36 @@
 The watch may report a write before its response arrives, or although the response was lost. A change that arrives
 while its key runs is therefore judged when the run ends, by what the run wrote:
 
-- If it is the state that a conditional write returned, it is that write, and its predicate is asked again as such.
+- If it is exactly what a conditional write did, it is that write, and goes where its predicate drops such writes.
 - If the run tried to write the status of its object and failed, changes of nothing but that status wait for the retry.
   Otherwise the run would trigger itself at once, for ever.
 """
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import Final, NamedTuple
 
-from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.client.client import RunWrites
-from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key, replace
+from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key
 
-from .triggers import Predicate, generation_or_metadata_changed
+from .triggers import Predicate, dropped_writers, generation_or_metadata_changed
 
 __all__ = ["Echoes"]
 
 _MOST: Final = 16
-"""Changes held for one run. With more than that, some are certainly another writer's."""
+"""Changes that are told apart in one run. Further ones cause another run even if they are its own."""
 
 
 class _Held(NamedTuple):
-    kind: GroupKind
-    change: Change
-    predicate: Predicate | None
+    """What decides about a change.
+
+    :param status_of: the kind, if nothing changed but the status of the key's own object.
+    :param versions: before and after the change, if it needs no run in case it is the run's own write.
+    """
+
+    uid: str
+    status_of: GroupKind | None
+    versions: tuple[int, int] | None
 
 
 class Echoes:
@@ -39,47 +43,41 @@ class Echoes:
 
     def __init__(self, writer: str) -> None:
         self._writer = writer
-        self._held: dict[Key, list[_Held]] = {}
+        self._held: dict[Key, set[_Held]] = {}
         self._failed: dict[Key, GroupKind] = {}
 
     def hold(self, key: Key, kind: GroupKind, change: Change, predicate: Predicate | None) -> bool:
         """Take a change that has passed its predicate; False if it needs a run for certain."""
         held = self._held.get(key)
         if held is None:
-            return self._waits_for_retry(key, kind, change)
+            return self._failed.get(key) == kind and _only_status(key, change)
+        status_of, versions = kind if _only_status(key, change) else None, None
         if len(held) >= _MOST:
-            return False
-        held.append(_Held(kind, change, predicate))
+            if status_of is None:
+                return False
+        elif not change.own and change.type is not ChangeType.DELETED and self._writer in dropped_writers(predicate):
+            versions = (change.old.head.version if change.old is not None else 0, change.head.version)
+        held.add(_Held(change.head.uid, status_of, versions))
         return True
 
     def begin_run(self, key: Key) -> None:
-        self._held[key] = []
+        self._held[key] = set()
 
     def keep_only(self, key: Key, uid: str) -> None:
         """Drop the changes that are held for a running key, except those of one object."""
         if held := self._held.get(key):
-            held[:] = [each for each in held if each.change.head.uid == uid]
+            self._held[key] = {each for each in held if each.uid == uid}
 
     def end_run(self, key: Key, writes: RunWrites, *, failed: bool) -> bool:
         """Return whether a change that was held needs another run."""
+        held = self._held.pop(key)
         if failed and key in writes.statuses:
-            self._failed[key] = writes.statuses[key].group_kind
+            kind = self._failed[key] = writes.statuses[key].group_kind
+            held = {each for each in held if each.status_of != kind}
         else:
             self._failed.pop(key, None)
-        return any(
-            not self._waits_for_retry(key, each.kind, each.change) and not self._is_unwanted_echo(each, writes)
-            for each in self._held.pop(key)
-        )
+        return any(each.versions is None or (each.uid, *each.versions) not in writes.updates for each in held)
 
-    def _waits_for_retry(self, key: Key, kind: GroupKind, change: Change) -> bool:
-        return self._failed.get(key) == kind and change.key == key and not generation_or_metadata_changed(change)
 
-    def _is_unwanted_echo(self, held: _Held, writes: RunWrites) -> bool:
-        _, change, predicate = held
-        if predicate is None or change.own or change.type is ChangeType.DELETED:
-            return False
-        # A predicate that fails is logged where it is first asked; an extra run does no harm.
-        with suppress(*CALLBACK_ERRORS):
-            if (change.head.uid, change.head.version) in writes.states:
-                return not predicate(replace(change, own=True, writer=self._writer))
-        return False
+def _only_status(key: Key, change: Change) -> bool:
+    return change.key == key and not generation_or_metadata_changed(change)

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from typing import TypeAlias
 
 from fivespot.runtime.objects import Change, GroupKind, Head, Key, group_of
 
 __all__ = [
+    "DropsWrites",
     "Mapper",
     "Predicate",
     "all_of",
     "any_of",
     "by_label",
+    "dropped_writers",
     "enqueue_self",
     "generation_or_metadata_changed",
     "not_written_by",
@@ -24,7 +27,26 @@ Mapper: TypeAlias = Callable[[Change], Iterable[Key]]
 is queued once. It should look at ``change.old`` too: whoever an object used to point to wants to know as well."""
 
 Predicate: TypeAlias = Callable[[Change], bool]
-"""True lets the change through. Called synchronously for every change: quick, without waiting."""
+"""True lets the change through. Called synchronously, once for every change: quick, without waiting."""
+
+
+@dataclass(frozen=True, slots=True)
+class DropsWrites:
+    """A predicate that is known to drop the creations and updates of some controllers.
+
+    That a change is such a write may show only later. Asking again then would mislead a predicate that remembers.
+    """
+
+    writers: frozenset[str]
+    predicate: Predicate
+
+    def __call__(self, change: Change) -> bool:
+        return self.predicate(change)
+
+
+def dropped_writers(predicate: Predicate | None) -> frozenset[str]:
+    """The controllers whose creations and updates a predicate is known to drop."""
+    return predicate.writers if isinstance(predicate, DropsWrites) else frozenset()
 
 
 def enqueue_self(change: Change) -> Iterable[Key]:
@@ -95,19 +117,23 @@ def not_written_by(controller: str) -> Predicate:
     Dropped is only the answer to a write that demanded the state before it: a create, or an update with the
     resourceVersion that the informer held (``merge_patch(change, head)``, ``finalizer_patch``). Such an answer cannot
     carry a change of anybody else. Writes of other controllers of the process pass, and so does the answer to a write
-    without resourceVersion, which may be the first sight of somebody else's change. It makes no difference whether the
-    watch or the response reports the write first.
+    without resourceVersion, which may be the first sight of somebody else's change.
+
+    If the watch reports a create or update before its response arrives, it is dropped only for the key whose run made
+    it, and only where this predicate is used directly or through :func:`all_of` and :func:`any_of`.
 
     :param controller: the name of the controller.
     """
-    return lambda change: change.writer != controller
+    return DropsWrites(frozenset({controller}), lambda change: change.writer != controller)
 
 
 def any_of(*predicates: Predicate) -> Predicate:
     """Lets through what at least one of them does; of none, nothing."""
-    return lambda change: any(predicate(change) for predicate in predicates)
+    writers = frozenset.intersection(*map(dropped_writers, predicates)) if predicates else frozenset[str]()
+    return DropsWrites(writers, lambda change: any(predicate(change) for predicate in predicates))
 
 
 def all_of(*predicates: Predicate) -> Predicate:
     """Lets through what each of them does; of none, everything."""
-    return lambda change: all(predicate(change) for predicate in predicates)
+    writers = frozenset[str]().union(*map(dropped_writers, predicates))
+    return DropsWrites(writers, lambda change: all(predicate(change) for predicate in predicates))

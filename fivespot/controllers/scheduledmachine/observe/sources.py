@@ -12,6 +12,7 @@ from fivespot.api import Phase, names
 from fivespot.runtime import Change, ChangeType, GroupKind, Head, Informer, Object, Projection
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import group_of, share
+from fivespot.runtime.reconcile.triggers import DropsWrites, Predicate
 
 from .large_objects import with_status_only
 from .spec import outline, read_references
@@ -131,6 +132,11 @@ def _kind_values(types: _Types) -> tuple[str, ...]:
     return tuple(share(str(kind)) for kind in dict.fromkeys(kinds))
 
 
+def _drops_own_writes(predicate: Predicate) -> Predicate:
+    return DropsWrites(frozenset({CONTROLLER}), predicate)
+
+
+@_drops_own_writes
 def kept_part_changed(change: Change) -> bool:
     """Whether somebody else changed the kept part of an object, its owners, labels or deletion."""
     if _reported_already(change):
@@ -151,6 +157,7 @@ def schedule_changed(change: Change) -> bool:
     return old.raw != change.object.raw or _meta(old.head) != _meta(change.head)
 
 
+@_drops_own_writes
 def child_changed(change: Change) -> bool:
     """Whether somebody else changed the ownership or deletion of an object of which only the metadata is kept."""
     if _reported_already(change):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import random
 from datetime import datetime
 from functools import partial
 from itertools import count
@@ -11,9 +12,25 @@ from typing import Any
 import pytest
 
 from fivespot.providers.sdk import ApiModel, Provider, Verdict, build_controller
-from fivespot.runtime import DONE, Controller, Key, ManagerContext, Resource, Result, merge_patch, not_written_by
+from fivespot.runtime import (
+    DONE,
+    Controller,
+    Key,
+    ManagerContext,
+    Resource,
+    Result,
+    SystemClock,
+    all_of,
+    any_of,
+    generation_or_metadata_changed,
+    merge_patch,
+    not_written_by,
+)
+from fivespot.runtime.client.client import run_writes
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Latency, Reset, Rule
+
+from .fakes import FakeInformer, Runs, make_object
 
 KEY = Key("default", "a")
 LOST_RESPONSES = Rule(Reset(after=True), verb="patch")
@@ -193,3 +210,89 @@ async def test_a_run_that_has_caught_up_needs_no_other_for_what_it_has_read(clus
         await change(cluster, resource, spec={"size": 2})
         await asyncio.sleep(10)
     assert rereader.runs == runs
+
+
+async def test_a_run_that_reports_much_progress_and_fails_backs_off(cluster):
+    class Talker(Reporter):
+        async def reconcile(self, key):
+            self.runs += 1
+            for step in range(40 if self.runs < 20 else 0):
+                await self.client.patch_status(GAUGES, self.informer.get(key), {"observedGeneration": step})
+            raise RuntimeError("it failed")
+
+    talker = Talker()
+    async with cluster.manager(talker.build):
+        await asyncio.sleep(1)
+    assert talker.runs < 12
+
+
+class Overtaken:
+    """Labels the object once, with a write that the watch reports before its response arrives."""
+
+    def __init__(self, predicate):
+        self.predicate, self.runs = predicate, 0
+
+    def build(self, context):
+        self.client, self.informer = context.client, context.cache.informer(GAUGES)
+        controller = context.controller("gauges", self)
+        controller.watches(self.informer, predicate=self.predicate)
+        return controller
+
+    async def reconcile(self, key):
+        self.runs += 1
+        head = self.informer.get(key).head
+        if not head.labels:
+            await self.client.patch(GAUGES, key, merge_patch({"metadata": {"labels": {"a": "b"}}}, head))
+        return DONE
+
+    async def run(self, cluster):
+        cluster.faults.add(Rule(Latency(2.0, answer=True), verb="patch"))
+        async with cluster.manager(self.build):
+            await asyncio.sleep(10)
+        return self.runs
+
+
+async def test_a_predicate_that_remembers_is_asked_once_for_each_change(cluster):
+    seen = []
+
+    def new_labels(change):
+        seen.append(dict(change.head.labels))
+        return seen[-1] not in seen[:-1]
+
+    assert await Overtaken(new_labels).run(cluster) == 2
+    assert seen == [{}, {"a": "b"}]
+
+
+@pytest.mark.parametrize(
+    ("predicate", "runs"),
+    [
+        (all_of(generation_or_metadata_changed, not_written_by("gauges")), 1),
+        (any_of(all_of(not_written_by("gauges")), not_written_by("gauges")), 1),
+        (any_of(generation_or_metadata_changed, not_written_by("gauges")), 2),
+        (not_written_by("another"), 2),
+        (all_of(), 2),
+    ],
+)
+async def test_combined_predicates_treat_an_early_echo_as_they_treat_the_response(cluster, predicate, runs):
+    assert await Overtaken(predicate).run(cluster) == runs
+
+
+@pytest.mark.virtual_time
+@pytest.mark.parametrize(("demanded", "runs"), [(1, 1), (2, 2)], ids=["alone", "with another writer's"])
+async def test_a_list_that_shows_the_runs_write_loses_no_change_before_it(demanded, runs):
+    widgets = FakeInformer(make_object("a"))
+
+    async def write(key):
+        if len(reconciler.keys) == 1:
+            widgets.put(make_object("a", version=3))
+            run_writes.get().updates.append(("uid-a", demanded, 3))
+        return DONE
+
+    reconciler = Runs(write)
+    controller = Controller("widgets", reconciler, clock=SystemClock(), rng=random.Random(1))
+    controller.watches(widgets, predicate=not_written_by("widgets"))
+    task = asyncio.create_task(controller.run())
+    await asyncio.sleep(1)
+    task.cancel()
+    await asyncio.wait([task])
+    assert len(reconciler.keys) == runs

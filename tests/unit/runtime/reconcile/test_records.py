@@ -12,7 +12,7 @@ from fivespot.runtime import DONE, Change, ChangeType, Controller, Key, Records,
 
 from .fakes import FakeInformer, make_object
 
-pytestmark = pytest.mark.looptime
+pytestmark = pytest.mark.virtual_time
 
 A = Key("ns", "a")
 
