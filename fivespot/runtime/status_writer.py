@@ -66,6 +66,7 @@ class StatusRecord:
     """What the writer remembers of one object. Times are on the monotonic clock.
 
     :ivar left: the object when its status was last as wanted; the cache's own copy until somebody changes it.
+    :ivar verdict: the hash of the summary that was wanted then, if it was written: the server may drop a part of it.
     :ivar unwritten: the last status, if writing it failed.
     :ivar due: when a change that was held back may be written.
     :ivar paced: the time from which the interval of a minor change counts.
@@ -73,6 +74,7 @@ class StatusRecord:
     """
 
     left: Object | None = None
+    verdict: int | None = None
     unwritten: Status | None = None
     due: float | None = None
     paced: float = -math.inf
@@ -124,25 +126,28 @@ class StatusWriter:
 
         :param interval: returns the seconds between writes if the change is a minor one, else 0. Without it the write
             does not wait, not even for another writer.
-        :param cause: what else went wrong in this run, for the event if the write fails too.
+        :param cause: why the run fails, if it does, for the event if the write fails too. The back-off of such a run
+            takes the place of the wait before a correction.
         :raises StaleReadError: the cache has a later state of the object, which causes another run.
         """
         change = merge_diff(stored, wanted)
         record.due = None
         if not change or self._context.settings.dry_run:
-            record.left, record.unwritten, record.correct_at, record.report_at = obj, None, None, None
+            record.left = obj
+            record.verdict = record.unwritten = record.correct_at = record.report_at = None
             return Written()
         now, seconds = self._clock.monotonic(), interval() if interval is not None else 0.0
         if seconds and now < (due := record.paced + (1 - self._rules.spare_writes) * seconds):
-            record.due, record.unwritten = due, None
+            record.due, record.unwritten, record.report_at = due, None, None
             return Written()
-        if interval is not None and now < (due := self._correction_due(obj, record, stored, wanted, now)):
+        if interval is not None and now < (due := self._correction_due(obj, record, stored, wanted, now)) and not cause:
             record.due = due
             return Written(undone=True)
         record.unwritten = wanted
         answer = await self._patch(obj, record, change | {name: wanted[name] for name in self._rules.always}, cause)
         cached = self._get(obj.key)
         record.left = cached if cached is not None and cached.head.version == answer.head.version else answer
+        record.verdict = hash(self._rules.summary(wanted))
         record.unwritten = record.correct_at = record.report_at = None
         record.paced = max(record.paced + seconds, self._clock.monotonic())
         return Written(answer)
@@ -158,7 +163,10 @@ class StatusWriter:
         async with self._turns:
             newest = self._get(obj.key)
             if newest is None or newest.head.version > obj.head.version:
-                raise StaleReadError(f"{self._resource.kind} {obj.key} has changed since it was read")
+                stale = StaleReadError(f"{self._resource.kind} {obj.key} has changed since it was read")
+                if newest is not None:
+                    self._report_unwritten(obj, record, begun, stale, cause)
+                raise stale
             try:
                 return await self._context.client.patch_status(self._resource, obj.head, change, dry_run=dry_run)
             except NotLeaderError:
@@ -167,6 +175,7 @@ class StatusWriter:
                 if not isinstance(error, ConflictError):
                     # The write may have taken effect, and would then look like another writer's.
                     record.left = None
+                self._errors.child("status_not_written").inc()
                 self._report_unwritten(obj, record, begun, error, cause)
                 raise
 
@@ -176,7 +185,8 @@ class StatusWriter:
         if left is None or obj.head.version <= left.head.version:
             return now
         ours = _status_of(left)
-        if summary(ours) != summary(wanted) or not _corrects(stored, wanted, ours):
+        verdict = hash(summary(ours)) if record.verdict is None else record.verdict
+        if verdict != hash(summary(wanted)) or not _corrects(stored, wanted, ours):
             return now
         if record.correct_at is None:
             record.undone = 1 if now - record.undone_at > _CALM else record.undone + 1
@@ -188,7 +198,6 @@ class StatusWriter:
         return record.correct_at
 
     def _report_unwritten(self, obj: Object, record: StatusRecord, begun: float, error: Exception, cause: str) -> None:
-        self._errors.child("status_not_written").inc()
         now = self._clock.monotonic()
         if record.report_at is None:
             record.report_at = begun + _REPORT_AFTER

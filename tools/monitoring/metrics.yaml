@@ -103,7 +103,7 @@ Fleet:
     type: counter
     labels: [error_type]
     meaning: >-
-      Errors. Among them are `status_not_written`, `another_writer` (something undoes the status of a schedule) and
+      Errors. Among them are `status_not_written`, `another_writer` (something undoes a status) and
       `provider_unreadable`, which counts only once status reports the outage, after 30 seconds.
     panels:
       - {title: Errors, unit: ops, queries: {"{{error_type}}": "sum by (error_type) (rate($metric[$window]))"}}

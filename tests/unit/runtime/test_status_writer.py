@@ -12,7 +12,7 @@ import pytest
 
 from fivespot.runtime import Metrics, Object, Resource
 from fivespot.runtime.backoff import Backoff
-from fivespot.runtime.errors import DeadlineError, StaleReadError
+from fivespot.runtime.errors import ConflictError, DeadlineError, StaleReadError
 from fivespot.runtime.status_writer import WRITERS, StatusRecord, StatusRules, StatusWriter
 from fivespot.testing.virtual_time import run_virtual
 
@@ -129,5 +129,59 @@ def test_a_status_that_cannot_be_written_for_long_is_one_event_of_limited_length
                 await tide.write(level=level)
             assert len(tide.events) == (level >= 14)
         assert (tide.events[0].reason, len(tide.events[0].message)) == ("NotWritten", 1024)
+
+    run_virtual(main())
+
+
+@pytest.mark.contract("C13")
+def test_a_correction_waits_though_the_server_drops_a_part_of_the_verdict():
+    async def main():
+        tide = Tide(replace(RULES, summary=lambda status: f"{status.get('high')} {status.get('unknown')}"))
+        await tide.write(high=True, unknown=1)
+        tide.store({"high": False})
+        assert (await tide.write(high=True, unknown=1)).undone
+
+    run_virtual(main())
+
+
+def test_the_correction_of_a_run_that_failed_does_not_wait_for_a_second_back_off():
+    async def main():
+        tide = Tide()
+        await tide.write(high=True)
+        for _ in range(3):
+            tide.store({"high": False})
+            await tide.writer.write(tide.obj, tide.record, tide.status, {"high": True}, interval=float, cause="no luck")
+            assert tide.status == {"high": True}
+        assert [event.reason for event in tide.events] == ["AnotherWriter"]
+
+    run_virtual(main())
+
+
+def test_a_status_that_is_outdated_at_every_try_is_reported():
+    async def main():
+        tide = Tide()
+        for second in range(20):
+            read = tide.obj
+            tide.store({})
+            with pytest.raises(StaleReadError):
+                await tide.writer.write(read, tide.record, {}, {"high": True})
+            assert len(tide.events) == (second >= 15)
+            await asyncio.sleep(1)
+
+    run_virtual(main())
+
+
+def test_two_conflicts_with_a_time_without_trouble_between_them_are_not_reported():
+    async def main():
+        tide = Tide()
+        await tide.write(high=True)
+        for level in (1, 2):
+            tide.error = ConflictError(409, "Conflict", "changed", request="PATCH")
+            with pytest.raises(ConflictError):
+                await tide.write(high=True, level=level)
+            tide.store({"high": True})
+            assert (await tide.write(300.0, high=True, level=10)).answer is None
+            await asyncio.sleep(100)
+        assert not tide.events
 
     run_virtual(main())
