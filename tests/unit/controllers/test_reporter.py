@@ -21,6 +21,7 @@ from fivespot.controllers.scheduledmachine.report.reporter import Reporter
 from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.controllers.scheduledmachine.timings import Timings
 from fivespot.runtime import ConflictError, Key, ManagerContext, Metrics, NotFoundError, Object, Records, Result
+from fivespot.runtime.errors import DeadlineError
 from fivespot.runtime.manager import PlanBook
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry import EventNote
@@ -282,7 +283,7 @@ async def test_a_ready_machine_needs_no_further_run_and_is_no_overdue_deletion()
 async def test_a_failure_that_repeats_in_other_words_is_not_written_each_time() -> None:
     reports, s = Reports(), snapshot()
     for attempt in range(3):
-        plan = after_failure(s, decide(s), OSError(f"request {attempt} failed"))
+        plan = after_failure(s, decide(s), DeadlineError(f"request {attempt} failed"))
         await reports.write(s, plan)
         s = replace(s, stored=stored_status(build_status(s, plan)))
         reports.now += 20

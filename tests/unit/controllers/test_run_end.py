@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from fivespot.controllers.scheduledmachine.act import actor
 from fivespot.runtime import merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi import SIMULATED_EARLIER
@@ -203,3 +204,24 @@ async def test_definitions_that_cannot_be_read_from_the_start_are_reported_in_ti
             fivespot_cluster.faults.clear()
             await asyncio.sleep(90)
             assert (await one.status())["phase"] == "Active"
+
+
+@pytest.mark.contract("B4.8")
+async def test_an_unexpected_error_is_reported_by_its_type_since_its_text_may_quote_a_template(
+    fivespot_cluster, monkeypatch
+):
+    def fail(*_):
+        raise ValueError("cannot use the token hunter2")
+
+    async with one_machine(fivespot_cluster, on=False) as (one, _):
+        monkeypatch.setattr(actor, "template_resources", fail)
+        await one.turn(on=True)
+        await asyncio.sleep(5)
+        status = await one.status()
+        one.fail(Fail(403), "patch", "scheduledmachines/status")
+        await one.edit(priority=7)
+        await asyncio.sleep(90)
+        events = await one.events("ReconcileFailed")
+    assert "ValueError" in status["message"]
+    assert events
+    assert "hunter2" not in f"{status} {events}"

@@ -11,7 +11,7 @@ from enum import Enum
 import msgspec
 
 from fivespot.api import Phase, Reason
-from fivespot.runtime import ConflictError, ForbiddenError, Object
+from fivespot.runtime import ConflictError, FivespotError, ForbiddenError, Object
 from fivespot.runtime.errors import StaleReadError
 from fivespot.runtime.objects import replace
 
@@ -25,7 +25,7 @@ from .down import overdue
 from .plan import CreateChildren, DeleteChildren, DeleteMachine, DropFinalizer, Plan, StepResults
 from .step_errors import RefusedStep
 
-__all__ = ["Ending", "Run", "after_failure", "after_refusal", "plan_to_report", "with_created"]
+__all__ = ["Ending", "Run", "after_failure", "after_refusal", "error_words", "plan_to_report", "with_created"]
 
 
 class Ending(Enum):
@@ -141,9 +141,14 @@ def after_refusal(s: Snapshot, plan: Plan, refused: RefusedStep, seconds: float)
     )
 
 
+def error_words(error: Exception) -> str:
+    """Describe an error for status and events. The text of an unexpected one may quote a template (B4.8)."""
+    return str(error) if isinstance(error, FivespotError) else f"the run failed: {type(error).__name__}"
+
+
 def after_failure(s: Snapshot, plan: Plan, error: Exception) -> Plan:
     """Return the plan after a failure ended it early; ``s`` includes what was done until then."""
-    message = f"will be retried: {error}"
+    message = f"will be retried: {error_words(error)}"
     if plan.ask is not None or plan.quiet:
         verdict, want = plan.verdict, plan.want
         # Only a person can grant a right; other failures may be transient.

@@ -30,7 +30,7 @@ from fivespot.runtime.telemetry import EventNote
 
 from ..decide.common_plans import is_our_status
 from ..decide.plan import Plan, Want
-from ..decide.run import Ending, Run, plan_to_report
+from ..decide.run import Ending, Run, error_words, plan_to_report
 from ..observe.record import Record
 from ..observe.snapshot import Snapshot
 from ..observe.sources import CONTROLLER, phase_of
@@ -179,10 +179,9 @@ class Reporter:
         self, run: Run, plan: Plan, new: dict[str, Any], interval: Callable[[], float] | None
     ) -> Object | None:
         s, status = run.decided[0], run.record.status
+        cause = error_words(run.error) if run.error is not None else ""
         try:
-            written, _ = await self._writer.write(
-                run.obj, status, s.stored.raw, new, interval=interval, cause=str(run.error or "")
-            )
+            written, _ = await self._writer.write(run.obj, status, s.stored.raw, new, interval=interval, cause=cause)
         finally:
             # Also when the run is cancelled for taking too long.
             if status.unwritten is new:
