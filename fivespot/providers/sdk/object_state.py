@@ -8,14 +8,15 @@ from typing import Final
 
 from fivespot.runtime.status_writer import StatusRecord
 
-from .decider import PreparedSpec
+from .decider import DecisionFailure, PreparedSpec
 from .verdict import Verdict
 
 __all__ = ["Decision", "ObjectState"]
 
 DECISION_SECONDS: Final = 60.0
 """Seconds for which a decision serves later runs, such as those that a write by somebody else causes."""
-_UNPREPARED: Final = PreparedSpec("", 0)
+_UNPREPARED: Final = PreparedSpec("", 0, failure=DecisionFailure("", "the spec has not been read yet"))
+"""With a failure, so that a batch does not decide for an object that was created again while the batch waited."""
 
 
 @dataclass(frozen=True, slots=True)
