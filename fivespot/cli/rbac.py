@@ -10,9 +10,9 @@ import click
 import yaml
 
 from fivespot import __version__
+from fivespot.explanation.live import served_group
 from fivespot.runtime import ConfigError, Discovery, Resource, SystemClock, TransportError, connect
 from fivespot.runtime.clock import ThreadOffload, system_random
-from fivespot.runtime.errors import KindNotServedError
 
 __all__ = ["CHILD_GROUPS", "rbac", "roles"]
 
@@ -60,10 +60,7 @@ async def _served(kubeconfig: str | None, context: str | None) -> dict[str, list
         try:
             async with asyncio.timeout(_LIMIT):
                 for group in (*CHILD_GROUPS, _SCHEDULES):
-                    try:
-                        served = await discovery.group(group)
-                    except KindNotServedError:
-                        continue
+                    served = await served_group(discovery, group)
                     kinds = {resource.kind: resource for kind in served.kinds.values() for resource in kind.values()}
                     found[group] = [kinds[kind] for kind in sorted(kinds) if kinds[kind].namespaced]
         except TimeoutError as error:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 from typing import Any, Final, Protocol
 
 from fivespot.api import ConditionType, Phase, Reason, names
@@ -38,19 +39,17 @@ from fivespot.controllers.scheduledmachine import (
     read_spec,
     read_stored_status,
 )
-from fivespot.explanation.live import LiveInputs, ReadRefused, Unread
+from fivespot.explanation.live import LiveInputs, Unread
 from fivespot.runtime import (
     Client,
     Clock,
-    ConfigError,
     ForbiddenError,
     GroupKind,
+    Head,
     Key,
-    NotFoundError,
     Object,
     find_condition,
 )
-from fivespot.runtime.errors import NotServedError
 from fivespot.runtime.objects import replace
 
 __all__ = ["REQUEST", "Evaluated", "ExplanationInputs", "judge", "judge_object"]
@@ -109,11 +108,10 @@ class ExplanationInputs(Inputs, Protocol):
 async def judge(client: Client, clock: Clock, key: Key, *, capi_version: str | None = None) -> Evaluated:
     """Read the world of one ScheduledMachine and decide.
 
-    :raises ConfigError: there is no such ScheduledMachine, or it may not be read.
-    :raises ApiError, TransportError: the server does not answer.
+    :raises ApiError, TransportError: it cannot be read, or the server does not answer.
     """
-    inputs = LiveInputs(client, ReadRefused(), capi_version)
-    return await _Judge(client, clock, await _read_machine(client, key), inputs, capi_version).judge(Answers())
+    obj, inputs = await client.get(SCHEDULED_MACHINES, key), LiveInputs(client, capi_version)
+    return await judge_object(client, clock, obj, inputs, capi_version=capi_version, answers=Answers())
 
 
 async def judge_object(
@@ -123,106 +121,76 @@ async def judge_object(
 
     :param answers: of live requests that need not be repeated.
     """
-    return await _Judge(client, clock, obj, inputs, capi_version).judge(answers)
+    body = abridged(obj).decode(truncate=True)
+    spec, stored = read_spec(body), read_stored_status(body)
+    snapshot_now = partial(_snapshot, clock, inputs, obj.head, spec, stored, capi_version)
+    found = await evaluate(inputs, LiveLookup(client, inputs), snapshot_now, answers=answers)
+    error = found.unanswered.error if found.unanswered is not None else None
+    if error is not None and not isinstance(error, ForbiddenError):
+        raise error
+    snapshot, plan = _as_held(found.snapshot, found.plan)
+    plan, remembered = _as_remembered(snapshot, plan)
+    return Evaluated(
+        snapshot=snapshot,
+        plan=plan,
+        status=build_status(snapshot, plan),
+        body=body,
+        provider=_provider(inputs, obj.head, spec),
+        plurals=inputs.plurals,
+        unread=inputs.unread,
+        unanswered=_unanswered(found),
+        remembered=remembered,
+    )
 
 
-async def _read_machine(client: Client, key: Key) -> Object:
-    try:
-        return await client.get(SCHEDULED_MACHINES, key)
-    except NotFoundError as error:
-        raise ConfigError(
-            f"there is no ScheduledMachine {key.name} in namespace {key.namespace}; to list the existing ones: "
-            f"kubectl -n {key.namespace} get scheduledmachines"
-        ) from error
-    except NotServedError as error:
-        raise ConfigError(
-            "the server does not serve ScheduledMachines; to install their definition: "
-            "fivespot crds | kubectl apply --server-side -f -"
-        ) from error
-    except ForbiddenError as error:
-        raise ConfigError(
-            f"you may not read ScheduledMachine {key}: {error.message}; to check: "
-            f"kubectl auth can-i get {SCHEDULED_MACHINES.qualified} -n {key.namespace}"
-        ) from error
+def _snapshot(
+    clock: Clock, inputs: Inputs, head: Head, spec: SpecView, stored: StoredStatus, capi_version: str | None
+) -> Snapshot:
+    snapshot = Snapshot(
+        now=clock.now(),
+        monotonic=clock.monotonic(),
+        head=head,
+        spec=spec,
+        stored=stored,
+        world=observe_machine(inputs, head, spec, stored, capi_version),
+        timings=Timings(),
+        shortest_grace=read_shortest_grace(stored.raw),
+    )
+    if stored.launch_check is not None and stored.raw.get("observedGeneration") == head.generation:
+        # The controller's dry runs count, although it may see other details of the definitions than this user.
+        snapshot = replace(snapshot, launch_check=replace(stored.launch_check, inputs=launch_inputs(snapshot)))
+    # Without a finalizer the controller has not seen the object yet, and nothing was created for it.
+    unseen = not head.deleting and names.FINALIZER not in head.finalizers and not stored.phase
+    waits = due_wait(snapshot.world.resolution, snapshot.now)
+    return replace(snapshot, fresh=unseen and not snapshot.paused, due_wait=waits)
 
 
-class _Judge:
-    def __init__(
-        self, client: Client, clock: Clock, obj: Object, inputs: ExplanationInputs, capi_version: str | None
-    ) -> None:
-        self._client = client
-        self._clock = clock
-        self._obj = obj
-        self._body = abridged(obj).decode(truncate=True)
-        self._capi_version = capi_version
-        self._inputs = inputs
+def _as_remembered(s: Snapshot, plan: Plan) -> tuple[Plan, bool]:
+    """Add the controller's memory: a refused write that is not retried at once, and the administrator's
+    brake. The controller runs in another process, but status shows both."""
+    problem = _reported_problem(s.stored)
+    if not plan.steps or problem is None:
+        return plan, False
+    reason, message, stalled = problem
+    deletes = any(isinstance(step, DeleteMachine) for step in plan.steps)
+    if reason == Reason.DELETION_RATE_LIMITED and deletes and plan.want in (Want.INACTIVE, Want.DISABLED):
+        turn = read_instant(s.stored.raw.get("nextCleanup")) or s.now
+        return decide_machine(replace(s, deletion_wait=max(1.0, (turn - s.now).total_seconds()))), True
+    current = s.stored.raw.get("observedGeneration") == s.head.generation
+    # Observed problems are found again; refusals by the server are taken from status.
+    by_server = reason == Reason.NODE_TAINTS_UNSUPPORTED or REQUEST.match(message) is not None
+    if reason not in _TRIED or not by_server or s.stored.phase != Phase.ERROR or not current:
+        return plan, False
+    due = s.monotonic + s.timings.refusal_cap
+    refusal = Refusal(fingerprint="", attempt=1, due=due, reason=reason, message=message, stalled=stalled)
+    refused = decide_machine(replace(s, refusal=refusal))
+    return (refused, True) if refused.phase is Phase.ERROR else (plan, False)
 
-    async def judge(self, answers: Answers) -> Evaluated:
-        spec, stored = read_spec(self._body), read_stored_status(self._body)
-        lookup = LiveLookup(self._client, self._inputs)
-        found = await evaluate(self._inputs, lookup, lambda: self._snapshot(spec, stored), answers=answers)
-        error = found.unanswered.error if found.unanswered is not None else None
-        if error is not None and not isinstance(error, ForbiddenError):
-            raise error
-        snapshot, plan = _as_held(found.snapshot, found.plan)
-        plan, remembered = self._as_remembered(snapshot, plan)
-        return Evaluated(
-            snapshot=snapshot,
-            plan=plan,
-            status=build_status(snapshot, plan),
-            body=self._body,
-            provider=self._provider(spec),
-            plurals=self._inputs.plurals,
-            unread=self._inputs.unread,
-            unanswered=_unanswered(found),
-            remembered=remembered,
-        )
 
-    def _snapshot(self, spec: SpecView, stored: StoredStatus) -> Snapshot:
-        head = self._obj.head
-        snapshot = Snapshot(
-            now=self._clock.now(),
-            monotonic=self._clock.monotonic(),
-            head=head,
-            spec=spec,
-            stored=stored,
-            world=observe_machine(self._inputs, head, spec, stored, self._capi_version),
-            timings=Timings(),
-            shortest_grace=read_shortest_grace(stored.raw),
-        )
-        if stored.launch_check is not None and stored.raw.get("observedGeneration") == head.generation:
-            # The controller's dry runs count, although it may see other details of the definitions than this user.
-            snapshot = replace(snapshot, launch_check=replace(stored.launch_check, inputs=launch_inputs(snapshot)))
-        # Without a finalizer the controller has not seen the object yet, and nothing was created for it.
-        unseen = not head.deleting and names.FINALIZER not in head.finalizers and not stored.phase
-        waits = due_wait(snapshot.world.resolution, snapshot.now)
-        return replace(snapshot, fresh=unseen and not snapshot.paused, due_wait=waits)
-
-    def _as_remembered(self, s: Snapshot, plan: Plan) -> tuple[Plan, bool]:
-        """Add the controller's memory: a refused write that is not retried at once, and the administrator's
-        brake. The controller runs in another process, but status shows both."""
-        problem = _reported_problem(s.stored)
-        if not plan.steps or problem is None:
-            return plan, False
-        reason, message, stalled = problem
-        deletes = any(isinstance(step, DeleteMachine) for step in plan.steps)
-        if reason == Reason.DELETION_RATE_LIMITED and deletes and plan.want in (Want.INACTIVE, Want.DISABLED):
-            turn = read_instant(s.stored.raw.get("nextCleanup")) or s.now
-            return decide_machine(replace(s, deletion_wait=max(1.0, (turn - s.now).total_seconds()))), True
-        current = s.stored.raw.get("observedGeneration") == s.head.generation
-        # Observed problems are found again; refusals by the server are taken from status.
-        by_server = reason == Reason.NODE_TAINTS_UNSUPPORTED or REQUEST.match(message) is not None
-        if reason not in _TRIED or not by_server or s.stored.phase != Phase.ERROR or not current:
-            return plan, False
-        due = s.monotonic + s.timings.refusal_cap
-        refusal = Refusal(fingerprint="", attempt=1, due=due, reason=reason, message=message, stalled=stalled)
-        refused = decide_machine(replace(s, refusal=refusal))
-        return (refused, True) if refused.phase is Phase.ERROR else (plan, False)
-
-    def _provider(self, spec: SpecView) -> Object | None:
-        kind = self._inputs.schedules(GroupKind(names.PROVIDER_GROUP, spec.schedule.kind))
-        key = Key(self._obj.head.namespace, spec.schedule.name)
-        return kind.informer.get(key) if kind is not None else None
+def _provider(inputs: Inputs, head: Head, spec: SpecView) -> Object | None:
+    kind = inputs.schedules(GroupKind(names.PROVIDER_GROUP, spec.schedule.kind))
+    key = Key(head.namespace, spec.schedule.name)
+    return kind.informer.get(key) if kind is not None else None
 
 
 def _as_held(s: Snapshot, plan: Plan) -> tuple[Snapshot, Plan]:

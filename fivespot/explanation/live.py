@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import CLUSTER_KIND, MACHINE_KIND, NamedKind, machine_version
+from fivespot.controllers.scheduledmachine import CLUSTER_KIND, MACHINE_KIND, NamedKind, ObjectReader, machine_version
 from fivespot.runtime import (
     CRDS,
     ApiError,
@@ -31,7 +31,7 @@ from fivespot.runtime.client.discovery import GroupServed
 from fivespot.runtime.errors import KindNotServedError, NotServedError, ProtocolError
 from fivespot.runtime.objects import KindState
 
-__all__ = ["LiveInputs", "LiveKind", "LiveKinds", "LiveObjects", "LiveReaders", "ReadRefused", "Unread"]
+__all__ = ["LiveInputs", "LiveKind", "LiveKinds", "LiveObjects", "ReadRefused", "Unread", "served_group"]
 
 _NOT_YET = "it is not read yet"
 _CONTRACTS = ("v1beta2", "v1beta1")
@@ -120,32 +120,7 @@ class LiveKind:
     """A kind and its objects."""
 
     resource: Resource
-    informer: LiveObjects
-
-
-class LiveReaders:
-    """The objects of all kinds that are read the same way.
-
-    :param metadata_only: their bodies are never asked for.
-    """
-
-    def __init__(self, *, metadata_only: bool) -> None:
-        self._metadata_only = metadata_only
-        self._opened: dict[GroupKind, LiveKind] = {}
-
-    def get(self, group_kind: GroupKind) -> LiveKind | None:
-        return self._opened.get(group_kind)
-
-    def open(self, group_kind: GroupKind, state: KindState, version: str | None = None) -> LiveKind:
-        found = self._opened.get(group_kind)
-        if found is None:
-            resource = state.resource(version if version in state.served else None)
-            found = self._opened[group_kind] = LiveKind(resource, LiveObjects(resource, self._metadata_only))
-        return found
-
-    @property
-    def unfinished(self) -> list[LiveObjects]:
-        return [kind.informer for kind in self._opened.values() if kind.informer.missing]
+    informer: ObjectReader
 
 
 class LiveInputs:
@@ -154,15 +129,13 @@ class LiveInputs:
     :param capi_version: the version of Machines that the controller is configured to use, if any.
     """
 
-    def __init__(self, client: Client, refused: ReadRefused, capi_version: str | None) -> None:
+    def __init__(self, client: Client, capi_version: str | None) -> None:
         self._client = client
-        self._refused = refused
+        self._refused = ReadRefused()
         self._capi_version = capi_version
-        self.kinds = LiveKinds(client, refused)
-        self._schedules = LiveReaders(metadata_only=False)
-        self._children = LiveReaders(metadata_only=True)
-        # Machines and Clusters hold no credentials, and are read whole as the controller does.
-        self._own = LiveReaders(metadata_only=False)
+        self.kinds = LiveKinds(client, self._refused)
+        self._opened: dict[tuple[GroupKind, bool], LiveObjects] = {}
+        """By kind and by whether only metadata is read, as of children: their bodies may hold credentials."""
 
     @property
     def plurals(self) -> dict[GroupKind, str]:
@@ -176,15 +149,12 @@ class LiveInputs:
     def machines(self) -> LiveObjects | None:
         state = self.kinds.lookup(MACHINE_KIND)
         version = machine_version(state, self._capi_version) if isinstance(state, KindState) else ""
-        if not isinstance(state, KindState) or not version:
-            return None
-        return self._own.open(MACHINE_KIND, state, version).informer
+        return self._open(MACHINE_KIND, state, version) if isinstance(state, KindState) and version else None
 
     @property
     def clusters(self) -> LiveObjects | None:
         state = self.kinds.lookup(CLUSTER_KIND)
-        usable = isinstance(state, KindState) and state.usable
-        return self._own.open(CLUSTER_KIND, state).informer if isinstance(state, KindState) and usable else None
+        return self._open(CLUSTER_KIND, state) if isinstance(state, KindState) and state.usable else None
 
     def lookup(self, gk: GroupKind) -> KindState | KindAbsent | KindUnknown:
         return self.kinds.lookup(gk)
@@ -193,28 +163,35 @@ class LiveInputs:
         return self.kinds.in_group(group)
 
     def schedules(self, gk: GroupKind) -> LiveKind | None:
-        return self._schedules.get(gk)
+        return self._kind(gk, metadata_only=False)
 
     def children(self, gk: GroupKind) -> LiveKind | None:
-        return self._children.get(gk)
+        return self._kind(gk, metadata_only=True)
 
     def require(self, schedule: GroupKind, children: Iterable[NamedKind]) -> None:
         state = self.kinds.lookup(schedule)
         if isinstance(state, KindState) and state.usable and state.namespaced:
-            self._schedules.open(schedule, state)
+            self._open(schedule, state)
         for named in children:
             state = self.kinds.lookup(named.group_kind)
             if isinstance(state, KindState) and state.established and state.served:
-                self._children.open(named.group_kind, state, named.version)
+                self._open(named.group_kind, state, named.version, metadata_only=True)
 
     async def complete(self) -> bool:
         """Read what is missing."""
-        readers = (self._schedules, self._children, self._own)
-        unfinished = [objects for reader in readers for objects in reader.unfinished]
+        unfinished = [objects for objects in self._opened.values() if objects.missing]
         if not unfinished and not self.kinds.unfinished:
             return False
         await asyncio.gather(self.kinds.fetch(), *(o.fetch(self._client, self._refused) for o in unfinished))
         return True
+
+    def _open(self, gk: GroupKind, state: KindState, version: str = "", *, metadata_only: bool = False) -> LiveObjects:
+        resource = state.resource(version if version in state.served else None)
+        return self._opened.setdefault((gk, metadata_only), LiveObjects(resource, metadata_only))
+
+    def _kind(self, gk: GroupKind, *, metadata_only: bool) -> LiveKind | None:
+        objects = self._opened.get((gk, metadata_only))
+        return LiveKind(objects.resource, objects) if objects is not None else None
 
 
 class LiveKinds:
@@ -270,9 +247,8 @@ class LiveKinds:
 
     async def _kind(self, gk: GroupKind) -> KindState | KindAbsent | KindUnknown:
         try:
-            served = await self._served(gk.group)
-            resource = served.find(gk.kind) if served is not None else None
-            if served is not None and resource is not None:
+            served = await served_group(self._discovery, gk.group)
+            if (resource := served.find(gk.kind)) is not None:
                 return await self._definition(served, resource)
             # Not served. There may be a definition all the same, which says what is wrong.
             for name in await self._definitions(gk.group):
@@ -287,18 +263,12 @@ class LiveKinds:
 
     async def _group(self, group: str) -> tuple[KindState, ...] | KindUnknown:
         try:
-            served = await self._served(group)
-            resources = {} if served is None else {r.kind: r for v in served.versions for r in served.kinds[v].values()}
-            states = [await self._definition(served, r) for r in resources.values()] if served is not None else []
+            served = await served_group(self._discovery, group)
+            resources = {r.kind: r for v in served.versions for r in served.kinds[v].values()}
+            states = [await self._definition(served, r) for r in resources.values()]
         except (ApiError, ProtocolError) as error:
             return KindUnknown(str(error))
         return tuple(sorted(states, key=lambda state: state.kind))
-
-    async def _served(self, group: str) -> GroupServed | None:
-        try:
-            return await self._discovery.group(group)
-        except KindNotServedError:
-            return None
 
     async def _definition(self, served: GroupServed, resource: Resource) -> KindState:
         try:
@@ -328,6 +298,14 @@ class LiveKinds:
             for obj in found:
                 self._names.setdefault(obj.head.name.partition(".")[2], []).append(obj.head.name)
         return self._names.get(group, [])
+
+
+async def served_group(discovery: Discovery, group: str) -> GroupServed:
+    """Look up the resources of a group; one that is not served has none."""
+    try:
+        return await discovery.group(group)
+    except KindNotServedError:
+        return GroupServed(group, (), {})
 
 
 def _assumed(served: GroupServed, resource: Resource) -> KindState:

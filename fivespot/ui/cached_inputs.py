@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from typing import Final, NamedTuple
+from typing import Final
 
 from fivespot.controllers.scheduledmachine import (
     CHILDREN,
@@ -14,11 +14,10 @@ from fivespot.controllers.scheduledmachine import (
     MACHINE,
     MACHINE_KIND,
     NamedKind,
-    ObjectReader,
     machine_version,
 )
-from fivespot.explanation.live import LiveObjects
-from fivespot.runtime import Cache, GroupKind, Informer, KindAbsent, KindUnknown, Projection, Resource
+from fivespot.explanation.live import LiveKind, LiveObjects
+from fivespot.runtime import Cache, GroupKind, Informer, KindAbsent, KindUnknown, Projection
 from fivespot.runtime.objects import KindState
 
 from .definitions import Definitions
@@ -27,11 +26,6 @@ __all__ = ["CachedInputs"]
 
 _PATIENCE: Final = 1.0
 """Seconds to wait for new informers. After that the explanation says what is not listed yet."""
-
-
-class _Open(NamedTuple):
-    resource: Resource
-    informer: ObjectReader
 
 
 class CachedInputs:
@@ -76,10 +70,10 @@ class CachedInputs:
     def in_group(self, group: str) -> tuple[KindState, ...] | KindUnknown:
         return self._definitions.in_group(group)
 
-    def schedules(self, gk: GroupKind) -> _Open | None:
+    def schedules(self, gk: GroupKind) -> LiveKind | None:
         return _as_open(self._schedules.get(gk.kind))
 
-    def children(self, gk: GroupKind) -> _Open | None:
+    def children(self, gk: GroupKind) -> LiveKind | None:
         return _as_open(self._opened.get((gk, CHILDREN.name)))
 
     def require(self, schedule: GroupKind, children: Iterable[NamedKind]) -> None:
@@ -115,10 +109,10 @@ class CachedInputs:
         return self._opened.get(key)
 
 
-def _as_open(informer: Informer | None) -> _Open | None:
+def _as_open(informer: Informer | None) -> LiveKind | None:
     if informer is None:
         return None
     if not informer.synced and (error := informer.status.last_error) is not None:
         # The refusal may be the viewer's alone, so it must not be explained as a failure of the controller.
-        return _Open(informer.resource, LiveObjects(informer.resource, last_error=error))
-    return _Open(informer.resource, informer)
+        return LiveKind(informer.resource, LiveObjects(informer.resource, last_error=error))
+    return LiveKind(informer.resource, informer)

@@ -10,8 +10,8 @@ from typing import Final
 import msgspec
 
 from fivespot.api import names
+from fivespot.explanation.live import served_group
 from fivespot.runtime import Client, ConfigError, Discovery, GroupKind, Resource
-from fivespot.runtime.errors import KindNotServedError
 
 __all__ = [
     "INSTALL",
@@ -59,12 +59,8 @@ class _ResourceList(msgspec.Struct):
 async def schedule_kinds(client: Client) -> list[DiscoveredKind]:
     """Discover the kinds of schedules, each at its preferred version, sorted by kind."""
     group = names.PROVIDER_GROUP
-    try:
-        versions = (await Discovery(client).group(group)).versions
-    except KindNotServedError:
-        return []
     found: dict[str, DiscoveredKind] = {}
-    for version in versions:
+    for version in (await served_group(Discovery(client), group)).versions:
         listed = msgspec.json.decode(await client.raw("GET", f"/apis/{group}/{version}"), type=_ResourceList)
         for entry in listed.resources:
             if entry.namespaced and "/" not in entry.name and entry.kind != names.GRANT_KIND:

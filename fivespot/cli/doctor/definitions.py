@@ -14,10 +14,11 @@ from fivespot.cli.cluster.summaries import items_at, text_at, value_at
 from fivespot.cli.console import count
 from fivespot.cli.crds.definitions import definitions
 from fivespot.controllers.scheduledmachine import KNOWN_VERSIONS
+from fivespot.explanation.live import served_group
 from fivespot.providers.registry import REQUIRED
 from fivespot.runtime import CRDS, ApiError, Key, Object, TransportError
 from fivespot.runtime.cache.crds import read_definition
-from fivespot.runtime.errors import KindNotServedError, ProtocolError
+from fivespot.runtime.errors import ProtocolError
 
 from .findings import Cause, CheckResult
 from .installation import Installation
@@ -34,11 +35,8 @@ async def check_versions(installation: Installation, result: CheckResult) -> Non
     if tuple(map(int, re.findall(r"[0-9]+", kubernetes)[:2])) < _OLDEST_KUBERNETES:
         oldest = ".".join(map(str, _OLDEST_KUBERNETES))
         result.error("KubernetesTooOld", f"Kubernetes {kubernetes} is not supported", f"Upgrade to {oldest} or newer.")
-    try:
-        group = await installation.session.discovery.group(names.CLUSTER_API_GROUP)
-        served = [version for version in group.versions if "Machine" in group.kinds[version]]
-    except KindNotServedError:
-        served = []
+    group = await served_group(installation.session.discovery, names.CLUSTER_API_GROUP)
+    served = [version for version in group.versions if "Machine" in group.kinds[version]]
     usable = [version for version in served if version in KNOWN_VERSIONS]
     if not served:
         advice = "Switch to the context of the management cluster, or install Cluster API here:"

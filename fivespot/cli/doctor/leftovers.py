@@ -10,8 +10,8 @@ from fivespot.cli.cluster.schedules import list_schedules
 from fivespot.cli.cluster.summaries import summarize_machine
 from fivespot.cli.console import count, natural
 from fivespot.controllers.scheduledmachine import read_instant
+from fivespot.explanation.live import served_group
 from fivespot.runtime import ApiError, Head, Key, NotFoundError, Resource, Selector
-from fivespot.runtime.errors import KindNotServedError
 from fivespot.runtime.objects import Exists
 
 from .findings import Cause, CheckResult
@@ -99,9 +99,8 @@ async def _children(installation: Installation, result: CheckResult) -> list[tup
     session = installation.session
     kinds = custom_kinds(await session.machines(installation.namespace))
     for group in {*names.BOOTSTRAP_GROUPS, *names.INFRASTRUCTURE_GROUPS}:
-        with suppress(KindNotServedError):
-            served = await session.discovery.group(group)
-            kinds |= {resource.group_kind for version in served.kinds.values() for resource in version.values()}
+        served = await served_group(session.discovery, group)
+        kinds |= {resource.group_kind for version in served.kinds.values() for resource in version.values()}
     found: list[tuple[Resource, Head]] = []
     ours = Selector(Exists(names.LABEL_MACHINE))
     for kind in (*sorted(kinds - {MACHINE}), MACHINE):

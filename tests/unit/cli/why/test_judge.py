@@ -10,7 +10,7 @@ import pytest
 
 from fivespot.explanation.explain import Explanation, Settled, explain
 from fivespot.explanation.judge import Evaluated, judge
-from fivespot.runtime import ConfigError, Key
+from fivespot.runtime import Key
 from unit.cli.why.server import NAME, NAMESPACE, PROVIDERS, Json, Server
 
 KEY = Key(NAMESPACE, NAME)
@@ -312,15 +312,6 @@ def test_a_child_that_may_not_be_read_is_not_taken_for_the_controllers_trouble(s
     found = explained(server)
     assert found.settled is Settled.CANNOT_TELL
     assert found.phase == ""
-
-
-def test_no_machine_is_a_mistake_with_a_command(server: Server) -> None:
-    del server.objects[OWN, KEY]
-    with pytest.raises(ConfigError, match=f"kubectl -n {NAMESPACE} get scheduledmachines"):
-        judged(server)
-    server.denied.add(("get", OWN))
-    with pytest.raises(ConfigError, match=f"kubectl auth can-i get {OWN} -n {NAMESPACE}"):
-        judged(server)
 
 
 # A controller or a provider that does not work -----------------------------------------------------------------------
