@@ -100,25 +100,11 @@ class _LazyGroup(click.Group):
             formatter.write_dl([(name, text) for name, (_, text) in _COMMANDS.items()])
 
 
-def _version_text() -> str:
-    return f"fivespot {__version__} (tzdata {tzdata.IANA_VERSION})"
-
-
-def _show_version(ctx: click.Context, param: click.Parameter, value: bool) -> None:
-    if value and not ctx.resilient_parsing:
-        click.echo(_version_text())
-        ctx.exit()
+_VERSION = f"fivespot {__version__} (tzdata {tzdata.IANA_VERSION})"
 
 
 @click.group(cls=_LazyGroup, context_settings={"help_option_names": ["-h", "--help"]})
-@click.option(
-    "--version",
-    is_flag=True,
-    is_eager=True,
-    expose_value=False,
-    callback=_show_version,
-    help="Show the versions of fivespot and its time zone data.",
-)
+@click.version_option(__version__, message=_VERSION, help="Show the versions of fivespot and its time zone data.")
 def cli() -> None:
     """Create and delete Cluster API machines on a schedule.
 
@@ -129,7 +115,7 @@ def cli() -> None:
 @click.command()
 def version() -> None:
     """Show the versions of fivespot and its time zone data."""
-    click.echo(_version_text())
+    click.echo(_VERSION)
 
 
 def main(name: str = "fivespot") -> None:

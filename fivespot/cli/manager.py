@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 from typing import Any, Literal
 
 import click
@@ -26,33 +27,23 @@ class _Text(click.types.StringParamType):
         self._setting = setting
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        return _parsed(self, self._setting, value, param, ctx)
+        try:
+            return self._setting.parse(value) if isinstance(value, str) else value
+        except ValueError as error:
+            self.fail(str(error), param, ctx)
 
 
-class _Flag(click.types.BoolParamType):
+class _Flag(_Text, click.types.BoolParamType):
     """The same of a flag, which click wants to be boolean."""
-
-    def __init__(self, setting: Setting[Any]) -> None:
-        self._setting = setting
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        return _parsed(self, self._setting, value, param, ctx)
-
-
-def _parsed(
-    kind: _Text | _Flag, setting: Setting[Any], value: Any, param: click.Parameter | None, ctx: click.Context | None
-) -> Any:
-    if not isinstance(value, str):
-        return value
-    try:
-        return setting.parse(value)
-    except ValueError as error:
-        kind.fail(str(error), param, ctx)
 
 
 def _setting(name: str, setting: Setting[Any]) -> dict[str, Any]:
-    kind = _Text(name, setting) if name else _Flag(setting)
+    kind = _Text(name, setting) if name else _Flag("boolean", setting)
     return {"type": kind, "envvar": setting.variable, "default": setting.default}
+
+
+def _limit(flag: str, text: str, default: int | None = None) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    return click.option(flag, type=click.IntRange(min=1), default=default, metavar="N", help=text)
 
 
 def _stderr_is_terminal() -> bool:
@@ -87,36 +78,20 @@ def _log_format() -> Literal["json", "text"]:
 @click.option("--kubeconfig", metavar="FILE", help="Default: in-cluster credentials, or KUBECONFIG.")
 @click.option("--context", metavar="NAME", help="Context of the kubeconfig; default its current one.")
 @click.option("--dry-run", is_flag=True, help="Compute all decisions and write nothing; see the log and /debug/plans.")
-@click.option(
-    "--max-deletions-per-minute",
-    type=click.IntRange(min=1),
-    metavar="N",
-    help="Limit on deletions of machines by schedule; default none.",
-)
+@_limit("--max-deletions-per-minute", "Limit on deletions of machines by schedule; default none.")
 @click.option(
     "--shortest-grace",
     default="0s",
     metavar="DURATION",
     help="Grace of machines that ask for less, such as 5m; kill switches and deletions know no grace.",
 )
-@click.option(
-    "--max-activations-per-hour",
-    type=click.IntRange(min=1),
-    metavar="N",
-    help="Limit on machines created for one ScheduledMachine within an hour; default none.",
+@_limit(
+    "--max-activations-per-hour", "Limit on machines created for one ScheduledMachine within an hour; default none."
 )
-@click.option(
-    "--max-namespace-activations-per-hour",
-    type=click.IntRange(min=1),
-    metavar="N",
-    help="Limit on machines created in one namespace within an hour; default none.",
+@_limit(
+    "--max-namespace-activations-per-hour", "Limit on machines created in one namespace within an hour; default none."
 )
-@click.option(
-    "--max-machines-per-namespace",
-    type=click.IntRange(min=1),
-    metavar="N",
-    help="Limit on machines that a namespace has at a time; default none.",
-)
+@_limit("--max-machines-per-namespace", "Limit on machines that a namespace has at a time; default none.")
 @click.option(
     "--require-admission-policy",
     is_flag=True,
@@ -158,12 +133,10 @@ def _log_format() -> Literal["json", "text"]:
     metavar="NAME=KEY=VALUE",
     help="A URL parameter for the queries of that endpoint, such as default=namespace=team-a. Repeatable.",
 )
-@click.option(
+@_limit(
     "--max-queries-per-namespace",
-    type=click.IntRange(min=1),
+    "Limit on different queries of the PrometheusSchedules of one namespace.",
     default=ProviderSettings().max_queries_per_namespace,
-    metavar="N",
-    help="Limit on different queries of the PrometheusSchedules of one namespace.",
 )
 @click.option("--bind-address", metavar="IP", help="Default: all addresses in a cluster, else 127.0.0.1.")
 @click.option("--metrics-port", **_setting("port", settings.METRICS_PORT), help="0 chooses a free port.")

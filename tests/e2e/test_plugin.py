@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from fivespot.api import names
-from fivespot.cli.doctor.findings import CHECK_NAMES
+from fivespot.cli.doctor.checks import CHECK_NAMES
 from harness import MANIFESTS, ManagerProcess
 from support.environment import Environment
 from support.machines import machine, reference, schedule

@@ -13,14 +13,14 @@ from fivespot.runtime.errors import ProtocolError
 
 from .access import check_policies, check_rights
 from .definitions import check_crds, check_versions, is_installed
-from .findings import CHECK_NAMES, CheckResult
+from .findings import CheckResult
 from .installation import Installation
 from .leaders import check_clock, check_manager
 from .leftovers import check_finalizers, check_orphans
 from .objects import check_machines, check_providers
 from .takeover import check_surplus, check_takeover
 
-__all__ = ["run_checks"]
+__all__ = ["CHECK_NAMES", "run_checks"]
 
 _CHECKS: Final[dict[str, Callable[[Installation, CheckResult], Awaitable[None]]]] = {
     "versions": check_versions,
@@ -36,6 +36,8 @@ _CHECKS: Final[dict[str, Callable[[Installation, CheckResult], Awaitable[None]]]
     "orphans": check_orphans,
     "finalizers": check_finalizers,
 }
+CHECK_NAMES: Final = tuple(_CHECKS)
+"""Causes come before their symptoms."""
 _NOT_EMBEDDED: Final = {
     "takeover": "the embedded API server runs no Deployments",
     "manager": "the embedded API server runs no Deployments",

@@ -16,8 +16,8 @@ from fivespot.api import duration_seconds
 from fivespot.cli.cluster.flags import ClusterFlags, cluster_options, output_option
 from fivespot.cli.console import colours, count, echo_json, progress, text_width
 
-from .checks import run_checks
-from .findings import CHECK_NAMES, CheckResult, Severity
+from .checks import CHECK_NAMES, run_checks
+from .findings import CheckResult, Severity
 
 __all__ = ["doctor"]
 

@@ -5,27 +5,11 @@ from __future__ import annotations
 from collections.abc import Hashable
 from dataclasses import asdict, dataclass, field
 from enum import IntEnum
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from fivespot.runtime import FivespotError, ForbiddenError
 
-__all__ = ["CHECK_NAMES", "Cause", "CheckResult", "Finding", "Severity"]
-
-CHECK_NAMES: Final = (
-    "versions",
-    "crds",
-    "takeover",
-    "manager",
-    "rights",
-    "surplus",
-    "policies",
-    "clock",
-    "providers",
-    "machines",
-    "orphans",
-    "finalizers",
-)
-"""Causes come before their symptoms."""
+__all__ = ["Cause", "CheckResult", "Finding", "Severity"]
 
 
 class Severity(IntEnum):

@@ -11,7 +11,7 @@ from fivespot.cli.cluster.flags import FLEET_LIMIT, ClusterFlags, cluster_option
 from fivespot.cli.console import echo_json, progress
 from fivespot.runtime import ConfigError
 
-from .annotation import HoldResult, HoldTerms, set_holds
+from .annotation import HoldTerms, set_holds
 
 __all__ = ["hold", "release"]
 
@@ -63,11 +63,7 @@ def hold(
     if (duration is None) == (until is None):
         raise ConfigError("give either --for or --until, such as --for 2h, --until 20:00 or --until forever")
     terms = HoldTerms.parse(duration, until, timezone, reason)
-    with progress() as step:
-        results = cluster.run(
-            lambda session: set_holds(session, names, terms, force=force, dry_run=dry_run, step=step), limit=FLEET_LIMIT
-        )
-    _report(results, output, dry_run)
+    _set_and_report(cluster, names, terms, force=force, dry_run=dry_run, output=output)
 
 
 @click.command()
@@ -82,11 +78,7 @@ def release(
     Exit codes: 0 done, 1 a machine could not be released, 2 the arguments or the cluster cannot be used.
     """
     _check_selection(names, everything)
-    with progress() as step:
-        results = cluster.run(
-            lambda session: set_holds(session, names, None, force=force, dry_run=dry_run, step=step), limit=FLEET_LIMIT
-        )
-    _report(results, output, dry_run)
+    _set_and_report(cluster, names, None, force=force, dry_run=dry_run, output=output)
 
 
 def _check_selection(names: Sequence[str], everything: bool) -> None:
@@ -94,7 +86,13 @@ def _check_selection(names: Sequence[str], everything: bool) -> None:
         raise ConfigError("give either names, such as web-1 or tbss/office-hours, or --all")
 
 
-def _report(results: Sequence[HoldResult], output: str, dry_run: bool) -> None:
+def _set_and_report(
+    cluster: ClusterFlags, names: Sequence[str], terms: HoldTerms | None, *, force: bool, dry_run: bool, output: str
+) -> None:
+    with progress() as step:
+        results = cluster.run(
+            lambda session: set_holds(session, names, terms, force=force, dry_run=dry_run, step=step), limit=FLEET_LIMIT
+        )
     if output == "json":
         echo_json([result.to_json() for result in results])
     else:

@@ -11,8 +11,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.doctor.checks import run_checks
-from fivespot.cli.doctor.findings import CHECK_NAMES
+from fivespot.cli.doctor.checks import CHECK_NAMES, run_checks
 from fivespot.cli.doctor.installation import Installation
 from fivespot.providers.registry import REQUIRED, shipped_provider
 from fivespot.runtime import CRDS, Key, merge_patch
