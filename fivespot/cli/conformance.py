@@ -19,7 +19,7 @@ import structlog
 from fivespot.api.yaml_documents import decode_text
 from fivespot.providers.sdk import Provider
 from fivespot.runtime import ConfigError, FivespotError, SystemClock, configure_logging, connect
-from fivespot.runtime.clock import ThreadOffload, system_random
+from fivespot.runtime.clock import system_random
 from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped
 from fivespot.schedule.durations import seconds
 from fivespot.testing.conformance import (
@@ -215,7 +215,6 @@ async def _check(given: dict[str, Any], provider: Provider[Any] | None) -> Confo
             field_manager=MANAGER,
             clock=clock,
             rng=rng,
-            offload=ThreadOffload(),
             like_kubectl=True,
         )
         check = partial(

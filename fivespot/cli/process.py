@@ -81,7 +81,7 @@ async def _main(options: ManagerOptions) -> None:
     connection = await unless_stopped(stop, connecting)
     if connection is None:
         return
-    try:
+    async with connection:
         tracer = tracer_from(os.environ)
         manager = assemble(options, connection, clock=clock, rng=rng, offload=ThreadOffload(), tracer=tracer)
         if not connection.in_cluster:
@@ -98,8 +98,6 @@ async def _main(options: ManagerOptions) -> None:
             leader_election=manager.settings.election is not None,
         )
         await manager.run(stop)
-    finally:
-        await connection.close()
 
 
 def assemble(

@@ -11,8 +11,7 @@ import yaml
 
 from fivespot import __version__
 from fivespot.explanation.live import served_group
-from fivespot.runtime import ConfigError, Discovery, Resource, SystemClock, TransportError, connect
-from fivespot.runtime.clock import ThreadOffload, system_random
+from fivespot.runtime import ConfigError, Discovery, Resource, TransportError, connect
 
 __all__ = ["CHILD_GROUPS", "rbac", "roles"]
 
@@ -44,15 +43,8 @@ def rbac(kubeconfig: str | None, context: str | None) -> None:
 
 
 async def _served(kubeconfig: str | None, context: str | None) -> dict[str, list[Resource]]:
-    connection = await connect(
-        kubeconfig=kubeconfig,
-        context=context,
-        user_agent=f"fivespot/{__version__} (rbac)",
-        clock=SystemClock(),
-        rng=system_random(),
-        offload=ThreadOffload(),
-        like_kubectl=True,
-    )
+    agent = f"fivespot/{__version__} (rbac)"
+    connection = await connect(kubeconfig=kubeconfig, context=context, user_agent=agent, like_kubectl=True)
     async with connection:
         await connection.check()
         discovery = Discovery(connection.client)

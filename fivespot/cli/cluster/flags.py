@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import functools
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
@@ -9,9 +10,11 @@ from typing import Any, Final, TypeVar
 
 import click
 
-from fivespot.runtime import ConfigError, FivespotError
+from fivespot import __version__
+from fivespot.runtime import ConfigError, FivespotError, ForbiddenError, TransportError, configure_logging, connect
+from fivespot.runtime.client.connection import CHECK_SECONDS
 
-from .session import Session, run_session
+from .session import Session
 
 __all__ = [
     "FLEET_LIMIT",
@@ -53,7 +56,27 @@ class ClusterFlags:
         :param limit: seconds for the work; None for commands that run until they are interrupted.
         :raises ConfigError: the cluster cannot be reached, denies a request, or takes too long.
         """
-        return run_session(self, work, limit)
+        configure_logging("text")
+        return asyncio.run(self._connected(work, limit))
+
+    async def _connected(self, work: Callable[[Session], Awaitable[T]], limit: float | None) -> T:
+        context = click.get_current_context(silent=True)
+        command = context.find_root().invoked_subcommand if context is not None else None
+        agent = f"fivespot/{__version__} ({command or 'cli'})"
+        connection = await connect(
+            kubeconfig=self.kubeconfig, context=self.context, user_agent=agent, like_kubectl=True
+        )
+        async with connection:
+            await connection.check(min(CHECK_SECONDS, limit or CHECK_SECONDS))
+            try:
+                async with asyncio.timeout(limit):
+                    return await work(Session(connection, self.namespace))
+            except TransportError as error:
+                raise ConfigError(f"{connection.source}: {error}") from error
+            except TimeoutError as error:
+                raise ConfigError(f"{connection.source}: {connection.server} did not answer in time") from error
+            except ForbiddenError as error:
+                raise ConfigError(f"you may not {error.request}: {error.message}") from error
 
 
 def cluster_options(command: Callable[..., None]) -> Callable[..., None]:

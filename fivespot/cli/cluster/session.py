@@ -2,54 +2,32 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Awaitable, Callable
 from datetime import datetime
-from typing import Final, Protocol, TypeVar
+from typing import Final
 
-import click
-
-from fivespot import __version__
 from fivespot.cli.console import natural
 from fivespot.runtime import (
     ApiError,
     ConfigError,
     Connection,
     Discovery,
-    ForbiddenError,
     GroupKind,
     Key,
     NotFoundError,
     Object,
     Resource,
-    TransportError,
-    configure_logging,
-    connect,
 )
-from fivespot.runtime.client.connection import CHECK_SECONDS
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 
 from .kinds import INSTALL, SCHEDULED_MACHINE, DiscoveredKind, schedule_kinds
 from .server_time import server_now
 from .snapshot_client import SnapshotClient
 
-__all__ = ["NOT_INSTALLED", "Session", "run_session"]
+__all__ = ["NOT_INSTALLED", "Session"]
 
-T = TypeVar("T")
 
 NOT_INSTALLED: Final = f"the server does not serve ScheduledMachines: {INSTALL}"
 _NAMESPACES: Final = Resource("", "v1", "namespaces", "Namespace", namespaced=False)
-
-
-class _Target(Protocol):
-    """The cluster and namespace to work in; None stands for the default."""
-
-    @property
-    def kubeconfig(self) -> str | None: ...
-    @property
-    def context(self) -> str | None: ...
-    @property
-    def namespace(self) -> str | None: ...
 
 
 class Session:
@@ -130,27 +108,3 @@ class Session:
         """List schedules as ``KIND/NAME``."""
         kinds = await self.schedule_kinds()
         return [f"{kind.names[0]}/{name}" for kind in kinds for name in await self.names(kind.resource, namespace)]
-
-
-def run_session(flags: _Target, work: Callable[[Session], Awaitable[T]], limit: float | None) -> T:
-    """Connect and do the work on a new event loop; see :meth:`ClusterFlags.run`."""
-    configure_logging("text")
-    return asyncio.run(_connected(flags, work, limit))
-
-
-async def _connected(flags: _Target, work: Callable[[Session], Awaitable[T]], limit: float | None) -> T:
-    context = click.get_current_context(silent=True)
-    command = context.find_root().invoked_subcommand if context is not None else None
-    agent = f"fivespot/{__version__} ({command or 'cli'})"
-    connection = await connect(kubeconfig=flags.kubeconfig, context=flags.context, user_agent=agent, like_kubectl=True)
-    async with connection:
-        await connection.check(min(CHECK_SECONDS, limit or CHECK_SECONDS))
-        try:
-            async with asyncio.timeout(limit):
-                return await work(Session(connection, flags.namespace))
-        except TransportError as error:
-            raise ConfigError(f"{connection.source}: {error}") from error
-        except TimeoutError as error:
-            raise ConfigError(f"{connection.source}: {connection.server} did not answer in time") from error
-        except ForbiddenError as error:
-            raise ConfigError(f"you may not {error.request}: {error.message}") from error

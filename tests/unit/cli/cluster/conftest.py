@@ -10,7 +10,7 @@ from dataclasses import replace
 import pytest
 from structlog.testing import capture_logs
 
-from fivespot.cli.cluster import session
+from fivespot.cli.cluster import flags
 from fivespot.runtime import Connection
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop
@@ -48,9 +48,9 @@ def terminal(running: tuple[asyncio.Runner, EmbeddedSystem], monkeypatch: pytest
     async def connect(**_: object) -> Connection:
         return replace(system.cluster.connect("cli"), namespace=terminal.namespace)
 
-    monkeypatch.setattr(session, "connect", connect)
+    monkeypatch.setattr(flags, "connect", connect)
     monkeypatch.setattr(
-        "fivespot.cli.cluster.flags.run_session", lambda *arguments: runner.run(session._connected(*arguments))
+        flags.ClusterFlags, "run", lambda self, work, limit=flags.LIMIT: runner.run(self._connected(work, limit))
     )
     terminal.do(system.add_cluster(terminal.namespace))
     terminal.create(SWITCHES, "hours", {"enabled": True})
