@@ -123,7 +123,7 @@ def _type_message(detail: ErrorDetails, model: type[BaseModel]) -> str:
             return "must be a whole number, without quotes" if isinstance(value, str) else "must be a whole number"
         case "model_type" | "model_attributes_type" | "dict_type":
             return f"must be an object{_example(context.get('class_name'), model)}"
-        case "enum":
+        case "enum" | "literal_error":
             return f"must be {context['expected']}{_nearest_literal(value, context['expected'])}"
         case kind if kind.startswith("date_"):
             return "must be a date YYYY-MM-DD that exists, such as 2027-01-31"
@@ -131,8 +131,6 @@ def _type_message(detail: ErrorDetails, model: type[BaseModel]) -> str:
             return 'must be a time of day "HH:MM", such as "08:30"'
         case kind if kind.startswith("datetime_") or kind == "timezone_aware":
             return "must be an instant: date, time and offset of RFC 3339, such as 2027-01-31T06:00:00Z"
-        case "literal_error":
-            return f"must be {context['expected']}{_nearest_literal(value, context['expected'])}"
         case "too_short":
             least = context["min_length"]
             return f"must have at least {least} {'entry' if least == 1 else 'entries'}"

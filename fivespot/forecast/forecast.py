@@ -125,12 +125,8 @@ class Forecast:
         self._instants: list[datetime] = []
         # The state is known up to here, exclusive; None: forever.
         self._known_until = _next_decision(first)
-        self._first_reason = first.message or first.reason
-
-    @property
-    def reason(self) -> str:
-        """Return the provider's message about the state at the start."""
-        return self._first_reason
+        self.reason = first.message or first.reason
+        """The provider's message about the state at the start."""
 
     @property
     def notes(self) -> tuple[EventNote, ...]:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
@@ -28,7 +27,7 @@ def without_margins(schedules: Sequence[Schedule]) -> list[Schedule] | None:
     """
     if not any(_has_margins(schedule) for schedule in schedules):
         return None
-    return [_stripped(schedule) if _has_margins(schedule) else schedule for schedule in schedules]
+    return [schedule.without(*_FIELDS) if _has_margins(schedule) else schedule for schedule in schedules]
 
 
 def margins(active: Iterable[Interval], core: Sequence[Interval]) -> list[tuple[datetime, datetime]]:
@@ -51,8 +50,3 @@ def margins(active: Iterable[Interval], core: Sequence[Interval]) -> list[tuple[
 
 def _has_margins(schedule: Schedule) -> bool:
     return schedule.kind in SHIPPED and any(schedule.spec.get(name) is not None for name in _FIELDS)
-
-
-def _stripped(schedule: Schedule) -> Schedule:
-    spec = {name: value for name, value in schedule.spec.items() if name not in _FIELDS}
-    return replace(schedule, body={**schedule.body, "spec": spec})

@@ -6,7 +6,7 @@ They are found by comparison with the same schedules without overrides, so those
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Final
 
 from fivespot.forecast.forecast import Forecast, Interval, Period
@@ -31,8 +31,7 @@ def without_overrides(schedules: Sequence[Schedule]) -> list[Schedule] | None:
     """Return the schedules without their overrides; None if none of them has any."""
     if not any(schedule.spec.get("overrides") for schedule in schedules):
         return None
-    specs = ({name: value for name, value in each.spec.items() if name != "overrides"} for each in schedules)
-    return [replace(each, body={**each.body, "spec": spec}) for each, spec in zip(schedules, specs, strict=True)]
+    return [schedule.without("overrides") for schedule in schedules]
 
 
 def overridden_times(forecast: Forecast, rule: Forecast, period: Period) -> OverriddenTimes:

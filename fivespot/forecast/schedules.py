@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from fivespot.api import names
 from fivespot.forecast.spec_fields import envelope_problems
 from fivespot.providers.capitalmarkets.updates import is_packaged, recorded_exchange
-from fivespot.providers.references import Target, targets_of
+from fivespot.providers.references import Target, section, targets_of
 from fivespot.providers.registry import SHIPPED, shipped_provider
 from fivespot.providers.sdk import Provider
 from fivespot.providers.settings import ProviderSettings
@@ -28,6 +29,7 @@ __all__ = [
     "find_schedules",
     "followed_exchanges",
     "listed",
+    "own_zone",
     "select",
     "zone_name",
 ]
@@ -59,7 +61,12 @@ class Schedule:
     @property
     def spec(self) -> Mapping[str, Any]:
         """Return its spec; empty if that is not an object."""
-        return _mapping(self.body.get("spec"))
+        return section(self.body, "spec")
+
+    def without(self, *fields: str) -> Schedule:
+        """Return a copy whose spec lacks these fields."""
+        spec = {name: value for name, value in self.spec.items() if name not in fields}
+        return replace(self, body={**self.body, "spec": spec})
 
 
 def find_schedules(objects: Sequence[Mapping[str, Any]]) -> list[Schedule]:
@@ -84,8 +91,7 @@ def _of_group(objects: Sequence[Mapping[str, Any]]) -> list[Schedule]:
             )
         if group_of(str(body.get("apiVersion"))) != names.PROVIDER_GROUP:
             continue
-        metadata = body.get("metadata")
-        metadata = metadata if isinstance(metadata, Mapping) else {}
+        metadata = section(body, "metadata")
         name, namespace = metadata.get("name"), metadata.get("namespace") or ""
         if not isinstance(name, str) or not name:
             raise ConfigError(f"{body['kind']}: metadata.name is required")
@@ -143,7 +149,7 @@ def find(schedules: Sequence[Schedule], namespace: str, kind: str, name: str) ->
 def find_object(objects: Sequence[Mapping[str, Any]], resource: Resource, key: Key) -> Mapping[str, Any] | None:
     """Find an object of any kind; objects in a file may leave out their namespace."""
     for body in objects:
-        metadata = _mapping(body.get("metadata"))
+        metadata = section(body, "metadata")
         same_kind = (group_of(str(body.get("apiVersion"))), body["kind"]) == (resource.group, resource.kind)
         same_place = not key.namespace or (metadata.get("namespace") or key.namespace) == key.namespace
         if same_kind and same_place and metadata.get("name") == key.name:
@@ -160,7 +166,7 @@ def zone_name(schedule: Schedule, schedules: Sequence[Schedule], exchanges: Cata
         if current is None or current.identity in seen:
             continue
         seen.add(current.identity)
-        zone = _exchange_zone(current, exchanges) or current.spec.get("timezone")
+        zone = own_zone(current, exchanges)
         if isinstance(zone, str) and zone:
             return zone
         targets = targets_of(Target(current.namespace, current.kind, current.name), current.body)
@@ -171,23 +177,18 @@ def zone_name(schedule: Schedule, schedules: Sequence[Schedule], exchanges: Cata
 def followed_exchanges(objects: Sequence[Mapping[str, Any]]) -> Catalog:
     """Return the calendars that the manager of stored schedules has: their statuses record them."""
     markets = (body for body in objects if body.get("kind") == "CapitalMarketsSchedule")
-    records = (_mapping(_mapping(body.get("status")).get("calendar")) for body in markets)
+    records = (section(section(body, "status"), "calendar") for body in markets)
     # A record lacks the past and the names of holidays, so the package is preferred where it has the same data.
     return Catalog(filter(None, (recorded_exchange(each) for each in records if not is_packaged(each))))
 
 
-def _exchange_zone(schedule: Schedule, exchanges: Catalog | None) -> str | None:
+def own_zone(schedule: Schedule, exchanges: Catalog | None) -> object:
+    """Return the name of the zone of the schedule's exchange, or else whatever ``spec.timezone`` holds."""
     code = schedule.spec.get("exchange")
-    if schedule.kind != "CapitalMarketsSchedule" or not isinstance(code, str):
-        return None
-    try:
-        return (exchanges or Catalog()).get(code).zone.name
-    except ScheduleError:
-        return None
-
-
-def _mapping(value: object) -> Mapping[str, Any]:
-    return value if isinstance(value, Mapping) else {}
+    if schedule.kind == "CapitalMarketsSchedule" and isinstance(code, str):
+        with suppress(ScheduleError):
+            return (exchanges or Catalog()).get(code).zone.name
+    return schedule.spec.get("timezone")
 
 
 class ProviderKinds:

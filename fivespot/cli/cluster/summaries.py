@@ -16,7 +16,7 @@ from fivespot.api import ConditionType, Phase, names
 from fivespot.contract import Resolved, clean, read_provider
 from fivespot.controllers.scheduledmachine import Pause, read_instant, read_pause
 from fivespot.explanation.wording import verdict_word
-from fivespot.runtime import Key, Object
+from fivespot.runtime import Key, Object, find_condition
 from fivespot.runtime.objects import group_of, rfc3339
 
 __all__ = [
@@ -71,7 +71,7 @@ def items_at(body: object, *path: str) -> list[Any]:
 
 def condition(status: object, type_: str) -> object:
     """Return a condition of a status, to be read with :func:`text_at`; None if there is none."""
-    return next((each for each in items_at(status, "conditions") if value_at(each, "type") == type_), None)
+    return find_condition(value_at(status, "conditions"), type_)
 
 
 class ScheduleId(NamedTuple):

@@ -11,8 +11,9 @@ from fivespot.api import names
 from fivespot.cli.cluster.session import Session
 from fivespot.contract import clean
 from fivespot.controllers.scheduledmachine import read_instant
-from fivespot.runtime import Key, NotFoundError, Resource
+from fivespot.runtime import Key, NotFoundError
 from fivespot.runtime.manager.clock_skew import SKEW_LIMIT
+from fivespot.runtime.manager.election import LEASES
 from fivespot.runtime.manager.lease import ElectionTimings, Lease, read_lease
 
 from .findings import CheckResult
@@ -20,7 +21,6 @@ from .installation import DeployedManager, Installation
 
 __all__ = ["check_clock", "check_manager"]
 
-_LEASES: Final = Resource("coordination.k8s.io", "v1", "leases", "Lease")
 _POLL: Final = 0.5
 _LONGEST_WAIT: Final = 30.0
 _DATE_RESOLUTION: Final = timedelta(seconds=1)
@@ -103,7 +103,7 @@ async def check_clock(installation: Installation, result: CheckResult) -> None:
 
 async def _read(session: Session, key: Key) -> Lease | None:
     with suppress(NotFoundError):
-        return read_lease(await session.client.get(_LEASES, key), names.ANNOTATION_RECONCILERS)
+        return read_lease(await session.client.get(LEASES, key), names.ANNOTATION_RECONCILERS)
     return None
 
 

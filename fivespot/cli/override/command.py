@@ -30,7 +30,7 @@ from fivespot.runtime import ApiError, ConfigError, Key
 from .effect import describe, predict
 from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, owners, remove_entries
 from .instants import read_duration, read_until
-from .schedule import LiveSchedule, list_schedules, read_schedule
+from .schedule import LiveSchedule, read_schedule
 
 __all__ = ["override"]
 
@@ -192,7 +192,8 @@ async def _rows(session: Session, schedule: str | None, *, all_namespaces: bool)
         if name and namespace:
             schedules = [await read_schedule(session.client, resource, Key(namespace, name))]
         else:
-            schedules = await list_schedules(session.client, resource, namespace)
+            listed = await session.objects(resource, namespace or None)
+            schedules = [LiveSchedule(resource, obj.key, obj.decode(truncate=True)) for obj in listed]
         for found in schedules:
             if name in ("", found.key.name):
                 managers = owners(found.body)

@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any, Final
 
+from fivespot.cli.cluster.summaries import value_at
 from fivespot.providers.sdk import Override
 from fivespot.providers.sdk.override_spec import MAX_OVERRIDES
 from fivespot.runtime import Client, ConfigError, ConflictError, InvalidError, NotFoundError, json_patch
@@ -117,8 +118,7 @@ def owners(body: Mapping[str, Any]) -> dict[str, tuple[str, ...]]:
     """Field managers of each entry of ``spec.overrides``, by the entry's name, from ``managedFields``."""
     found: dict[str, set[str]] = {}
     for managed in body["metadata"].get("managedFields") or ():
-        fields = ((managed.get("fieldsV1") or {}).get("f:spec") or {}).get("f:overrides") or {}
-        for item in fields:
+        for item in value_at(managed, "fieldsV1", "f:spec", "f:overrides") or ():
             if item.startswith(_ITEM_KEY):
                 name = json.loads(item.removeprefix(_ITEM_KEY)).get("name")
                 found.setdefault(str(name), set()).add(str(managed.get("manager", "")))
@@ -131,5 +131,5 @@ def client_side_owner(body: Mapping[str, Any]) -> bool:
         manifest = json.loads((body["metadata"].get("annotations") or {}).get(_LAST_APPLIED) or "{}")
     except ValueError:
         return False
-    spec = manifest.get("spec") if isinstance(manifest, dict) else None
+    spec = value_at(manifest, "spec")
     return isinstance(spec, dict) and "overrides" in spec

@@ -9,11 +9,11 @@ from typing import Any, Final
 
 from fivespot.api import InvalidObject, validate
 from fivespot.api.names import ProviderReason
-from fivespot.cli.console import natural
+from fivespot.cli.cluster.summaries import items_at
 from fivespot.contract import clean
-from fivespot.forecast.schedules import Schedule
+from fivespot.forecast.schedules import Schedule, followed_exchanges, own_zone
 from fivespot.forecast.stored import stored_rule
-from fivespot.providers.capitalmarkets.updates import recorded_exchange
+from fivespot.providers.references import section
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import NoVerdict, Override, OverrideRecord, Verdict
 from fivespot.providers.sdk.override_spec import OverrideEntry, read_overrides, read_records
@@ -21,11 +21,9 @@ from fivespot.providers.sdk.overrides import OverrideState
 from fivespot.providers.sdk.status import INVALID_SPEC
 from fivespot.runtime import Client, ConfigError, Key, NotFoundError, Resource, find_condition
 from fivespot.runtime.objects import parse_rfc3339
-from fivespot.schedule import ScheduleError, UnknownZone, Zone, load_zone
-from fivespot.schedule.market.catalog import Catalog
-from fivespot.schedule.market.exchange import Exchange
+from fivespot.schedule import UnknownZone, Zone, load_zone
 
-__all__ = ["LiveSchedule", "list_schedules", "read_schedule", "verdict_at"]
+__all__ = ["LiveSchedule", "read_schedule", "verdict_at"]
 
 _DERIVED: Final = ("CompositeSchedule", "ManualSchedule", "MirroredSchedule")
 """Kinds that may change before the time that they announce, because a switch or a query below them does."""
@@ -59,19 +57,16 @@ class LiveSchedule:
 
     @property
     def spec(self) -> Mapping[str, Any]:
-        found: Mapping[str, Any] = self.body.get("spec") or {}
-        return found
+        return section(self.body, "spec")
 
     @property
     def status(self) -> Mapping[str, Any]:
-        found = self.body.get("status")
-        return found if isinstance(found, Mapping) else {}
+        return section(self.body, "status")
 
     @property
     def entries(self) -> list[dict[str, Any]]:
         """``spec.overrides`` as stored."""
-        found = self.spec.get("overrides")
-        return [entry for entry in found if isinstance(entry, dict)] if isinstance(found, list) else []
+        return [entry for entry in items_at(self.spec, "overrides") if isinstance(entry, dict)]
 
     @property
     def overrides(self) -> tuple[Override, ...]:
@@ -106,9 +101,7 @@ class LiveSchedule:
     @property
     def zone(self) -> Zone | None:
         """The time zone in which the schedule is written, None if it names none."""
-        if exchange := self._exchange():
-            return exchange.zone
-        name = self.spec.get("timezone")
+        name = own_zone(self._stored, followed_exchanges([self._stored.body]))
         if name is None and self.resource.kind == "TimeBasedSpotSchedule":
             name = "UTC"
         try:
@@ -124,22 +117,16 @@ class LiveSchedule:
         """
         return self._computed(now) or self._reported()
 
-    def _exchange(self) -> Exchange | None:
-        """Return the exchange that the spec names, preferably with the manager's data, which the status records."""
-        if self.resource.kind != "CapitalMarketsSchedule" or "exchange" not in self.spec:
-            return None
-        recorded = recorded_exchange(self.status.get("calendar") or {})
-        try:
-            return Catalog([recorded] if recorded else ()).get(self.spec["exchange"])
-        except ScheduleError:
-            return None
+    @property
+    def _stored(self) -> Schedule:
+        kind = self.resource.kind
+        return Schedule(kind, self.key.name, self.key.namespace, {**self.body, "kind": kind})
 
     def _computed(self, now: datetime) -> Callable[[datetime], Verdict] | None:
         ready = find_condition(self.status.get("conditions"), "Ready") or {}
         if self.resource.kind not in SHIPPED or ready.get("reason") in _WITHOUT_DATA:
             return None
-        body = {**self.body, "kind": self.resource.kind}
-        return stored_rule(Schedule(self.resource.kind, self.key.name, self.key.namespace, body), self.sources, now)
+        return stored_rule(self._stored, self.sources, now)
 
     def _reported(self) -> Callable[[datetime], Verdict] | None:
         active, until = self.status.get("active"), self.status.get("nextTransitionTime")
@@ -182,11 +169,3 @@ async def read_schedule(client: Client, resource: Resource, key: Key) -> LiveSch
         return LiveSchedule(resource, key, (await client.get(resource, key)).decode())
     except NotFoundError as error:
         raise ConfigError(f"there is no {resource.kind} {key.name} in namespace {key.namespace}") from error
-
-
-async def list_schedules(client: Client, resource: Resource, namespace: str) -> list[LiveSchedule]:
-    """Read all schedules of a kind in a namespace; "" for all namespaces."""
-    return [
-        LiveSchedule(resource, obj.key, obj.decode(truncate=True))
-        for obj in sorted(await client.list(resource, namespace or None), key=lambda obj: natural(obj.key))
-    ]
