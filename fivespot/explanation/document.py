@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from datetime import datetime
 from typing import Any
 
 from fivespot.explanation.explain import Explanation, Said
@@ -24,7 +23,7 @@ def to_json(e: Explanation) -> dict[str, Any]:
             "up": e.up,
             "decidedBy": e.decided_by,
             "because": e.because,
-            "since": _instant_json(e.since),
+            "since": e.since and rfc3339(e.since),
             "precedence": [
                 {"name": r.name, "state": stable_word(r.state, "not active"), "decides": r.decides}
                 for r in e.precedence
@@ -36,12 +35,12 @@ def to_json(e: Explanation) -> dict[str, Any]:
             "active": e.schedule.active,
             "reason": e.schedule.reason,
             "message": e.schedule.message,
-            "since": _instant_json(e.schedule.since),
-            "nextTransition": _instant_json(e.schedule.next_change),
+            "since": e.schedule.since and rfc3339(e.schedule.since),
+            "nextTransition": e.schedule.next_change and rfc3339(e.schedule.next_change),
         },
         "state": {"phase": e.phase, "reason": e.reason, "message": e.message, "node": e.node},
         "due": list(e.due),
-        "next": [{"at": _instant_json(entry.at), "what": entry.what} for entry in e.next],
+        "next": [{"at": entry.at and rfc3339(entry.at), "what": entry.what} for entry in e.next],
         "reported": _statement_json(e.reported) if e.reported is not None else None,
         "also": [_statement_json(said) for said in e.also],
         "remedies": [{"problem": remedy.problem, "command": remedy.command} for remedy in e.remedies],
@@ -61,9 +60,10 @@ def to_json(e: Explanation) -> dict[str, Any]:
 
 
 def _statement_json(said: Said) -> dict[str, Any]:
-    shown = {"status": said.status, "reason": said.reason, "message": said.message, "since": _instant_json(said.since)}
+    shown = {
+        "status": said.status,
+        "reason": said.reason,
+        "message": said.message,
+        "since": said.since and rfc3339(said.since),
+    }
     return {"type": said.type, **shown}
-
-
-def _instant_json(instant: datetime | None) -> str | None:
-    return rfc3339(instant) if instant is not None else None

@@ -6,18 +6,17 @@ import re
 from datetime import UTC, date, datetime, timedelta
 from typing import Final
 
-from fivespot.cli.timeline.period import local
+from fivespot.cli.timeline.period import at_reading, local
 from fivespot.providers.sdk.override_spec import FOREVER, NEXT_TRANSITION
 from fivespot.providers.sdk.overrides import Until
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 from fivespot.schedule.durations import whole_seconds
+from fivespot.schedule.grammar import DAYS
 
 __all__ = ["read_duration", "read_until"]
 
-_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
-_DAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 _TIME: Final = re.compile(r"(?:([a-z]{3}) +)?([01]?[0-9]|2[0-3]):([0-5][0-9])", re.ASCII)
 _LONGEST: Final = timedelta(days=3660)
 _FORMS: Final = (
@@ -59,13 +58,13 @@ def read_until(text: str, now: datetime, zone: Zone | None) -> Until:
 
 def _read(text: str, written: str, now: datetime, zone: Zone | None) -> datetime:
     time = _TIME.fullmatch(written.lower())
-    if time is not None and time[1] in (None, *_DAYS):
+    if time is not None and time[1] in (None, *DAYS):
         return _next_time(time[1], int(time[2]), int(time[3]), now, _required(zone, text))
     try:
         instant = datetime.fromisoformat(written)
         if instant.tzinfo is not None:
             return instant.astimezone(UTC)
-        return _instant_of(_required(zone, text), instant)
+        return at_reading(_required(zone, text), instant.replace(microsecond=0))
     except (ValueError, OverflowError):
         raise ConfigError(f"--until {text!r} cannot be read: {_FORMS}") from None
 
@@ -83,15 +82,9 @@ def _next_time(day: str | None, hour: int, minute: int, now: datetime, zone: Zon
     today: date = local(zone, now).date()
     for ahead in range(9):
         on = today + timedelta(days=ahead)
-        if day is not None and _DAYS[on.weekday()] != day:
+        if day is not None and DAYS[on.weekday()] != day:
             continue
-        instant = _instant_of(zone, datetime(on.year, on.month, on.day, hour, minute))  # noqa: DTZ001 - a wall clock
+        instant = at_reading(zone, datetime(on.year, on.month, on.day, hour, minute))  # noqa: DTZ001 - a wall clock
         if instant > now:
             return instant
     raise AssertionError("every weekday and time comes within eight days")
-
-
-def _instant_of(zone: Zone, reading: datetime) -> datetime:
-    """The first instant at which the zone's wall clock shows the reading or a later one."""
-    seconds = zone.instant_of((reading.replace(tzinfo=UTC) - _EPOCH) // timedelta(seconds=1))
-    return _EPOCH + timedelta(seconds=seconds)

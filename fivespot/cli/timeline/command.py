@@ -103,17 +103,15 @@ def timeline(
         end = rfc3339(max(each.end for each in recordings.values()), fraction=True) if end == "+14d" else end
     if target is not None:
         live = cluster.run(lambda session: read_live(session, target))
-        exchanges = exchanges or followed_exchanges(live.bodies)
-        known = ProviderKinds(own, exchanges)
-        inputs, now, reported = TimelineInputs(live.bodies, known, recordings), live.now, live.reported
+        objects, now, reported = live.bodies, live.now, live.reported
+        exchanges = exchanges or followed_exchanges(objects)
+    else:
+        objects, now, reported = read_files(filenames, zone), SystemClock().now(), ""
+    known = ProviderKinds(own, exchanges)
+    inputs = TimelineInputs(objects, known, recordings)
+    if target is not None:
         chosen = inputs.schedules[:1]
     else:
-        known = ProviderKinds(own, exchanges)
-        inputs, now, reported = (
-            TimelineInputs(read_files(filenames, zone), known, recordings),
-            SystemClock().now(),
-            "",
-        )
         where = ", ".join("standard input" if path == STDIN else path for path in filenames)
         chosen = select(inputs.schedules, name, where=where, namespace=cluster.namespace)
         if len(chosen) > 1 and (output == "json" or png or ics):

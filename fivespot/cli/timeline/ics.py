@@ -45,35 +45,31 @@ def export(
         zone.add_component(standard)
         calendar.add_component(zone)
     for interval in intervals:
-        start, end = _whole_seconds(interval)
+        start, end = interval.start.replace(microsecond=0), interval.end.replace(microsecond=0)
         if start == end:
             # An event must have a length, and iCalendar has no fractions of seconds.
             continue
-        event = Event()
-        event.add("uid", _uid(identity, interval))
-        event.add("dtstamp", now.replace(microsecond=0))
-        event.add("dtstart", start)
+        description = _description(interval, period, core)
+        event = _event(_uid(identity, interval), now, start, f"{title} active", description)
         event.add("dtend", end)
-        event.add("summary", f"{title} active")
-        event.add("description", _description(interval, period, core))
-        # The event does not make anybody busy.
-        event.add("transp", "TRANSPARENT")
         calendar.add_component(event)
     if (horizon := forecast.covered(period).end.replace(microsecond=0)) < period.end.replace(microsecond=0):
-        event = Event()
-        event.add("uid", _uid(f"{identity} horizon", Interval(horizon, period.end, None)))
-        event.add("dtstamp", now.replace(microsecond=0))
-        event.add("dtstart", horizon)
-        event.add("summary", f"{title}: the calendar ends")
-        event.add("description", forecast.horizon_reason)
-        event.add("transp", "TRANSPARENT")
-        calendar.add_component(event)
+        uid = _uid(f"{identity} horizon", Interval(horizon, period.end, None))
+        calendar.add_component(_event(uid, now, horizon, f"{title}: the calendar ends", forecast.horizon_reason))
     text: bytes = calendar.to_ical()
     return text
 
 
-def _whole_seconds(interval: Interval) -> tuple[datetime, datetime]:
-    return interval.start.replace(microsecond=0), interval.end.replace(microsecond=0)
+def _event(uid: str, now: datetime, start: datetime, summary: str, description: str) -> Event:
+    event = Event()
+    event.add("uid", uid)
+    event.add("dtstamp", now.replace(microsecond=0))
+    event.add("dtstart", start)
+    event.add("summary", summary)
+    event.add("description", description)
+    # The event does not make anybody busy.
+    event.add("transp", "TRANSPARENT")
+    return event
 
 
 def _uid(identity: str, interval: Interval) -> str:

@@ -11,14 +11,14 @@ from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import UnknownZone, Zone, load_zone
 from fivespot.schedule.durations import whole_seconds
+from fivespot.schedule.intervals import seconds_of
 
-__all__ = ["LONGEST", "local", "read_period", "read_zone", "start_of"]
+__all__ = ["LONGEST", "at_reading", "local", "read_period", "read_zone", "start_of"]
 
 LONGEST: Final = timedelta(days=3660)
 """Ten years; more does not make a readable table."""
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
-_DAY: Final = 86_400
 _CLOCK = re.compile(r"([01][0-9]|2[0-3]):([0-5][0-9])", re.ASCII)
 _RELATIVE = re.compile(r"([+-])(?=[0-9.])(?:([0-9]{1,6})w)?(?:([0-9]{1,6})d)?([0-9.].*)?", re.ASCII)
 _FORMS: Final = (
@@ -58,13 +58,13 @@ def read_period(start: str, end: str, zone: Zone, now: datetime) -> Period:
 
 def local(zone: Zone, instant: datetime) -> datetime:
     """Return the instant with the offset that the zone has then."""
-    offset = zone.era((instant - _EPOCH) // timedelta(seconds=1)).offset
+    offset = zone.era(seconds_of(instant)).offset
     return instant.astimezone(timezone(timedelta(seconds=offset)))
 
 
 def start_of(zone: Zone, day: date) -> datetime:
     """Return the first instant at which the zone's wall clock shows that date or a later one."""
-    return _at_reading(zone, datetime(day.year, day.month, day.day))  # noqa: DTZ001 - a wall clock has no offset
+    return at_reading(zone, datetime(day.year, day.month, day.day))  # noqa: DTZ001 - a wall clock has no offset
 
 
 def _read(option: str, text: str, zone: Zone, now: datetime, base: datetime) -> datetime:
@@ -78,7 +78,7 @@ def _read(option: str, text: str, zone: Zone, now: datetime, base: datetime) -> 
             result = _moved(zone, base, found)
         else:
             instant = datetime.fromisoformat(written)
-            result = instant.astimezone(UTC) if instant.tzinfo is not None else _at_reading(zone, instant)
+            result = instant.astimezone(UTC) if instant.tzinfo is not None else at_reading(zone, instant)
     except OverflowError:
         raise _out_of_range(option, text) from None
     except ValueError:
@@ -96,8 +96,8 @@ def _out_of_range(option: str, text: str) -> ConfigError:
 def _time_of_day(zone: Zone, base: datetime, hour: int, minute: int, *, after: bool) -> datetime:
     """Return the instant of a time of day on the date of ``base``; with ``after``, the first one after it."""
     reading = local(zone, base).replace(hour=hour, minute=minute, second=0, microsecond=0, tzinfo=None)
-    found = _at_reading(zone, reading)
-    return found if found > base or not after else _at_reading(zone, reading + timedelta(days=1))
+    found = at_reading(zone, reading)
+    return found if found > base or not after else at_reading(zone, reading + timedelta(days=1))
 
 
 def _moved(zone: Zone, base: datetime, distance: re.Match[str]) -> datetime:
@@ -105,11 +105,11 @@ def _moved(zone: Zone, base: datetime, distance: re.Match[str]) -> datetime:
     if seconds is None:
         raise ValueError(distance[0])
     if days := 7 * int(distance[2] or 0) + int(distance[3] or 0):
-        base = _at_reading(zone, local(zone, base).replace(tzinfo=None) + timedelta(days=sign * days))
+        base = at_reading(zone, local(zone, base).replace(tzinfo=None) + timedelta(days=sign * days))
     return base + timedelta(seconds=sign * seconds)
 
 
-def _at_reading(zone: Zone, reading: datetime) -> datetime:
-    whole = reading.replace(tzinfo=UTC, microsecond=0)
-    seconds = zone.instant_of((whole - _EPOCH) // timedelta(seconds=1))
+def at_reading(zone: Zone, reading: datetime) -> datetime:
+    """Return the first instant at which the zone's wall clock shows the reading or a later one."""
+    seconds = zone.instant_of(seconds_of(reading.replace(tzinfo=UTC)))
     return _EPOCH + timedelta(seconds=seconds, microseconds=reading.microsecond)
