@@ -11,6 +11,7 @@ from typing import Final
 import click
 
 from fivespot.apiserver import ApiRequest, ApiServer, HttpListener, kubeconfig, write_kubeconfig
+from fivespot.cli.console import unusable
 from fivespot.cli.extras import require_modules
 from fivespot.runtime import ConfigError
 from fivespot.runtime.manager.entrypoint import stop_on_signals
@@ -65,15 +66,13 @@ async def _serve(port: int, path: Path | None, *, with_crds: bool, with_cluster_
     async with ApiServer() as server:
         if with_crds:
             await _install(server)
-        try:
+        with unusable(f"--port {port}"):
             async with HttpListener(server, port=port) as front:
 
                 def announce() -> None:
                     if path is not None:
-                        try:
+                        with unusable(f"--kubeconfig {path}"):
                             write_kubeconfig(path, kubeconfig(front.url, token=_TOKEN))
-                        except OSError as error:
-                            raise ConfigError(f"--kubeconfig {path}: {error.strerror or error}") from error
                     click.echo(f"export KUBECONFIG={path}" if path is not None else front.url)
 
                 if with_cluster_api:
@@ -81,8 +80,6 @@ async def _serve(port: int, path: Path | None, *, with_crds: bool, with_cluster_
                 else:
                     announce()
                     await stop.wait()
-        except OSError as error:
-            raise ConfigError(f"--port {port}: {error.strerror or error}") from error
 
 
 async def _install(server: ApiServer) -> None:

@@ -17,6 +17,7 @@ import click
 import structlog
 
 from fivespot.api.yaml_documents import decode_text
+from fivespot.cli.console import unusable
 from fivespot.providers.sdk import Provider
 from fivespot.runtime import ConfigError, FivespotError, SystemClock, configure_logging, connect
 from fivespot.runtime.clock import system_random
@@ -180,7 +181,8 @@ def conformance(ctx: click.Context, /, **given: Any) -> None:
         click.echo("stopped; the objects of the run were removed", err=True)
         ctx.exit(_STOPPED)
     if given["junit"] is not None:
-        _write(given["junit"], report.to_junit())
+        with unusable(f"--junit {given['junit']}"):
+            given["junit"].write_text(report.to_junit(), encoding="utf-8")
     click.echo(json.dumps(report.to_json(), indent=2) if given["output"] == "json" else report.to_text())
     ctx.exit(0 if report.passed else 1)
 
@@ -315,13 +317,6 @@ def _read(path: Path) -> str:
         raise ConfigError(f"{path}: {error.strerror or error}") from error
     except UnicodeDecodeError as error:
         raise ConfigError(f"{path}: not UTF-8 text") from error
-
-
-def _write(path: Path, text: str) -> None:
-    try:
-        path.write_text(text, encoding="utf-8")
-    except OSError as error:
-        raise ConfigError(f"--junit {path}: {error.strerror or error}") from error
 
 
 def _list_rules() -> None:

@@ -13,6 +13,8 @@ from typing import Final, TextIO
 
 import click
 
+from fivespot.runtime import ConfigError
+
 __all__ = [
     "WIDEST",
     "colours",
@@ -24,6 +26,7 @@ __all__ = [
     "shows",
     "table",
     "text_width",
+    "unusable",
     "warn",
 ]
 
@@ -98,3 +101,12 @@ def progress() -> Iterator[Callable[[str], None]]:
         yield show
     finally:
         show("")
+
+
+@contextmanager
+def unusable(what: object) -> Iterator[None]:
+    """Turn an :class:`OSError` into a :class:`ConfigError` that names a flag, file or port."""
+    try:
+        yield
+    except OSError as error:
+        raise ConfigError(f"{what}: {error.strerror or error}") from error

@@ -6,14 +6,17 @@ import json
 import os
 import sys
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
 from typing import Final, Literal, NamedTuple
 
 import click
 
-from fivespot.cli.console import colours
+from fivespot.cli.console import colours, unusable
+from fivespot.runtime import configure_logging
 
-__all__ = ["ActivityFeed", "JsonLines", "Line", "Lines"]
+__all__ = ["ActivityFeed", "JsonLines", "Line", "Lines", "logs_to"]
 
 _KEPT: Final = 200
 _ABOUT: Final = 38
@@ -91,3 +94,19 @@ class JsonLines(Lines):
 
     def _format(self, line: Line) -> str:
         return json.dumps({"at": line.when, "object": line.about, "message": line.text})
+
+
+@contextmanager
+def logs_to(path: Path | None) -> Iterator[None]:
+    """Write logs to a file, or (None) discard them: on a terminal they would disturb the board.
+
+    :raises ConfigError: it cannot be written.
+    """
+    with unusable(f"--log {path}"):
+        stream = (path or Path(os.devnull)).open("wb")
+    with stream:
+        configure_logging("text", stream=stream)
+        try:
+            yield
+        finally:
+            configure_logging("text")

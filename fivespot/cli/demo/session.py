@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import shlex
 import signal
 import sysconfig
@@ -20,16 +19,18 @@ from typing import Final
 import click
 
 from fivespot.apiserver import HttpListener, kubeconfig, write_kubeconfig
-from fivespot.cli.board.feed import ActivityFeed, Lines
+from fivespot.cli.board.feed import ActivityFeed, Lines, logs_to
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.keys import ENTER, on_keys
 from fivespot.cli.board.model import Board, short_time
 from fivespot.cli.cluster.session import Session
+from fivespot.cli.console import unusable
 from fivespot.cli.timeline.period import local, start_of
 from fivespot.providers.grants import grant_definition
 from fivespot.providers.registry import REQUIRED, SHIPPED, shipped_provider
-from fivespot.runtime import Clock, ConfigError, SystemClock, configure_logging
-from fivespot.runtime.manager.entrypoint import stop_on_signals
+from fivespot.runtime import Clock, ConfigError, SystemClock
+from fivespot.runtime.cancellation import run_unless
+from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped
 from fivespot.schedule import Zone, load_zone
 from fivespot.testing.cluster import EmbeddedCluster, RunningManager
 from fivespot.testing.system import EmbeddedSystem
@@ -78,7 +79,7 @@ def run_demo(options: DemoOptions) -> None:
 
     :raises ConfigError: a file, the port or the terminal cannot be used.
     """
-    with _logs(options.log), asyncio.Runner(loop_factory=partial(PacedLoop, options.speed)) as runner:
+    with logs_to(options.log), asyncio.Runner(loop_factory=partial(PacedLoop, options.speed)) as runner:
         runner.run(_main(options))
 
 
@@ -93,7 +94,9 @@ async def _main(options: DemoOptions) -> None:
     display = _Display(cluster.clock, zone, stop, screen=options.view)
     async with AsyncExitStack() as stack:
         await stack.enter_async_context(cluster)
-        listener = await _listen(stack, cluster, options)
+        with unusable(f"--port {options.port}"):
+            listener = HttpListener(cluster.server, port=options.port, speed=options.speed)
+            await stack.enter_async_context(listener)
         await cluster.install(grant_definition())
         optional = [shipped_provider(kind) for kind in SHIPPED if kind not in REQUIRED]
         system = EmbeddedSystem(cluster, more_families=(STAND_INS,), providers=optional)
@@ -121,7 +124,8 @@ async def _main(options: DemoOptions) -> None:
         with ExitStack() as terminal:
             draw = display.open_screen(terminal, controls, join, address) if options.view else None
             terminal.enter_context(_real_time(draw, frames, options.seconds, stop))
-            await _play(controls, manager, stop)
+            # The context manager of a manager that ends raises its error.
+            await unless_stopped(stop, run_unless(manager.wait(), controls.run()))
     with suppress(OSError):
         click.echo(FAREWELL, err=True)
 
@@ -129,14 +133,6 @@ async def _main(options: DemoOptions) -> None:
 def _monday(today: date) -> date:
     """The last Monday before today: near the real date, and not ahead of it."""
     return today - timedelta(days=today.weekday() or 7)
-
-
-async def _listen(stack: AsyncExitStack, cluster: EmbeddedCluster, options: DemoOptions) -> HttpListener:
-    """Open the port for kubectl. :raises ConfigError: it is taken."""
-    try:
-        return await stack.enter_async_context(HttpListener(cluster.server, port=options.port, speed=options.speed))
-    except OSError as error:
-        raise ConfigError(f"--port {options.port}: {error.strerror or error}") from error
 
 
 async def _serve_page(manager: RunningManager, frames: asyncio.Event) -> str:
@@ -158,26 +154,15 @@ def _write_access(stack: AsyncExitStack, url: str, path: Path | None) -> tuple[P
     if path is not None and not path.parent.is_dir():
         # A directory created for it would be left behind.
         raise ConfigError(f"--kubeconfig {path}: there is no such directory")
-    try:
+    with unusable(f"--kubeconfig {path or tempfile.gettempdir()}"):
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="fivespot-demo-")))
         path, script = path or folder / "kubeconfig", folder / "env"
         # In a checkout or a virtual environment, fivespot is not on the PATH of a new terminal.
         programs = shlex.quote(sysconfig.get_path("scripts"))
         script.write_text(f'export KUBECONFIG={shlex.quote(str(path))}\nexport PATH={programs}:"$PATH"\n')
         write_kubeconfig(path, kubeconfig(url))
-    except OSError as error:
-        raise ConfigError(f"--kubeconfig {path or tempfile.gettempdir()}: {error.strerror or error}") from error
     stack.callback(path.unlink, missing_ok=True)
     return path, script
-
-
-async def _play(controls: Controls, manager: RunningManager, stop: asyncio.Event) -> None:
-    async with asyncio.TaskGroup() as group:
-        # The context manager of a manager that ends raises its error.
-        tasks = [group.create_task(work) for work in (controls.run(), manager.wait(), stop.wait())]
-        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-        for task in tasks:
-            task.cancel()
 
 
 @contextmanager
@@ -242,18 +227,3 @@ class _Display:
 
     def _stamp(self) -> str:
         return f"{local(self._zone, self._clock.now()):%a %H:%M:%S}"
-
-
-@contextmanager
-def _logs(path: Path | None) -> Iterator[None]:
-    """Write the controllers' logs to a file: on a terminal they would disturb the view.
-
-    :raises ConfigError: it cannot be written.
-    """
-    try:
-        stream = (path or Path(os.devnull)).open("wb")
-    except OSError as error:
-        raise ConfigError(f"--log {path}: {error.strerror or error}") from error
-    with stream:
-        configure_logging("text", stream=stream)
-        yield

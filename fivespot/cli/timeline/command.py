@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from fivespot.cli.cluster.flags import ClusterFlags, cluster_options, complete_objects, output_option
-from fivespot.cli.console import colours, echo_json, shows
+from fivespot.cli.console import colours, echo_json, shows, unusable
 from fivespot.cli.exchanges import exchange_data_option, read_catalog
 from fivespot.cli.provider_loader import load_providers
 from fivespot.cli.timeline.documents import STDIN
@@ -167,7 +167,5 @@ def _write(option: str, path: str, content: bytes) -> None:
         sys.stdout.buffer.write(content)
         sys.stdout.buffer.flush()
         return
-    try:
+    with unusable(f"{option} {path}"):
         Path(path).write_bytes(content)
-    except OSError as error:
-        raise ConfigError(f"{option} {path}: {error.strerror or error}") from error

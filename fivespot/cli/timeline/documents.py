@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from fivespot.api.yaml_documents import decode_text, load_documents
+from fivespot.cli.console import unusable
 from fivespot.runtime import ConfigError
 
 __all__ = ["STDIN", "files_of", "objects_of", "read_file", "read_objects"]
@@ -41,13 +42,11 @@ def files_of(paths: Iterable[str]) -> Iterator[str]:
 
 def read_file(path: str) -> bytes:
     """Read a file or standard input. Raises :class:`ConfigError`."""
-    try:
+    with unusable(_shown(path)):
         if path != STDIN:
             return Path(path).read_bytes()
         binary = getattr(sys.stdin, "buffer", None)
         return sys.stdin.read().encode() if binary is None else bytes(binary.read())
-    except OSError as error:
-        raise ConfigError(f"{_shown(path)}: {error.strerror or error}") from error
 
 
 def objects_of(raw: bytes, path: str, warn: Callable[[str], None] | None) -> list[dict[str, Any]]:

@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-import os
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from datetime import datetime
-from pathlib import Path
 from typing import Final
 
-from fivespot.cli.board.feed import ActivityFeed, JsonLines, Lines
+from fivespot.cli.board.feed import ActivityFeed, JsonLines, Lines, logs_to
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.keys import on_keys
 from fivespot.cli.board.model import Board, short_time
@@ -19,7 +16,7 @@ from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.session import NOT_INSTALLED, Session
 from fivespot.cli.timeline.period import local
-from fivespot.runtime import ApiError, Cache, ConfigError, FivespotError, configure_logging
+from fivespot.runtime import ApiError, Cache, ConfigError, FivespotError
 from fivespot.runtime.clock import system_random
 from fivespot.runtime.errors import NotServedError
 from fivespot.runtime.manager.entrypoint import stop_on_signals
@@ -66,7 +63,8 @@ class Monitor:
         except NotServedError as error:
             raise ConfigError(NOT_INSTALLED) from error
         self._clock = await server_clock(session.connection)
-        with _without_logs():
+        # The board reports the informers' problems itself.
+        with logs_to(None):
             async with Cache(session.client, clock=session.client.clock, rng=system_random()) as cache:
                 informers = BoardInformers(self._board, cache, self._namespace)
                 await informers.discover(session)
@@ -123,14 +121,3 @@ class Monitor:
 
     def _short(self, instant: datetime) -> str:
         return short_time(self._local(instant), self._clock.now())
-
-
-@contextmanager
-def _without_logs() -> Iterator[None]:
-    """Keep the informers' logs off the screen; the board reports their problems itself."""
-    with Path(os.devnull).open("wb") as stream:
-        configure_logging("text", stream=stream)
-        try:
-            yield
-        finally:
-            configure_logging("text")
