@@ -81,6 +81,8 @@ class MachineReconciler:
             return await self._launch_checks.run(key)
         obj = await self._read(key)
         if obj is None:
+            # It may have gone before it had a record, as the last of its namespace.
+            self._reporter.dropped(key, Record())
             return DONE
         begun = self._context.clock.monotonic()
         run = Run(obj=obj, record=self.records.of(obj))

@@ -136,6 +136,8 @@ class ProviderReconciler(Generic[Spec]):
     async def reconcile(self, key: Key) -> Result:
         obj = self._get(key)
         if obj is None:
+            # It may have gone before it had a record in this term.
+            self.forget(key)
             return DONE
         # An object that is being deleted stays a schedule until it is gone: a finalizer must not freeze its verdict.
         body, undecodable = _read(obj)
@@ -393,7 +395,9 @@ class ProviderReconciler(Generic[Spec]):
             self._dependencies.forget(key)
         self._active.remove(key.namespace, key.name)
         self._horizon.remove(self._provider.kind, key.namespace, key.name)
-        self._transitions.remove(key.namespace, key.name)
+        if self._get(key) is None:
+            # A counter that began again in each term would hide flips from increase().
+            self._transitions.remove(key.namespace, key.name)
         if self._plans is not None:
             self._plans.forget(self._provider.name, key)
 

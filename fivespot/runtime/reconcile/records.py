@@ -19,7 +19,7 @@ _log = structlog.get_logger(__name__)
 
 
 class Records(Generic[R]):
-    """One record of your own type for each object, kept by the controller that it is passed to.
+    """One record of your own type for each object that a controller reconciles, kept by that controller.
 
     ::
 

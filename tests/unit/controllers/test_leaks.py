@@ -11,6 +11,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine.observe.informers import MachineInformers
+from fivespot.controllers.scheduledmachine.reconciler import MachineReconciler
 from fivespot.runtime import Key, KindUnknown, Resource, json_patch, merge_patch
 from fivespot.runtime.manager import ElectionSettings, ManagerSettings
 from fivespot.testing.cluster import EmbeddedCluster, RunningManager
@@ -185,3 +186,26 @@ async def test_a_standby_shows_no_depth_of_work_that_it_does_not_do(fivespot_clu
                 await asyncio.sleep(5)
                 assert "workqueue_depth{" not in metrics_of(running)
                 assert "fivespot_manual_active{" not in metrics_of(running)
+
+
+async def test_the_series_of_a_namespace_go_with_a_last_machine_that_never_ran(fivespot_cluster, monkeypatch):
+    reconcile = MachineReconciler.reconcile
+
+    async def late(self, key):
+        await asyncio.sleep(20 if key.name == "brief" else 0)
+        return await reconcile(self, key)
+
+    monkeypatch.setattr(MachineReconciler, "reconcile", late)
+    series = 'fivespot_spot_schedule_resolutions_total{kind="ManualSchedule"'
+    async with EmbeddedSystem(fivespot_cluster) as system, system.manager() as running:
+        await add_switch(system, "web", enabled=False)
+        await add_machine(system, "first", "web", kind="ManualSchedule")
+        await asyncio.sleep(30)
+        assert series in metrics_of(running)
+        await add_machine(system, "brief", "web", kind="ManualSchedule")
+        for name in ("first", "brief"):
+            obj = await system.cluster.client.get(SCHEDULED_MACHINES, Key("default", name))
+            await system.cluster.client.delete(SCHEDULED_MACHINES, obj.key, uid=obj.head.uid)
+            await asyncio.sleep(5)
+        await asyncio.sleep(60)
+        assert series not in metrics_of(running)

@@ -142,13 +142,15 @@ class MachineMetrics:
             self._errors.child(error).inc()
 
     def dropped(self, key: Key, record: Record, *, last: bool) -> None:
-        """Remove the series that nothing needs without this machine. :param last: it was the last of its namespace."""
+        """Remove the series that nothing needs without this machine.
+
+        :param last: it was the last of its namespace.
+        """
         if record.unresolved is not None:
             self._forget_kind(key.namespace, *record.unresolved)
-        for family in (
-            (self._resolutions, self._resolution_errors, self._transitions, self._replacements) if last else ()
-        ):
-            family.remove_matching(key.namespace)
+        if last:
+            for family in (self._resolutions, self._resolution_errors, self._transitions, self._replacements):
+                family.remove_matching(key.namespace)
 
     def _forget_kind(self, namespace: str, kind: str, reason: str) -> None:
         """Remove the series of a kind that is not installed with its last user: tenants choose such names freely."""

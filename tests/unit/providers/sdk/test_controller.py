@@ -156,3 +156,26 @@ async def test_a_provider_that_polls_can_be_overridden_for_a_time(stage: Stage) 
     stage.apply(GAUGES, "a", {"overrides": [{"name": "now", "active": True, "until": at(hours=1).isoformat()}]})
     async with on_stage(stage, World().provider(poll=600)):
         assert stage.status(GAUGES, "a")["nextTransitionTime"] == "2026-12-01T13:00:00Z"
+
+
+@pytest.mark.parametrize("deleted", [False, True], ids=["kept", "deleted before its first run"])
+async def test_flips_are_counted_across_terms_while_the_schedule_exists(stage, monkeypatch, deleted):
+    stage.apply(BELLS, "noon", rings(hours=1))
+    async with on_stage(stage) as context:
+        controller = build_controller(BELL, context)
+        async with running(controller):
+            await asyncio.sleep(3601)
+        reconcile = controller.reconcile
+
+        async def late(key):
+            await asyncio.sleep(2)
+            return await reconcile(key)
+
+        monkeypatch.setattr(controller, "reconcile", late)
+        async with running(controller):
+            await asyncio.sleep(1)
+            if deleted:
+                stage.delete(BELLS, "noon")
+            await asyncio.sleep(10)
+            text = context.metrics.render().decode()
+    assert ('fivespot_bell_transitions_total{name="noon",namespace="ns"} 1.0' in text) is not deleted
