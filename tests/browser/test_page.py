@@ -15,6 +15,7 @@ from browser.pages import PHONE, Visit, expect_at, report, row, screenshot, viol
 from browser.site import Site, open_site
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
+from fivespot.testing.clusterapi.core import MACHINES
 from support.ui_fleet import (
     MANUAL,
     MARKET,
@@ -144,11 +145,14 @@ def test_a_paused_machine_is_held_and_slow_drains_and_overdue_schedules_are_late
         site.call(site.client.create, MANUAL, body(MANUAL, "default/switch", {"enabled": True}))
         for each in (
             machine("default/paused", MANUAL, "switch"),
-            machine("default/slow", MANUAL, "switch", {"deleteAfterSeconds": 9000}),
+            machine("default/slow", MANUAL, "switch"),
             machine("default/tidal", TIDES, "tide"),
         ):
             site.call(site.client.create, SCHEDULED_MACHINES, each)
         site.skip_to(november(25, 15, 40))
+        # A provider that is slow would make the machine Stalled, which is shown as an error.
+        finalizers = {"metadata": {"finalizers": ["machine.cluster.x-k8s.io", "example.com/slow"]}}
+        site.call(edit, site.client, MACHINES, "default/slow", finalizers)
         pause = {"metadata": {"annotations": {names.ANNOTATION_PAUSED: ""}}}
         site.call(edit, site.client, SCHEDULED_MACHINES, "default/paused", pause)
         site.call(edit, site.client, MANUAL, "default/switch", {"spec": {"enabled": False}})
