@@ -17,8 +17,9 @@ server_jobs := env("FIVESPOT_TEST_JOBS", "4")
 by_file := "--dist loadfile --no-loadscope-reorder"
 just := quote(just_executable()) + " --justfile " + quote(justfile())
 
-# The tests of code that needs neither I/O nor a clock.
-pure := "tests/unit/api tests/unit/contract tests/unit/controllers/test_decide*.py"
+# The tests of code that needs neither I/O nor a clock, and those among them that take too long for `quick`.
+pure := "tests/unit/{api,contract,schedule,runtime/objects} tests/unit/controllers/test_decide*.py"
+sweeps := "--ignore-glob '*/schedule/test_*oracle.py' --ignore tests/unit/schedule/test_cost.py --ignore tests/unit/schedule/test_hostile_specs.py"
 
 # List the recipes
 default:
@@ -46,13 +47,13 @@ quick *ARGS:
     #!/usr/bin/env bash
     set -euo pipefail
     for argument in "$@"; do
-        [[ $argument == -* || ! -e ${argument%%::*} ]] || exec {{ just }} _beside-lint -q "$@"
+        [[ $argument == -* || ! -e ${argument%%::*} ]] || exec {{ just }} _beside-lint pytest -q "$@"
     done
-    exec {{ just }} _beside-lint -q {{ pure }} "$@"
+    exec {{ just }} _beside-lint pytest -q {{ pure }} {{ sweeps }} "$@"
 
 # Lint and all tests that need no build and no root, in under 7 minutes; arguments go to pytest
 test *ARGS:
-    @{{ just }} _beside-lint -n {{ jobs }} {{ by_file }} "$@"
+    @{{ just }} _beside-lint {{ just }} _tests "$@"
     @PYTHONPATH="$PYTHONPATH:tests" python -m support.contract_page
 
 # Tests on a real control plane, Cluster API and node, in under 20 minutes once built; arguments go to pytest
@@ -77,14 +78,21 @@ alias unit := test
 [private]
 alias server := test-real
 
+# The first line compiles the tests of a fresh checkout once; otherwise every worker would.
+[no-exit-message]
+_tests *ARGS:
+    @test -d tests/e2e/__pycache__ || pytest --collect-only >/dev/null 2>&1 || true
+    @pytest -n {{ jobs }} {{ by_file }} "$@"
+
 # mypy keeps one core busy, and pytest's start the other. Its findings are printed last, where they are seen.
-_beside-lint *ARGS:
+[no-exit-message]
+_beside-lint +COMMAND:
     #!/usr/bin/env bash
     set -uo pipefail
     findings=$(mktemp)
     trap 'rm -f "$findings"' EXIT
     {{ just }} lint >"$findings" 2>&1 &
-    pytest "$@"
+    "$@"
     code=$?
     if wait $!; then echo "lint passed"; else cat "$findings"; code=1; fi
     exit $code
