@@ -15,7 +15,7 @@
   site: [fivespot.runtime.manager.election, Election._renew, "deadline = loop.call_later(left, lost.set)"]
   replacement: pass
 - effect: the controller's own shutdown counts as a loss when the schedule reopens
-  site: [fivespot.controllers.scheduledmachine.decide.down, _draining, s.shutdown_begun or whole_second(s.now)]
+  site: [fivespot.controllers.scheduledmachine.decide.down, _take_away, s.shutdown_begun or whole_second(s.now)]
   replacement: s.shutdown_begun
 - effect: a booked override holds one transition too long after downtime
   site: [fivespot.providers.sdk.overrides, _advance, known is None or known.state is OverrideState.PENDING]
@@ -27,14 +27,14 @@
   site: [fivespot.controllers.scheduledmachine.decide.decision, _without_future_replacement, timedelta(seconds=1)]
   replacement: timedelta(hours=1)
 - effect: a machine in a terminating namespace is reported as Stalled
-  site: [fivespot.controllers.scheduledmachine.act.steps, _refusal, cause.reason == 'NamespaceTerminating']
+  site: [fivespot.controllers.scheduledmachine.decide.step_errors, refusal, cause.reason == 'NamespaceTerminating']
   replacement: "False"
 - effect: an edited spec keeps the back-off of the old one
   site: [fivespot.providers.sdk.reconciler, ProviderReconciler._state_of, "found.failures, found.failing, found.looked_ahead = (0, None, None)"]
   replacement: "found.failing, found.looked_ahead = (None, None)"
 - effect: hundreds of messages are written at once after a quiet day
-  site: [fivespot.providers.sdk.object_state, ObjectState.take_message_write, MESSAGE_WRITE_BURST]
-  replacement: float('inf')
+  site: [fivespot.runtime.status_writer, StatusWriter.write, "max(record.paced + seconds, self._clock.monotonic())"]
+  replacement: record.paced + seconds
 - effect: on Python 3.11, a failed task group poisons its worker
   site: [fivespot.runtime.reconcile.controller, Controller._work, task.cancelling() and (not self.queue.closed)]
   replacement: "False"

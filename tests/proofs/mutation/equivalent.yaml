@@ -1,31 +1,24 @@
 # Mutants that change no result: id, and the reason. A model judged them by reading; they are not run.
-"2b1eed47cd": a count of replacements always comes with the time of the last
+"80c81f5a7d": a count of replacements always comes with the time of the last
 "8735e8d761": the next parser refuses an instant without an offset, with the same result
 "c01d1b3a22": the flag is not read without a Lease, and is set anew when one appears
-"070b4a162d": every observation of Cluster API without a version comes with a reason
-"fe6b0b3462": the time of the last replacement is set only together with a count above zero
-"f57f6ca404": the source of Machines watches the same group before the controller starts
-"986e8c09d7": the flag is read only with a reason for doubt, which is empty here
-"36bb1dc971": the flag is read only with a reason for doubt, which is empty here
-"69eb063927": an announcement always returns a snapshot
-"b2dc239469": a run without a plan is gone or has failed, and both return earlier
-"2e8c1c5491": a MODIFIED change always has the old object
-"302df372a0": each term sets the time before the first search reads it
-"fe594644f1": a shortcut; without a refusal the long way builds an equal snapshot
-"09eb35f78b": the heads differ only after the finalizer patch, which tests the resourceVersion and leaves the status alone
+"4e30e99035": every observation of Cluster API without a version comes with a reason
+"093fc56b33": the time of the last replacement is set only together with a count above zero
+"6a2bdbd47d": the source of Machines watches the same group before the controller starts
+"05d36b143b": the flag is read only with a reason for doubt, which is empty here
+"28c34973a4": the flag is read only with a reason for doubt, which is empty here
+"0584df5523": a MODIFIED change always has the old object
+"f9abbb74a3": each term sets the time before the first search reads it
 "d6b60babcc": the function is registered only if there is a callback
-"675194ceb4": every caller runs after the informer was opened
 "1ac38b3014": a shortcut; a part that is synced stays synced
 "7142a0f61b": both callers stop reading after the first empty block
 "529eabd9f8": it is read only after a response, whose head sets it
 "36f729b530": the pool holds only connections that were made, and those lose their transport only when they are closed
 "5e252aabae": during a handshake no exchange is active, so only the pending handshake itself gets here
 "63d0ae42ef": a connection that receives data and is not closed has a transport
-"813f1addeb": a user with OIDC settings always comes from a file
 "f36f56bcb1": the controller reads the flag only after attaching, which sets it
 "5ea523ee8d": the next operand includes the same check
 "8e1668fa61": a cut that starts at the end leaves the same piece, appended in the loop and not after it
 "60bcfdc0d9": None is replaced on the next line, and an empty list yields nothing either
 "b2b254b496": a shortcut; with the earlier era the remaining days take the exact conversion, which gives the same instants
 "16958e3a7a": without windows it sorts the hours, which are sorted already
-"2882f1ae16": a shortcut; a creation that is confirmed but taken for doubtful costs a read, which finds the same objects

@@ -33,12 +33,20 @@ STRATA: Final = {
     "schedule": ["schedule/**/*.py"],
     "cache": ["runtime/cache/*.py"],
     "workqueue": ["runtime/workqueue/*.py"],
-    "reconcile": ["runtime/reconcile/*.py"],
+    "reconcile": ["runtime/reconcile/*.py", "runtime/status_writer.py", "runtime/turn_budget.py"],
     "election": ["runtime/manager/election.py", "runtime/manager/lease.py", "runtime/manager/leader_gate.py"],
     "client": ["runtime/client/*.py"],
 }
 _UNITS: Final = ("contract", "controllers", "providers", "schedule")
-_RUNTIME_UNITS: Final = ("cache", "client", "manager", "reconcile", "workqueue")
+_RUNTIME_UNITS: Final = (
+    "cache",
+    "client",
+    "manager",
+    "reconcile",
+    "workqueue",
+    "test_status_writer.py",
+    "test_turn_budget.py",
+)
 _TESTS: Final = (
     *(f"tests/unit/{name}" for name in _UNITS),
     *(f"tests/unit/runtime/{name}" for name in _RUNTIME_UNITS),
