@@ -46,7 +46,13 @@ def spec_model(spec: type[BaseModel], *, overrides: bool) -> type[BaseModel]:
         return spec
     optional = Annotated[Overrides | None, Field(description=_OVERRIDES)]
     return create_model(
-        spec.__name__, __base__=spec, __module__=spec.__module__, __doc__=spec.__doc__, overrides=(optional, None)
+        spec.__name__,
+        __base__=spec,
+        __module__=spec.__module__,
+        __doc__=spec.__doc__,
+        # The class has no source, and pydantic would search for it in every loaded module.
+        __cls_kwargs__={"use_attribute_docstrings": False},
+        overrides=(optional, None),
     )
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import gc
 import tracemalloc
+from collections import deque
+from concurrent.futures import ThreadPoolExecutor
 
 import msgspec
 import pytest
@@ -67,8 +69,9 @@ def test_words_that_are_made_up_without_end_are_not_kept_for_ever() -> None:
     gc.collect()
     tracemalloc.start()
     try:
-        for number in range(400_000):
-            share(f"generated-{number}")
+        # tracemalloc walks the whole stack at each allocation, and that of a new thread is short.
+        with ThreadPoolExecutor(1) as thread:
+            thread.submit(deque, (share(f"generated-{number}") for number in range(400_000)), maxlen=0).result()
         used = tracemalloc.get_traced_memory()[0]
     finally:
         tracemalloc.stop()
