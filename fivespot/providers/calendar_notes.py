@@ -8,9 +8,9 @@ from typing import Final
 
 from fivespot.providers.sdk import EventNote
 from fivespot.runtime.objects import rfc3339
-from fivespot.schedule import Cause, SkippedWindow, Zone
+from fivespot.schedule import Cause, Evaluation, SkippedWindow, Zone
 
-__all__ = ["both_times", "cause_text", "skipped_around"]
+__all__ = ["both_times", "cause_text", "change_text", "skipped_around"]
 
 _A_DAY: Final = timedelta(days=1)
 """For how long after a clock change skipped windows are reported, and how far ahead the next change is searched: longer
@@ -29,6 +29,20 @@ _CAUSES: Final = {
 def cause_text(cause: Cause) -> str:
     """Explain a schedule that is not active for another reason than its calendar; else empty."""
     return _CAUSES.get(cause, "")
+
+
+def change_text(found: Evaluation, zone: Zone, what: str, remark: str = "") -> str:
+    """Return a message that depends on the cause and the next change alone, so that it is stable until then.
+
+    :param what: the word for a window.
+    """
+    why = cause_text(found.cause)
+    if found.until is None:
+        if why:
+            return f"{why}; no {what} opens"
+        return "open, and never closes" if found.active else f"closed, and no {what} opens"
+    prefix = f"{why}; " if why else ""
+    return f"{prefix}{'closes' if found.active else 'opens'} {both_times(zone, found.until, remark)}"
 
 
 def both_times(zone: Zone, instant: datetime, remark: str = "") -> str:

@@ -83,11 +83,8 @@ def zone_advice(zone: Zone) -> list[str]:
 def hour_rule_advice(rule: HourRule, field: str = "") -> Iterator[str]:
     """Yield the advice on days without hours, and hours without days."""
     if bool(rule.days) is not bool(rule.hours):
-        given, missing = ("days", "hoursOfDay") if rule.days else ("hoursOfDay", "days")
-        if not field and given == "days":
-            given = "daysOfWeek"
-        if not field and missing == "days":
-            missing = "daysOfWeek"
+        days = "days" if field else "daysOfWeek"
+        given, missing = (days, "hoursOfDay") if rule.days else ("hoursOfDay", days)
         yield f"{field}{given} has no effect without {missing}"
 
 
@@ -152,17 +149,11 @@ def unused_date(bounds: Bounds, day: date, seen: Container[date]) -> str:
 
 
 def _starts_on(rules: Iterable[HourRule | DailyWindow | RecurringWindow | SpanWindow], weekday: int) -> bool:
-    for rule in rules:
-        if isinstance(rule, SpanWindow):
-            last = rule.from_day + (rule.from_time + rule.length - 1) // DAY
-            if any(day % 7 == weekday for day in range(rule.from_day, last + 1)):
-                return True
-        elif isinstance(rule, RecurringWindow):
-            if weekday in rule.recurrence.weekdays:
-                return True
-        elif weekday in rule.days and (isinstance(rule, DailyWindow) or rule.hours):
-            return True
-    return False
+    return any(
+        weekday in (rule.recurrence.weekdays if isinstance(rule, RecurringWindow) else rule.days)
+        for rule in rules
+        if not isinstance(rule, HourRule) or rule.hours
+    )
 
 
 def _is_outside(schedule: Bounds, day: date) -> bool:

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from enum import StrEnum
 from functools import lru_cache
 from typing import Protocol
 
-from .civil import date_of
+from .civil import Zone, date_of
 from .grammar import DAY
 from .intervals import LAST, instant_at, seconds_after, seconds_of
 from .pattern import Pattern
 from .rules import WeeklySchedule
-from .search import Occurrence, Search, Segment
+from .search import Readings, Search, Segment
 
 _SECOND = timedelta(seconds=1)
 
@@ -72,83 +72,85 @@ class Bounds(Protocol):
     def lag_time(self) -> timedelta: ...
 
 
-class Timeline:
+class BaseTimeline:
+    """Rules in a zone, with lead and lag time, validity and ``enabled`` laid over them.
+
+    :param resumable: as for :class:`~.search.Search`.
+    """
+
+    def __init__(self, zone: Zone, pattern: Readings, bounds: Bounds, *, resumable: bool) -> None:
+        self._bounds = bounds
+        # Rules, exceptions, merge, lead and lag time, merge; validity and `enabled` are applied to the result.
+        self._search = Search(zone, pattern, widening(bounds), resumable=resumable)
+
+    def evaluate(self, at: datetime) -> Evaluation:
+        """Return the state at ``at``, which must have an offset (ValueError otherwise)."""
+        now, bounds = seconds_of(at), self._bounds
+        opens, closes = bounds.valid_from, bounds.valid_until
+        if not bounds.enabled:
+            return Evaluation(False, None, Cause.DISABLED)
+        if closes is not None and at >= closes:
+            return Evaluation(False, None, Cause.NO_LONGER_VALID)
+        if opens is not None and at < opens:
+            segment = self._segment(seconds_of(opens))
+            first = opens.astimezone(UTC) if segment.active else instant_at(segment.end)
+            return Evaluation(False, _before(first, closes), Cause.NOT_YET_VALID)
+        segment = self._segment(now)
+        until = instant_at(segment.end)
+        if not segment.active:
+            return Evaluation(False, _before(until, closes), Cause.CLOSED)
+        if closes is not None and (until is None or until > closes):
+            until = closes.astimezone(UTC)
+        return Evaluation(True, until, Cause.OPEN)
+
+    def transitions(self, start: datetime, end: datetime) -> Iterator[tuple[datetime, bool]]:
+        """Yield every change after ``start`` and before ``end``, and the state from then on."""
+        state = self.evaluate(start)
+        while state.until is not None and state.until < end:
+            at = state.until
+            state = self.evaluate(at)
+            yield at, state.active
+
+    def skipped(self, start: datetime, end: datetime) -> list[SkippedWindow]:
+        """Return the windows that do not take place because of a jump of the clock in ``[start, end)``.
+
+        Windows of a schedule that is disabled or not valid at that instant are left out, and so are hours of an hour
+        rule, which follow the clock by definition. Each piece of a session between its breaks counts as a window.
+        """
+        if not self._bounds.enabled:
+            return []
+        opens, closes = self._bounds.valid_from, self._bounds.valid_until
+        return [
+            SkippedWindow(date_of(first // DAY), _clock(first), _clock(last, end=True), at)
+            for jump, (first, last) in self._search.skipped(seconds_after(start), seconds_after(end))
+            if (at := _before(instant_at(jump), closes)) is not None and (opens is None or at >= opens)
+        ]
+
+    def _segment(self, at: int) -> Segment:
+        """The period without a change around an instant, lead and lag time included.
+
+        Opening ``lead`` earlier and closing ``lag`` later is the same as opening ``lead + lag`` earlier, with
+        everything ``lag`` later. So the search only ever moves openings.
+        """
+        lag = self._bounds.lag_time // _SECOND
+        found = self._search.find(at - lag)
+        return Segment(found.start + lag, found.end + lag if found.end <= LAST else found.end, found.active)
+
+
+class Timeline(BaseTimeline):
     """A schedule prepared for evaluation. Create one per schedule and keep it, because it caches.
 
     :param resumable: as for :class:`~.search.Search`.
     """
 
     def __init__(self, schedule: WeeklySchedule, *, resumable: bool = False) -> None:
+        super().__init__(schedule.zone, Pattern(schedule), schedule, resumable=resumable)
         self.schedule = schedule
-        # Rules, exceptions, merge, lead and lag time, merge; validity and `enabled` are applied to the result.
-        self._search = Search(schedule.zone, Pattern(schedule), widening(schedule), resumable=resumable)
-
-    def evaluate(self, at: datetime) -> Evaluation:
-        """Return the state at ``at``, which must have an offset (ValueError otherwise)."""
-        return evaluate_within(self._search, self.schedule, at)
-
-    def transitions(self, start: datetime, end: datetime) -> Iterator[tuple[datetime, bool]]:
-        """Yield every change after ``start`` and before ``end``, and the state from then on."""
-        return changes_between(self.evaluate, start, end)
-
-    def skipped(self, start: datetime, end: datetime) -> list[SkippedWindow]:
-        """Return the windows that do not take place because of a jump of the clock in ``[start, end)``.
-
-        Windows of a schedule that is disabled or not valid at that instant are left out, and so are hours of the hour
-        rule, which follow the clock by definition.
-        """
-        return skipped_within(self._search, self.schedule, start, end)
 
 
 def widening(bounds: Bounds) -> int:
-    """The lead of the :class:`Search` that :func:`evaluate_within` takes, in seconds: lead and lag time together."""
+    """The seconds by which every window grows: lead and lag time together."""
     return (bounds.lead_time + bounds.lag_time) // _SECOND
-
-
-def find_segment(search: Search, bounds: Bounds, at: int) -> Segment:
-    """The period without a change around an instant, lead and lag time included.
-
-    Opening ``lead`` earlier and closing ``lag`` later is the same as opening ``lead + lag`` earlier, with everything
-    ``lag`` later. So the search only ever moves openings.
-    """
-    lag = bounds.lag_time // _SECOND
-    found = search.find(at - lag)
-    return Segment(found.start + lag, found.end + lag if found.end <= LAST else found.end, found.active)
-
-
-def evaluate_within(search: Search, bounds: Bounds, at: datetime) -> Evaluation:
-    """The state at an instant of what a search finds, with ``enabled`` and validity laid over it.
-
-    :param search: of the rules, with the lead that :func:`widening` returns.
-    """
-    now = seconds_of(at)
-    opens, closes = bounds.valid_from, bounds.valid_until
-    if not bounds.enabled:
-        return Evaluation(False, None, Cause.DISABLED)
-    if closes is not None and at >= closes:
-        return Evaluation(False, None, Cause.NO_LONGER_VALID)
-    if opens is not None and at < opens:
-        segment = find_segment(search, bounds, seconds_of(opens))
-        first = opens.astimezone(UTC) if segment.active else instant_at(segment.end)
-        return Evaluation(False, _before(first, closes), Cause.NOT_YET_VALID)
-    segment = find_segment(search, bounds, now)
-    until = instant_at(segment.end)
-    if not segment.active:
-        return Evaluation(False, _before(until, closes), Cause.CLOSED)
-    if closes is not None and (until is None or until > closes):
-        until = closes.astimezone(UTC)
-    return Evaluation(True, until, Cause.OPEN)
-
-
-def skipped_within(search: Search, bounds: Bounds, start: datetime, end: datetime) -> list[SkippedWindow]:
-    """The windows that do not take place because of a jump of the clock in ``[start, end)``, while the bounds hold."""
-    if not bounds.enabled:
-        return []
-    opens, closes = bounds.valid_from, bounds.valid_until
-    found = skipped_windows(search.skipped(seconds_after(start), seconds_after(end)))
-    return [
-        window for window in found if (opens is None or window.at >= opens) and (closes is None or window.at < closes)
-    ]
 
 
 @lru_cache(maxsize=1024)
@@ -173,26 +175,6 @@ def transitions(schedule: WeeklySchedule, start: datetime, end: datetime) -> Ite
 def skipped(schedule: WeeklySchedule, start: datetime, end: datetime) -> list[SkippedWindow]:
     """The windows of ``schedule`` that lie wholly inside a jump of the clock in ``[start, end)``."""
     return timeline(schedule).skipped(start, end)
-
-
-def changes_between(
-    evaluate: Callable[[datetime], Evaluation], start: datetime, end: datetime
-) -> Iterator[tuple[datetime, bool]]:
-    """Every change after ``start`` and before ``end``, from one evaluation to the next."""
-    state = evaluate(start)
-    while state.until is not None and state.until < end:
-        at = state.until
-        state = evaluate(at)
-        yield at, state.active
-
-
-def skipped_windows(found: Iterable[tuple[int, Occurrence]]) -> list[SkippedWindow]:
-    """Windows and the jumps that they are in, as people read them."""
-    return [
-        SkippedWindow(date_of(start // DAY), _clock(start), _clock(end, end=True), at)
-        for jump, (start, end) in found
-        if (at := instant_at(jump)) is not None
-    ]
 
 
 def _before(at: datetime | None, limit: datetime | None) -> datetime | None:

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import date, datetime
+from typing import TypeVar
 
 from .civil import Zone
 from .errors import GrammarError, ScheduleError
+from .grammar import parse_date
 from .zones import load_zone
 
 Fields = Mapping[str, object]
+Entry = TypeVar("Entry")
 
 
 @contextmanager
@@ -50,6 +53,12 @@ def text_of(item: Fields, name: str) -> str:
         return text(item.get(name))
 
 
+def local_date(item: Fields, name: str) -> date:
+    """Read a required date."""
+    with within(name):
+        return parse_date(date_as_text(item.get(name)))
+
+
 def date_text(item: Fields, name: str) -> str:
     """Read a date as a string; a date object from a YAML parser is converted back."""
     with within(name):
@@ -68,14 +77,22 @@ def texts(item: Fields, name: str) -> list[str]:
         return [text(value) for value in values(item, name)]
 
 
-def objects(item: Fields, name: str) -> Iterator[tuple[int, Fields]]:
-    """Yield the objects of a list, each with its index."""
+def entries(item: Fields, name: str, read: Callable[[Fields], Entry]) -> tuple[Entry, ...]:
+    """Read each object of a list, empty if absent."""
     with within(name):
-        found = values(item, name)
-    for index, value in enumerate(found):
-        if not isinstance(value, Mapping):
-            raise GrammarError(f"{value!r} is not an object", field=f"{name}[{index}]")
-        yield index, value
+        listed = values(item, name)
+    found = []
+    for index, value in enumerate(listed):
+        with within(f"{name}[{index}]"):
+            if not isinstance(value, Mapping):
+                raise GrammarError(f"{value!r} is not an object")
+            found.append(read(value))
+    return tuple(found)
+
+
+def start_and_end(item: Fields) -> tuple[str, str]:
+    """Read the required strings ``start`` and ``end``."""
+    return text_of(item, "start"), text_of(item, "end")
 
 
 def values(item: Fields, name: str) -> Sequence[object]:

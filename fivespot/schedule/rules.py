@@ -6,12 +6,13 @@ validates itself, so that the arithmetic only deals with valid ones.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 
 from .civil import Zone
 from .errors import GrammarError
+from .fields import within
 from .grammar import DAY, DAYS, format_time, parse_date, parse_days, parse_hours, parse_moment, parse_time
 from .recurrence import Recurrence
 
@@ -41,7 +42,10 @@ class HourRule:
     @classmethod
     def parse(cls, days: Iterable[str], hours: Iterable[str]) -> HourRule:
         """Read ``daysOfWeek`` and ``hoursOfDay``. Raises :class:`GrammarError`."""
-        return cls(_in_field("daysOfWeek", parse_days, days), _in_field("hoursOfDay", parse_hours, hours))
+        with within("daysOfWeek"):
+            weekdays = parse_days(days)
+        with within("hoursOfDay"):
+            return cls(weekdays, parse_hours(hours))
 
 
 @dataclass(frozen=True)
@@ -62,7 +66,9 @@ class DailyWindow:
     @classmethod
     def parse(cls, days: Iterable[str], start: str, end: str) -> DailyWindow:
         """Read ``{days, start, end}``. Raises :class:`GrammarError`."""
-        return cls(_in_field("days", parse_days, days), *parse_times(start, end))
+        with within("days"):
+            weekdays = parse_days(days)
+        return cls(weekdays, *parse_times(start, end))
 
     @property
     def length(self) -> int:
@@ -90,14 +96,10 @@ class SpanWindow:
     @classmethod
     def parse(cls, start: str, until: str) -> SpanWindow:
         """Read ``{from, until}``. Raises :class:`GrammarError`."""
-        try:
+        with within("from"):
             from_day, from_time = parse_moment(start)
-        except GrammarError as error:
-            raise error.within("from") from None
-        try:
+        with within("until"):
             until_day, until_time = parse_moment(until, end=True)
-        except GrammarError as error:
-            raise error.within("until") from None
         return cls(from_day, from_time, until_day, until_time)
 
     @property
@@ -105,6 +107,12 @@ class SpanWindow:
         """Wall-clock seconds from start to end: more than 0, at most a week."""
         week = 7 * DAY
         return ((self.until_day - self.from_day) * DAY + self.until_time - self.from_time - 1) % week + 1
+
+    @property
+    def days(self) -> frozenset[int]:
+        """The days of the week that it covers, whole or in part."""
+        last = self.from_day + (self.from_time + self.length - 1) // DAY
+        return frozenset(day % 7 for day in range(self.from_day, last + 1))
 
 
 @dataclass(frozen=True)
@@ -121,10 +129,8 @@ class RecurringWindow:
     @classmethod
     def parse(cls, rule: str, first: date | None, start: str, end: str) -> RecurringWindow:
         """Read ``{recurrence: {rule, startDate}, start, end}``. Raises :class:`GrammarError`."""
-        try:
+        with within("recurrence"):
             recurrence = Recurrence.parse(rule, first)
-        except GrammarError as error:
-            raise error.within("recurrence") from None
         return cls(recurrence, *parse_times(start, end))
 
     @property
@@ -152,14 +158,10 @@ class DateException:
         """Read ``{date, windows}``. Raises :class:`GrammarError`."""
         read = []
         for index, (start, end) in enumerate(windows):
-            try:
+            with within(f"windows[{index}]"):
                 read.append(parse_times(start, end))
-            except GrammarError as error:
-                raise error.within(f"windows[{index}]") from None
-        try:
+        with within("date"):
             return cls(parse_date(day), tuple(read))
-        except GrammarError as error:
-            raise error.within("date") from None
 
 
 @dataclass(frozen=True)
@@ -214,14 +216,10 @@ def check_bounds(
 
 def parse_times(start: str, end: str) -> tuple[int, int]:
     """Seconds from midnight of ``start`` and ``end``. Raises :class:`GrammarError` with the field at fault."""
-    try:
+    with within("start"):
         first = parse_time(start)
-    except GrammarError as error:
-        raise error.within("start") from None
-    try:
+    with within("end"):
         last = parse_time(end, end=True)
-    except GrammarError as error:
-        raise error.within("end") from None
     _check_times(first, last)
     return first, last
 
@@ -229,13 +227,6 @@ def parse_times(start: str, end: str) -> tuple[int, int]:
 def window_length(start: int, end: int) -> int:
     """Wall-clock seconds of a window; an end before the start is on the next day."""
     return end - start if end > start else end - start + DAY
-
-
-def _in_field(field: str, parse: Callable[[Iterable[str]], frozenset[int]], items: Iterable[str]) -> frozenset[int]:
-    try:
-        return parse(items)
-    except GrammarError as error:
-        raise error.within(field) from None
 
 
 def _is_instant(value: datetime) -> bool:

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from datetime import date, datetime, timedelta
 
 from .errors import GrammarError
-from .fields import date_text, flag, objects, text, text_of, texts, within, zone_of
-from .grammar import parse_date, parse_duration, parse_instant
+from .fields import date_text, entries, flag, local_date, start_and_end, text, text_of, texts, within, zone_of
+from .grammar import parse_duration, parse_instant
 from .rules import (
     MAX_LEAD,
     DailyWindow,
@@ -27,19 +27,13 @@ def read_schedule(spec: Mapping[str, object]) -> WeeklySchedule:
     """
     zone = zone_of(spec)
     days, hours = texts(spec, "daysOfWeek"), texts(spec, "hoursOfDay")
-    windows = []
-    for index, window in objects(spec, "windows"):
-        with within(f"windows[{index}]"):
-            windows.append(_window(window))
-    exceptions = []
-    for index, exception in objects(spec, "exceptions"):
-        with within(f"exceptions[{index}]"):
-            exceptions.append(_exception(exception))
+    windows = entries(spec, "windows", _window)
+    exceptions = entries(spec, "exceptions", _exception)
     return WeeklySchedule(
         zone=zone,
         hours=HourRule.parse(days, hours) if days or hours else None,
-        windows=tuple(windows),
-        exceptions=tuple(exceptions),
+        windows=windows,
+        exceptions=exceptions,
         valid_from=instant(spec, "validFrom"),
         valid_until=instant(spec, "validUntil"),
         lead_time=margin(spec, "leadTime"),
@@ -52,12 +46,12 @@ def _window(window: Mapping[str, object]) -> DailyWindow | RecurringWindow | Spa
     given = {name for name, value in window.items() if value is not None}
     if given == {"days", "start", "end"}:
         days = texts(window, "days")
-        return DailyWindow.parse(days, text_of(window, "start"), text_of(window, "end"))
+        return DailyWindow.parse(days, *start_and_end(window))
     if given == {"from", "until"}:
         return SpanWindow.parse(text_of(window, "from"), text_of(window, "until"))
     if given == {"recurrence", "start", "end"}:
         rule, first = _recurrence(window)
-        return RecurringWindow.parse(rule, first, text_of(window, "start"), text_of(window, "end"))
+        return RecurringWindow.parse(rule, first, *start_and_end(window))
     fields = ", ".join(sorted(given)) or "nothing"
     raise GrammarError(
         f"has {fields}: a window has either days, start and end, or from and until, or recurrence, start and end"
@@ -69,18 +63,12 @@ def _recurrence(window: Mapping[str, object]) -> tuple[str, date | None]:
         value = window["recurrence"]
         if not isinstance(value, Mapping):
             raise GrammarError("must be an object such as {rule: FREQ=MONTHLY;BYDAY=-1FR}")
-        if value.get("startDate") is None:
-            return text_of(value, "rule"), None
-        written = date_text(value, "startDate")
-        with within("startDate"):
-            return text_of(value, "rule"), parse_date(written)
+        first = None if value.get("startDate") is None else local_date(value, "startDate")
+        return text_of(value, "rule"), first
 
 
 def _exception(exception: Mapping[str, object]) -> DateException:
-    windows = []
-    for index, window in objects(exception, "windows"):
-        with within(f"windows[{index}]"):
-            windows.append((text_of(window, "start"), text_of(window, "end")))
+    windows = entries(exception, "windows", start_and_end)
     return DateException.parse(date_text(exception, "date"), windows)
 
 

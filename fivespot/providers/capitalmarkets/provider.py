@@ -8,7 +8,7 @@ from functools import partial
 from typing import Final
 
 from fivespot.api.names import ProviderReason
-from fivespot.providers.calendar_notes import both_times, cause_text, skipped_around
+from fivespot.providers.calendar_notes import change_text, skipped_around
 from fivespot.providers.sdk import Column, Context, Provider, SpecError, Verdict
 from fivespot.providers.settings import ProviderSettings
 from fivespot.schedule import Cause, Evaluation, ScheduleError, parse_date
@@ -79,28 +79,24 @@ def decide(market: Market, at: datetime) -> Verdict:
     """
     found = (market.coverage or market.timeline).evaluate(at)
     reason = ProviderReason.SESSION_OPEN if found.active else ProviderReason.SESSION_CLOSED
+    message = change_text(found, market.timeline.calendar.zone, "session", _remark(market, found))
     notes, again = skipped_around(market.timeline.skipped, at, "session")
     # Disabling a schedule is the last word: no override brings its machines back.
     final = found.cause is Cause.DISABLED
-    verdict = Verdict(found.active, found.until, reason, _message(market, found), notes, again, final)
+    verdict = Verdict(found.active, found.until, reason, message, notes, again, final)
     return market.coverage.warn(verdict, at) if market.coverage else verdict
 
 
-def _message(market: Market, found: Evaluation) -> str:
-    """Return a message that depends on the cause and the next change alone, so that it is stable until then."""
-    why, until, calendar = cause_text(found.cause), found.until, market.timeline.calendar
+def _remark(market: Market, found: Evaluation) -> str:
+    """Describe what is unusual about the next change."""
+    until, calendar = found.until, market.timeline.calendar
     if until is None:
-        if why:
-            return f"{why}; no session opens"
-        return "open, and never closes" if found.active else "closed, and no session opens"
+        return ""
     if until in (calendar.valid_from, calendar.valid_until):
-        remark = "validUntil" if found.active else "validFrom"
-    elif found.active:
-        remark = market.remarks.on_closing(until - calendar.lag_time)
-    else:
-        remark = market.remarks.on_opening(until + calendar.lead_time)
-    prefix = f"{why}; " if why else ""
-    return f"{prefix}{'closes' if found.active else 'opens'} {both_times(calendar.zone, until, remark)}"
+        return "validUntil" if found.active else "validFrom"
+    if found.active:
+        return market.remarks.on_closing(until - calendar.lag_time)
+    return market.remarks.on_opening(until + calendar.lead_time)
 
 
 PROVIDER: Final = Provider(

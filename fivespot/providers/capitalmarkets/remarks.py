@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from datetime import UTC, date, datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
-from fivespot.schedule import HourRule, SpanWindow
-from fivespot.schedule.market import MarketCalendar, MarketSession
+from fivespot.schedule import HourRule
+from fivespot.schedule.market import MarketCalendar
 
 if TYPE_CHECKING:
     from fivespot.schedule.market.exchange import Exchange
@@ -15,7 +15,6 @@ if TYPE_CHECKING:
 __all__ = ["Remarks", "remark_on"]
 
 _DAY: Final = timedelta(days=1)
-_DAY_SECONDS: Final = 86_400
 _SHOWN: Final = 3
 
 
@@ -29,7 +28,8 @@ class Remarks:
         self._closes, self._opens = calendar.closes_on(), calendar.opens_on()
         self._days: set[int] = set()
         for session in calendar.sessions:
-            self._days.update(_opening_days(session))
+            if not isinstance(session, HourRule) or session.hours:
+                self._days.update(session.days)
 
     def on_closing(self, until: datetime) -> str:
         """Describe a special closing at an instant; empty for an ordinary one."""
@@ -108,14 +108,6 @@ def remark_on(exchange: Exchange, day: date) -> str:
     elif usual and hours[0][0] > usual[0][0]:
         what = "late open"
     return f"{what}: {name}" if name else what
-
-
-def _opening_days(session: HourRule | MarketSession | SpanWindow) -> frozenset[int]:
-    """The days of the week that a session is open on as a rule, so that a holiday on them is missed."""
-    if isinstance(session, SpanWindow):
-        first, last = session.from_day, session.from_day + (session.from_time + session.length - 1) // _DAY_SECONDS
-        return frozenset(day % 7 for day in range(first, last + 1))
-    return session.days if isinstance(session, MarketSession) or session.hours else frozenset()
 
 
 def _seconds(local: datetime, day: date) -> int:

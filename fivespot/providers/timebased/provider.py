@@ -6,9 +6,9 @@ from datetime import datetime
 from typing import Final
 
 from fivespot.api.names import ProviderReason
-from fivespot.providers.calendar_notes import both_times, cause_text, skipped_around
+from fivespot.providers.calendar_notes import change_text, skipped_around
 from fivespot.providers.sdk import Column, Provider, SpecError, Verdict
-from fivespot.schedule import Cause, Evaluation, ScheduleError, Timeline, read_schedule
+from fivespot.schedule import Cause, ScheduleError, Timeline, read_schedule
 from fivespot.schedule.advice import advice_on
 
 from .spec import KIND, PLURAL, TimeBasedSpotScheduleSpec, TimeBasedSpotScheduleStatus
@@ -31,21 +31,11 @@ def decide(timeline: Timeline, at: datetime) -> Verdict:
     """Return the verdict at an instant, and the exact instant of the next change."""
     found = timeline.evaluate(at)
     reason = ProviderReason.WINDOW_OPEN if found.active else ProviderReason.WINDOW_CLOSED
+    message = change_text(found, timeline.schedule.zone, "window")
     notes, again = skipped_around(timeline.skipped, at, "window")
     # A disabled schedule is final: no override brings its machines back.
     final = found.cause is Cause.DISABLED
-    return Verdict(found.active, found.until, reason, _message(timeline, found), notes, again, final)
-
-
-def _message(timeline: Timeline, found: Evaluation) -> str:
-    why = cause_text(found.cause)
-    if found.until is None:
-        if why:
-            return f"{why}; no window opens"
-        return "open, and never closes" if found.active else "closed, and no window opens"
-    what = "closes" if found.active else "opens"
-    prefix = f"{why}; " if why else ""
-    return f"{prefix}{what} {both_times(timeline.schedule.zone, found.until)}"
+    return Verdict(found.active, found.until, reason, message, notes, again, final)
 
 
 PROVIDER: Final = Provider(

@@ -14,7 +14,7 @@ from enum import StrEnum
 from fivespot.schedule.civil import Zone
 from fivespot.schedule.errors import GrammarError
 from fivespot.schedule.fields import within
-from fivespot.schedule.grammar import DAY, HOUR, format_time, parse_date, parse_days, parse_time
+from fivespot.schedule.grammar import DAY, HOUR, format_time, parse_days, parse_time
 from fivespot.schedule.intervals import Interval, merge, subtract
 from fivespot.schedule.rules import HourRule, SpanWindow, check_bounds, check_days, window_length
 
@@ -173,22 +173,6 @@ class MarketCalendar:
     def opens_on(self) -> dict[date, int]:
         """The late open that counts for each date that has one."""
         return {entry.date: entry.open for entry in reversed(self.late_opens)}
-
-
-def parse_early_close(day: str, close: str) -> EarlyClose:
-    """Read ``{date, close}``. Raises :class:`GrammarError`."""
-    with within("date"):
-        found = parse_date(day)
-    with within("close"):
-        return EarlyClose(found, parse_time(close))
-
-
-def parse_late_open(day: str, opens: str) -> LateOpen:
-    """Read ``{date, open}``. Raises :class:`GrammarError`."""
-    with within("date"):
-        found = parse_date(day)
-    with within("open"):
-        return LateOpen(found, parse_time(opens))
 
 
 def close_after(hour: int) -> int:

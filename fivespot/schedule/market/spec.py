@@ -2,25 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import date
-from typing import TypeVar
 
 from fivespot.schedule.errors import GrammarError, ScheduleError
 from fivespot.schedule.fields import (
     Fields,
     date_as_text,
-    date_text,
+    entries,
     flag,
-    objects,
+    local_date,
+    start_and_end,
+    text,
     text_of,
     texts,
     values,
     within,
     zone_of,
 )
-from fivespot.schedule.grammar import parse_date
+from fivespot.schedule.grammar import parse_date, parse_time
 from fivespot.schedule.rules import HourRule, SpanWindow
 from fivespot.schedule.spec import instant, margin
 
@@ -33,11 +34,7 @@ from .rules import (
     SpecialSession,
     TradingHours,
     close_after,
-    parse_early_close,
-    parse_late_open,
 )
-
-Entry = TypeVar("Entry")
 
 
 def read_calendar(spec: Fields) -> MarketCalendar:
@@ -49,11 +46,11 @@ def read_calendar(spec: Fields) -> MarketCalendar:
     """
     return MarketCalendar(
         zone=zone_of(spec),
-        sessions=_entries(spec, "sessions", _session),
+        sessions=entries(spec, "sessions", _session),
         holidays=frozenset(_holidays(spec)),
-        early_closes=_entries(spec, "earlyCloses", _early_close),
-        late_opens=_entries(spec, "lateOpens", _late_open),
-        special_sessions=_entries(spec, "specialSessions", _special_session),
+        early_closes=entries(spec, "earlyCloses", _early_close),
+        late_opens=entries(spec, "lateOpens", _late_open),
+        special_sessions=entries(spec, "specialSessions", _special_session),
         breaks=_breaks_of(spec),
         valid_from=instant(spec, "validFrom"),
         valid_until=instant(spec, "validUntil"),
@@ -61,14 +58,6 @@ def read_calendar(spec: Fields) -> MarketCalendar:
         lag_time=margin(spec, "lagTime"),
         enabled=flag(spec, "enabled"),
     )
-
-
-def _entries(spec: Fields, name: str, read: Callable[[Fields], Entry]) -> tuple[Entry, ...]:
-    found = []
-    for index, item in objects(spec, name):
-        with within(f"{name}[{index}]"):
-            found.append(read(item))
-    return tuple(found)
 
 
 def _session(item: Fields) -> HourRule | MarketSession | SpanWindow:
@@ -125,32 +114,31 @@ def _special_session(item: Fields) -> SpecialSession:
     _, start, end = _names(item)
     with _named(start=start, end=end):
         hours = TradingHours.parse(text_of(item, start), text_of(item, end), _pauses(item))
-    day = date_text(item, "date")
-    with within("date"):
-        return SpecialSession(parse_date(day), hours)
+    return SpecialSession(local_date(item, "date"), hours)
 
 
-def _pauses(item: Fields) -> list[tuple[str, str]]:
-    return list(_entries(item, "breaks", lambda pause: (text_of(pause, "start"), text_of(pause, "end"))))
+def _pauses(item: Fields) -> tuple[tuple[str, str], ...]:
+    return entries(item, "breaks", start_and_end)
 
 
 def _early_close(item: Fields) -> EarlyClose:
     hour = item.get("closeHour")
     if (hour is None) == (item.get("close") is None):
         raise GrammarError('an early close has either closeHour, the last hour that is open, or close "HH:MM"')
-    day = date_text(item, "date")
+    day = local_date(item, "date")
     if hour is None:
-        return parse_early_close(day, text_of(item, "close"))
+        with within("close"):
+            return EarlyClose(day, parse_time(text(item["close"])))
     with within("closeHour"):
         if not isinstance(hour, int) or isinstance(hour, bool):
             raise GrammarError(f"{hour!r} is not an hour: write a whole number, 0 to 23")
-        close = close_after(hour)
-    with within("date"):
-        return EarlyClose(parse_date(day), close)
+        return EarlyClose(day, close_after(hour))
 
 
 def _late_open(item: Fields) -> LateOpen:
-    return parse_late_open(date_text(item, "date"), text_of(item, "open"))
+    day = local_date(item, "date")
+    with within("open"):
+        return LateOpen(day, parse_time(text(item.get("open"))))
 
 
 def _holidays(spec: Fields) -> list[date]:

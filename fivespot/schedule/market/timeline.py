@@ -4,22 +4,17 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import date, datetime
+from datetime import date
 
 from fivespot.schedule.civil import day_of, weekday_of
 from fivespot.schedule.evaluate import (
-    Evaluation,
-    SkippedWindow,
-    changes_between,
-    evaluate_within,
-    skipped_within,
-    widening,
+    BaseTimeline,
 )
 from fivespot.schedule.grammar import DAY, HOUR
 from fivespot.schedule.intervals import Interval, merge, subtract
 from fivespot.schedule.pattern import leaves_nothing_out
 from fivespot.schedule.rules import HourRule, SpanWindow
-from fivespot.schedule.search import Occurrence, Search
+from fivespot.schedule.search import Occurrence
 
 from .rules import MarketCalendar
 
@@ -135,7 +130,7 @@ def closed_spans(calendar: MarketCalendar) -> dict[int, list[Interval]]:
     return {day_of(day): merge(pieces) for day, pieces in closed.items()}
 
 
-class MarketTimeline:
+class MarketTimeline(BaseTimeline):
     """A calendar prepared for evaluation. Make it once for each calendar and keep it: it remembers.
 
     :param resumable: as for :class:`~fivespot.schedule.search.Search`.
@@ -144,22 +139,5 @@ class MarketTimeline:
     def __init__(
         self, calendar: MarketCalendar, pattern: MarketPattern | None = None, *, resumable: bool = False
     ) -> None:
+        super().__init__(calendar.zone, pattern or MarketPattern(calendar), calendar, resumable=resumable)
         self.calendar = calendar
-        self._search = Search(
-            calendar.zone, pattern or MarketPattern(calendar), widening(calendar), resumable=resumable
-        )
-
-    def evaluate(self, at: datetime) -> Evaluation:
-        """The state at ``at``, which must carry an offset (ValueError otherwise)."""
-        return evaluate_within(self._search, self.calendar, at)
-
-    def transitions(self, start: datetime, end: datetime) -> Iterator[tuple[datetime, bool]]:
-        """Every change after ``start`` and before ``end``, and the state from then on."""
-        return changes_between(self.evaluate, start, end)
-
-    def skipped(self, start: datetime, end: datetime) -> list[SkippedWindow]:
-        """The sessions (or pieces between breaks) of which a jump of the clock in ``[start, end)`` leaves nothing.
-
-        Hours of sessions by the hour are left out: they are what the clock shows.
-        """
-        return skipped_within(self._search, self.calendar, start, end)
