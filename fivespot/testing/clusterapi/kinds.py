@@ -14,6 +14,7 @@ from pydantic.alias_generators import to_camel
 
 from fivespot.runtime import Resource
 from fivespot.runtime.crd import CrdVersion, crd, preserve_unknown_fields
+from fivespot.testing._objects import Anything
 
 __all__ = [
     "CORE_GROUP",
@@ -33,7 +34,6 @@ Outcome = Literal["Succeed", "Fail", "Never"]
 """The end of an operation: success, failure with a message, or never."""
 
 Seconds = Annotated[float, Field(ge=0, le=86400)]
-Anything = Annotated[dict[str, Any], preserve_unknown_fields()]
 
 
 class _Model(BaseModel):

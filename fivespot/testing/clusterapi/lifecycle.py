@@ -6,24 +6,24 @@ import enum
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
-from fivespot.runtime import Condition, Key, ManagerContext, Object, set_conditions
+from fivespot.runtime import Condition, ManagerContext, Object, set_conditions
+from fivespot.runtime.reconcile import Records
 
-from .kinds import Contract, LifeScript, Outcome
+from .kinds import LifeScript, Outcome
 
 __all__ = [
+    "BOOTSTRAP",
+    "CONTROL_PLANE",
     "CREATED",
     "FAILED",
+    "INFRASTRUCTURE",
     "LifecycleAction",
     "LifecycleDecision",
+    "Provisioned",
     "Waits",
-    "bootstrap_status",
-    "control_plane_status",
     "decide",
-    "infrastructure_cluster_status",
-    "infrastructure_machine_status",
-    "is_provisioned",
     "with_ready",
 ]
 
@@ -34,36 +34,31 @@ CREATED: Final = "Created"
 FAILED: Final = "ScriptedFailure"
 
 
-def bootstrap_status(contract: Contract, secret: str) -> Json:
-    """Status of a bootstrap object whose data are in the Secret of that name."""
-    return {"dataSecretName": secret, **_provisioned(contract, "dataSecretCreated", "ready")}
+class Provisioned(NamedTuple):
+    """The status fields that report an object as provisioned.
 
-
-def infrastructure_machine_status(contract: Contract, addresses: list[Json]) -> Json:
-    """Status of a provisioned infrastructure machine."""
-    return {"addresses": addresses, **_provisioned(contract, "provisioned", "ready")}
-
-
-def infrastructure_cluster_status(contract: Contract) -> Json:
-    """Status of a provisioned infrastructure cluster."""
-    return _provisioned(contract, "provisioned", "ready")
-
-
-def control_plane_status(contract: Contract) -> Json:
-    """Status of an initialized control plane that is managed externally.
-
-    Without that field Cluster API watches no Nodes of the cluster, and neither drains nor deletes them.
+    :param newer: in contract v1beta2, under ``initialization``.
+    :param earlier: in contract v1beta1.
     """
-    initialized = _provisioned(contract, "controlPlaneInitialized", "initialized")
-    return {"externalManagedControlPlane": True, **initialized, **({"ready": True} if contract == "v1beta1" else {})}
+
+    newer: str
+    earlier: str
+
+    def status(self, contract: str) -> Json:
+        """Return the status that says so."""
+        return {self.earlier: True} if contract == "v1beta1" else {"initialization": {self.newer: True}}
+
+    def reported(self, contract: str, status: Mapping[str, Any]) -> bool:
+        """Whether a status says so."""
+        if contract == "v1beta1":
+            return status.get(self.earlier) is True
+        initialization = status.get("initialization")
+        return isinstance(initialization, Mapping) and initialization.get(self.newer) is True
 
 
-def is_provisioned(contract: Contract, newer: str, earlier: str, status: Mapping[str, Any]) -> bool:
-    """Whether a status reports the object as provisioned."""
-    if contract == "v1beta1":
-        return status.get(earlier) is True
-    initialization = status.get("initialization")
-    return isinstance(initialization, Mapping) and initialization.get(newer) is True
+BOOTSTRAP: Final = Provisioned("dataSecretCreated", "ready")
+INFRASTRUCTURE: Final = Provisioned("provisioned", "ready")
+CONTROL_PLANE: Final = Provisioned("controlPlaneInitialized", "initialized")
 
 
 def with_ready(status: Mapping[str, Any], *, generation: int, now: datetime, failure: str = "") -> Json:
@@ -71,10 +66,6 @@ def with_ready(status: Mapping[str, Any], *, generation: int, now: datetime, fai
     ready = Condition("Ready", "False", FAILED, failure) if failure else Condition("Ready", "True", CREATED)
     conditions = set_conditions(status.get("conditions"), [ready], generation=generation, now=now)
     return {**status, "conditions": conditions}
-
-
-def _provisioned(contract: Contract, newer: str, earlier: str) -> Json:
-    return {earlier: True} if contract == "v1beta1" else {"initialization": {newer: True}}
 
 
 class LifecycleAction(enum.Enum):
@@ -149,28 +140,27 @@ def _when(outcome: Outcome, action: LifecycleAction, left: float, what: str) -> 
 
 
 class Waits:
-    """Waiting times of each object, on the manager's clock. They start again after a restart."""
+    """Waiting times of each object, on the manager's clock. They start again after a restart.
+
+    :ivar records: to be passed to the controller, which drops those of deleted objects.
+    """
 
     def __init__(self, context: ManagerContext) -> None:
         self._clock = context.clock
-        self._since: dict[Key, dict[tuple[str, str], float]] = {}
+        self.records: Records[dict[str, float]] = Records(dict)
 
     def remaining(self, obj: Object, what: str, seconds: float) -> float:
         """Seconds left; 0 once they have passed."""
         now = self._clock.monotonic()
-        began = self._since.setdefault(obj.key, {}).setdefault((obj.head.uid, what), now)
+        began = self.records.of(obj).setdefault(what, now)
         return max(0.0, began + seconds - now)
 
     def due(self, obj: Object, what: str, every: float) -> float:
         """Seconds until a periodic action is due: 0 at first and after each interval."""
         now = self._clock.monotonic()
-        since = self._since.setdefault(obj.key, {})
-        began = since.get((obj.head.uid, what))
+        since = self.records.of(obj)
+        began = since.get(what)
         if began is not None and now < began + every:
             return began + every - now
-        since[obj.head.uid, what] = now
+        since[what] = now
         return 0.0
-
-    def forget(self, key: Key) -> None:
-        """Drop the waiting times of an object that is gone."""
-        self._since.pop(key, None)

@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any, Final, Literal
 
 from fivespot.runtime import CRDS, Client, Key, Manager, Resource, find_condition
+from fivespot.testing._objects import SECRETS
 
 from .kinds import CORE_GROUP, SIMULATED, KindFamily
 from .providers import build_bootstraps, build_clusters, build_control_planes, build_machines
@@ -26,7 +27,6 @@ __all__ = [
 CoreVersion = Literal["v1beta1", "v1beta2"]
 """API version of Cluster API's own kinds; 1.11 and newer serve both."""
 Json = dict[str, Any]
-_SECRETS: Final = Resource("", "v1", "secrets", "Secret")
 _USABLE: Final = ("ControlPlaneInitialized", "RemoteConnectionProbe")
 
 
@@ -108,7 +108,7 @@ async def create_cluster(client: Client, bodies: list[Json], family: KindFamily 
     :raises AlreadyExistsError: one of them exists.
     """
     secret, infrastructure, control_plane, cluster = bodies
-    await client.create(_SECRETS, secret)
+    await client.create(SECRETS, secret)
     await client.create(family.cluster, infrastructure)
     await client.create(family.control_plane, control_plane)
     version = cluster["apiVersion"].rpartition("/")[2]

@@ -7,7 +7,7 @@ from typing import Final
 import msgspec
 
 from fivespot.api.names import NO_BOOTSTRAP_DATA
-from fivespot.runtime import GroupKind, Head, Key, Object, OwnerReference
+from fivespot.runtime import Change, GroupKind, Head, Key, Object, OwnerReference
 from fivespot.runtime.objects import group_of
 
 from .kinds import CORE_GROUP
@@ -19,6 +19,7 @@ __all__ = [
     "PAUSED_ANNOTATION",
     "ClusterState",
     "MachineState",
+    "cluster_names",
     "cluster_of",
     "machine_owner",
     "read_cluster",
@@ -130,3 +131,9 @@ def cluster_of(head: Head) -> Key | None:
     """The key of the Cluster that an object's label names."""
     name = head.labels.get(CLUSTER_LABEL)
     return Key(head.namespace, name) if name else None
+
+
+def cluster_names(change: Change) -> list[str]:
+    """The values of an index by the Cluster that an object's label names."""
+    cluster = cluster_of(change.head)
+    return [str(cluster)] if cluster is not None else []

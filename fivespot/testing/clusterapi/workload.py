@@ -6,6 +6,7 @@ Without a kubelet an evicted Pod keeps its deletionTimestamp for ever, and no dr
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from datetime import datetime
 from typing import Any, Final
 
@@ -44,9 +45,9 @@ __all__ = [
     "node_addresses",
     "node_body",
     "node_name",
+    "node_of",
     "provider_id",
     "register_node",
-    "remove_node",
     "running_status",
     "set_node_ready",
 ]
@@ -113,16 +114,6 @@ async def set_node_ready(client: Client, name: str, *, ready: bool, now: datetim
         return
 
 
-async def remove_node(client: Client, name: str) -> None:
-    """Delete the Node if it exists."""
-    key = Key("", name)
-    try:
-        node = await client.get(NODES, key, metadata_only=True)
-    except NotFoundError:
-        return
-    await client.delete(NODES, key, uid=node.head.uid)
-
-
 def _conditions(existing: object, *, ready: bool, now: datetime) -> list[dict[str, Any]]:
     wanted = [Condition(type_, "False", "KubeletHasSufficient") for type_ in _PRESSURES]
     shown = Condition("Ready", "True", "KubeletReady") if ready else Condition("Ready", "False", "KubeletNotReady")
@@ -160,16 +151,15 @@ class Kubelet:
         self._client, self._clock = context.client, context.clock
         self._waits = Waits(context)
         self._pods = context.cache.informer(PODS)
-        self._pods.add_index(_BY_NODE, _node_of)
+        self._pods.add_index(_BY_NODE, node_of)
         self._nodes = context.cache.informer(NODES, selector=Selector(Exists(SIMULATED_LABEL)), projection=METADATA)
-        self.controller: Controller = context.controller("simulatedkubelet", self)
+        self.controller: Controller = context.controller("simulatedkubelet", self, records=self._waits.records)
         self.controller.watches(self._pods)
         self.controller.watches(self._nodes, self._on_node)
 
     async def reconcile(self, key: Key) -> Result:
         obj = self._pods.get(key)
         if obj is None:
-            self._waits.forget(key)
             return DONE
         pod = obj.decode_as(_decoder)
         node = pod.spec.node_name
@@ -193,10 +183,8 @@ class Kubelet:
             "gracePeriodSeconds": 0,
             "preconditions": {"uid": obj.head.uid},
         }
-        try:
+        with suppress(NotFoundError):
             await self._client.raw("DELETE", PODS.object_path(obj.key), body=msgspec.json.encode(options))
-        except NotFoundError:
-            return DONE
         return DONE
 
     def _on_node(self, change: Change) -> list[Key]:
@@ -213,7 +201,8 @@ def running_status(now: str) -> Mapping[str, Any]:
     }
 
 
-def _node_of(change: Change) -> list[str]:
+def node_of(change: Change) -> list[str]:
+    """The values of an index of Pods by their Node."""
     node = change.object.decode_as(_decoder).spec.node_name
     return [node] if node else []
 

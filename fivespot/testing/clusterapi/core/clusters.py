@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any, Final
 
 from fivespot.runtime import (
@@ -14,7 +14,6 @@ from fivespot.runtime import (
     Key,
     ManagerContext,
     Object,
-    Resource,
     Result,
     Selector,
     ensure_finalizer,
@@ -26,8 +25,9 @@ from fivespot.runtime import (
     set_conditions,
 )
 from fivespot.runtime.objects import Exists
-from fivespot.testing.clusterapi.lifecycle import is_provisioned
-from fivespot.testing.clusterapi.views import CLUSTER_KIND, CLUSTER_LABEL, PAUSED_ANNOTATION
+from fivespot.testing._objects import SECRETS
+from fivespot.testing.clusterapi.lifecycle import CONTROL_PLANE, INFRASTRUCTURE, Provisioned
+from fivespot.testing.clusterapi.views import CLUSTER_KIND, CLUSTER_LABEL, PAUSED_ANNOTATION, cluster_names
 
 from .externals import ExternalObject, ExternalReference, ObjectTracker
 from .machines import CLUSTERS, MACHINES
@@ -35,10 +35,7 @@ from .machines import CLUSTERS, MACHINES
 __all__ = ["ClusterCore", "build_core_clusters"]
 
 FINALIZER: Final = "cluster.cluster.x-k8s.io"
-_SECRETS: Final = Resource("", "v1", "secrets", "Secret")
 _BY_CLUSTER: Final = "core: cluster label"
-
-Json = dict[str, Any]
 
 
 class ClusterCore:
@@ -49,9 +46,9 @@ class ClusterCore:
         cache = context.cache
         self._clusters = cache.informer(CLUSTERS)
         self._machines = cache.informer(MACHINES)
-        self._machines.add_index(_BY_CLUSTER, _labelled)
+        self._machines.add_index(_BY_CLUSTER, cluster_names)
         # Cluster API does not see a kubeconfig Secret without the label either.
-        self._secrets = cache.informer(_SECRETS, selector=Selector(Exists(CLUSTER_LABEL)), projection=METADATA)
+        self._secrets = cache.informer(SECRETS, selector=Selector(Exists(CLUSTER_LABEL)), projection=METADATA)
         self.controller: Controller = context.controller("simulatedcorecluster", self)
         self.controller.watches(self._clusters)
         self.controller.watches(self._machines, _cluster_of)
@@ -89,10 +86,8 @@ class ClusterCore:
             change = {"spec": {"controlPlaneEndpoint": endpoint}}
             obj = await self._client.patch(CLUSTERS, obj.key, merge_patch(change, obj.head))
         before = (obj.decode().get("status") or {}).get("initialization") or {}
-        provisioned = before.get("infrastructureProvisioned") is True or _made(infrastructure, "provisioned", "ready")
-        initialized = before.get("controlPlaneInitialized") is True or _made(
-            control_plane, "controlPlaneInitialized", "initialized"
-        )
+        provisioned = before.get("infrastructureProvisioned") is True or _made(infrastructure, INFRASTRUCTURE)
+        initialized = before.get("controlPlaneInitialized") is True or _made(control_plane, CONTROL_PLANE)
         reachable = initialized and Key(obj.key.namespace, f"{obj.key.name}-kubeconfig") in self._secrets.keys()  # noqa: SIM118 - no mapping
         conditions = [
             _condition("InfrastructureReady", provisioned, "Ready"),
@@ -148,19 +143,12 @@ def _condition(type_: str, met: bool, reason: str) -> Condition:
     return Condition(type_, "True", reason) if met else Condition(type_, "False", f"Not{reason}")
 
 
-def _made(found: ExternalObject, newer: str, earlier: str) -> bool:
-    if found.obj is None:
-        return False
-    status = found.obj.decode().get("status") or {}
-    return is_provisioned("v1beta1" if found.contract == "v1beta1" else "v1beta2", newer, earlier, status)
+def _made(found: ExternalObject, provisioned: Provisioned) -> bool:
+    return found.obj is not None and provisioned.reported(found.contract, found.obj.decode().get("status") or {})
 
 
 def _spec(found: ExternalObject) -> Mapping[str, Any]:
     return (found.obj.decode().get("spec") or {}) if found.obj is not None else {}
-
-
-def _labelled(change: Change) -> Iterable[str]:
-    return [str(key) for key in _cluster_of(change)]
 
 
 def _cluster_of(change: Change) -> list[Key]:

@@ -7,13 +7,16 @@ from __future__ import annotations
 
 from typing import Any
 
-from fivespot.testing.clusterapi.kinds import CORE_GROUP
+from fivespot.runtime import Resource
+from fivespot.runtime.crd import Column
+from fivespot.testing._objects import schemaless_definition
+
+from .machines import CLUSTERS, MACHINES
 
 __all__ = ["core_definitions"]
 
 Json = dict[str, Any]
 
-_ANYTHING: Json = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
 _NAME: Json = {"type": "string", "minLength": 1, "maxLength": 253}
 _REFERENCE: Json = {
     "type": "object",
@@ -45,51 +48,16 @@ _CLUSTER: Json = {
     "x-kubernetes-preserve-unknown-fields": True,
     "properties": {"paused": {"type": "boolean"}, "infrastructureRef": _REFERENCE, "controlPlaneRef": _REFERENCE},
 }
-_COLUMNS = {
-    "Machine": (("Cluster", ".spec.clusterName"), ("Node", ".status.nodeRef.name"), ("Phase", ".status.phase")),
-    "Cluster": (("Phase", ".status.phase"),),
-}
+_PHASE = Column("Phase", "string", ".status.phase")
+_PLACE = (Column("Cluster", "string", ".spec.clusterName"), Column("Node", "string", ".status.nodeRef.name"))
 
 
 def core_definitions() -> list[Json]:
     """Build the definitions of ``machines`` and ``clusters``, at v1beta2."""
-    return [_definition("Machine", _MACHINE), _definition("Cluster", _CLUSTER)]
+    return [_definition(MACHINES, _MACHINE, *_PLACE, _PHASE), _definition(CLUSTERS, _CLUSTER, _PHASE)]
 
 
-def _definition(kind: str, spec: Json) -> Json:
-    plural = f"{kind.lower()}s"
-    return {
-        "apiVersion": "apiextensions.k8s.io/v1",
-        "kind": "CustomResourceDefinition",
-        "metadata": {"name": f"{plural}.{CORE_GROUP}"},
-        "spec": {
-            "group": CORE_GROUP,
-            "scope": "Namespaced",
-            "names": {
-                "kind": kind,
-                "listKind": f"{kind}List",
-                "plural": plural,
-                "singular": kind.lower(),
-                "categories": ["cluster-api"],
-            },
-            "conversion": {"strategy": "None"},
-            "versions": [
-                {
-                    "name": "v1beta2",
-                    "served": True,
-                    "storage": True,
-                    "subresources": {"status": {}},
-                    "additionalPrinterColumns": [
-                        {"name": name, "type": "string", "jsonPath": path} for name, path in _COLUMNS[kind]
-                    ],
-                    "schema": {
-                        "openAPIV3Schema": {
-                            "type": "object",
-                            "required": ["spec"],
-                            "properties": {"spec": spec, "status": _ANYTHING},
-                        }
-                    },
-                }
-            ],
-        },
-    }
+def _definition(resource: Resource, spec: Json, *columns: Column) -> Json:
+    definition = schemaless_definition(resource, categories=["cluster-api"], columns=columns)
+    definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"] = spec
+    return definition

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from itertools import filterfalse
 from typing import Any, Final
 
 import msgspec
@@ -17,15 +18,7 @@ from fivespot.testing.clusterapi.workload import NODES, PODS
 
 from .machine_status import ExternalState, MachineSnapshot, NodeState
 
-__all__ = [
-    "EXCLUDE_DRAIN",
-    "EXCLUDE_VOLUMES",
-    "DeletionAction",
-    "DeletionStep",
-    "drain",
-    "next_deletion_step",
-    "to_evict",
-]
+__all__ = ["EXCLUDE_DRAIN", "EXCLUDE_VOLUMES", "DeletionAction", "DeletionStep", "drain", "next_deletion_step"]
 
 Json = dict[str, Any]
 
@@ -135,7 +128,7 @@ async def drain(client: Client, node: NodeState, pods: Informer, index: str) -> 
     if not node.unschedulable:
         await _cordon(client, node)
     problems = []
-    for pod in to_evict(pods.by_index(index, node.name)):
+    for pod in filterfalse(_is_skipped, pods.by_index(index, node.name)):
         if pod.head.labels.get(_DRAIN_LABEL) == _WAIT_COMPLETED:
             problems.append(f"Pod {pod.key}: waiting for completion")
         elif pod.head.deleting:
@@ -146,12 +139,8 @@ async def drain(client: Client, node: NodeState, pods: Informer, index: str) -> 
     return "\n".join(f"* {problem}" for problem in sorted(problems))
 
 
-def to_evict(pods: Iterable[Object]) -> list[Object]:
-    """Filter the Pods that a drain waits for: not those that ended, belong to the Node, or carry the skip label."""
-    return [pod for pod in pods if not _is_skipped(pod)]
-
-
 def _is_skipped(pod: Object) -> bool:
+    """Whether a drain does not wait for a Pod: it has ended, belongs to the Node, or carries the skip label."""
     head = pod.head
     if head.labels.get(_DRAIN_LABEL) == "skip" or _MIRROR in head.annotations:
         return True

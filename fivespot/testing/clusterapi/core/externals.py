@@ -11,7 +11,6 @@ from fivespot.runtime import (
     Controller,
     GroupKind,
     Informer,
-    InformerSource,
     Key,
     ManagerContext,
     Object,
@@ -78,7 +77,7 @@ class ObjectTracker:
         self._client = context.client
         self._controller = controller
         self._mapper = mapper
-        self._open: dict[Resource, tuple[Informer, InformerSource]] = {}
+        self._open: dict[Resource, Informer] = {}
 
     def find(self, namespace: str, reference: ExternalReference | None) -> ExternalObject:
         """Look up a referenced object in the caches."""
@@ -124,22 +123,17 @@ class ObjectTracker:
             await self._client.delete(found.resource, found.obj.key, uid=found.obj.head.uid)
 
     def _informer(self, resource: Resource) -> Informer:
-        opened = self._open.get(resource)
-        if opened is None:
-            informer = self._cache.informer(resource)
+        if resource not in self._open:
+            self._open[resource] = self._cache.informer(resource)
             # A foreign kind must not delay the start.
-            source = self._controller.watches(informer, self._mapper, gate=False)
-            opened = self._open[resource] = (informer, source)
-        return opened[0]
-
-
-_LABELS: Final = tuple((contract, f"{CORE_GROUP}/{contract}") for contract in CONTRACTS)
+            self._controller.watches(self._open[resource], self._mapper, gate=False)
+        return self._open[resource]
 
 
 def _contract(state: KindState) -> tuple[str, str]:
     """The newest contract that a kind follows, and the newest served version of it."""
-    for contract, label in _LABELS:
-        named = state.labels.get(label, "").split("_")
+    for contract in CONTRACTS:
+        named = state.labels.get(f"{CORE_GROUP}/{contract}", "").split("_")
         for version in state.served:
             if version in named:
                 return contract, version

@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from fivespot.runtime import Condition, Head, find_condition, set_conditions
+from fivespot.testing.clusterapi.lifecycle import BOOTSTRAP, INFRASTRUCTURE
 
 __all__ = [
     "CONTRACTS",
@@ -99,7 +100,7 @@ class MachineSnapshot:
 def read_bootstrap(contract: str, head: Head, body: Mapping[str, Any]) -> ExternalState:
     """Read a bootstrap object by its contract."""
     status = _mapping(body.get("status"))
-    done = _said(contract, status, "dataSecretCreated")
+    done = BOOTSTRAP.reported(contract, status)
     value = status.get("dataSecretName")
     return ExternalState(head, done=done, value=value if isinstance(value, str) else "", message=_not_ready(status))
 
@@ -111,7 +112,7 @@ def read_infrastructure(contract: str, head: Head, body: Mapping[str, Any]) -> E
     addresses = status.get("addresses")
     return ExternalState(
         head,
-        done=_said(contract, status, "provisioned"),
+        done=INFRASTRUCTURE.reported(contract, status),
         value=value if isinstance(value, str) else "",
         message=_not_ready(status),
         addresses=tuple(a for a in addresses if isinstance(a, dict)) if isinstance(addresses, list) else (),
@@ -135,12 +136,6 @@ def read_node(body: Mapping[str, Any]) -> NodeState:
     )
 
 
-def _said(contract: str, status: Mapping[str, Any], newer: str) -> bool:
-    if contract == "v1beta1":
-        return status.get("ready") is True
-    return _mapping(status.get("initialization")).get(newer) is True
-
-
 def _not_ready(status: Mapping[str, Any]) -> str:
     ready = find_condition(status.get("conditions"), "Ready")
     if ready is None or ready.get("status") == "True":
@@ -150,9 +145,6 @@ def _not_ready(status: Mapping[str, Any]) -> str:
 
 def _mapping(value: object) -> Mapping[str, Any]:
     return value if isinstance(value, Mapping) else {}
-
-
-_READY_PARTS: Final = ("BootstrapConfigReady", "InfrastructureReady", "NodeHealthy")
 
 
 def machine_phase(machine: MachineSnapshot, *, provisioned: bool, node: str) -> str:
@@ -208,7 +200,10 @@ def machine_status(
         Condition("Deleting", "True", reason, message) if going else Condition("Deleting", "False", "NotDeleting"),
         _summary(parts, deleting=message or reason if going else ""),
     ]
-    conditions.append(_available(conditions[-1]))
+    ready = conditions[-1].status == "True"
+    conditions.append(
+        Condition("Available", "True", "Available") if ready else Condition("Available", "False", "NotReady")
+    )
     status["conditions"] = set_conditions(status.get("conditions"), conditions, generation=generation, now=now)
     return status
 
@@ -248,11 +243,3 @@ def _summary(parts: Mapping[str, Condition], *, deleting: str) -> Condition:
         return Condition("Ready", "True", "Ready")
     unknown = not deleting and all(c.status != "False" for c in parts.values())
     return Condition("Ready", "Unknown" if unknown else "False", "NotReady", "\n".join(problems))
-
-
-def _available(ready: Condition) -> Condition:
-    return Condition(
-        "Available",
-        "True" if ready.status == "True" else "False",
-        "Available" if ready.status == "True" else "NotReady",
-    )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final, cast
 
@@ -28,7 +28,7 @@ from fivespot.runtime.reconcile import KindSource
 from fivespot.testing.clusterapi.kinds import CORE_GROUP
 from fivespot.testing.clusterapi.lifecycle import Waits
 from fivespot.testing.clusterapi.views import CLUSTER_KIND, CLUSTER_LABEL, PAUSED_ANNOTATION, machine_owner
-from fivespot.testing.clusterapi.workload import NODES, PODS
+from fivespot.testing.clusterapi.workload import NODES, PODS, node_of
 
 from .deletion import DeletionAction, DeletionStep, drain, next_deletion_step
 from .externals import ExternalObject, ExternalReference, ObjectTracker
@@ -80,13 +80,13 @@ class MachineCore:
         self._waits = Waits(context)
         cache = context.cache
         self._machines = cache.informer(MACHINES)
-        self._machines.add_index(_BY_PROVIDER_ID, _MACHINES_BY_PROVIDER_ID)
-        self._machines.add_index(_BY_CLUSTER, _MACHINES_BY_CLUSTER)
+        self._machines.add_index(_BY_PROVIDER_ID, _machine_provider_ids)
+        self._machines.add_index(_BY_CLUSTER, _cluster_names)
         self._nodes = cache.informer(NODES)
         self._nodes.add_index(_BY_PROVIDER_ID, _provider_ids)
         self._pods = cache.informer(PODS)
-        self._pods.add_index(_BY_NODE, _node_names)
-        self.controller: Controller = context.controller("simulatedcoremachine", self)
+        self._pods.add_index(_BY_NODE, node_of)
+        self.controller: Controller = context.controller("simulatedcoremachine", self, records=self._waits.records)
         self.controller.watches(self._machines)
         self.controller.watches(self._nodes, self._on_node)
         # Only synced before the start: Cluster API does not react to Pods either, it checks them at an interval.
@@ -99,7 +99,6 @@ class MachineCore:
     async def reconcile(self, key: Key) -> Result:
         obj = self._machines.get(key)
         if obj is None:
-            self._waits.forget(key)
             return DONE
         if self._settings.watch_filter not in ("", obj.head.labels.get(f"{CORE_GROUP}/watch-filter")):
             return DONE
@@ -199,7 +198,6 @@ class MachineCore:
         externals = _external(bootstrap, read_bootstrap), _external(infrastructure, read_infrastructure)
         machine = self._snapshot(obj.head, body, cluster, *externals)
         step = next_deletion_step(machine, drained=False, now=self._clock.now())
-        message = step.message
         if step.action is DeletionAction.DRAIN:
             if left := self._waits.due(obj, _DRAIN, self._settings.drain_interval):
                 # Between two checks nothing is requested or reported, unless the drain is called off.
@@ -207,11 +205,10 @@ class MachineCore:
             assert machine.node is not None
             remaining = await drain(self._client, machine.node, self._pods, _BY_NODE)
             if remaining:
-                message = f"{step.message}:\n{remaining}"
+                step = replace(step, message=f"{step.message}:\n{remaining}")
             else:
                 step = next_deletion_step(machine, drained=True, now=self._clock.now())
-                message = step.message
-        await self._execute(obj, machine, step, bootstrap, infrastructure, message)
+        await self._execute(obj, machine, step, bootstrap, infrastructure)
         if step.slow:
             return Result(requeue_after=self._settings.drain_interval)
         return _look_again(bootstrap, infrastructure)
@@ -223,9 +220,8 @@ class MachineCore:
         step: DeletionStep,
         bootstrap: ExternalObject,
         infrastructure: ExternalObject,
-        message: str,
     ) -> None:
-        status = machine_status(machine, now=self._clock.now(), deleting=(step.reason, message))
+        status = machine_status(machine, now=self._clock.now(), deleting=(step.reason, step.message))
         if step.started:
             status["deletion"] = {**(status.get("deletion") or {}), **step.started}
         if step.action is not DeletionAction.REMOVE_FINALIZER:
@@ -310,29 +306,16 @@ def _provider_ids(change: Change) -> list[str]:
     return [value] if isinstance(value, str) and value else []
 
 
-def _indexed(fn: Callable[[Change], list[str]]) -> Callable[[Change], list[str] | None]:
-    """Wrap an index function of Machines so that a change of the status alone leaves the index untouched."""
-
-    def values(change: Change) -> list[str] | None:
-        old = change.old
-        same = old is not None and old.head.generation == change.head.generation and old.head.uid == change.head.uid
-        return None if same else fn(change)
-
-    return values
+def _machine_provider_ids(change: Change) -> list[str] | None:
+    # None leaves the index as it is, so a change of the status alone is not decoded.
+    return None if change.same_generation else _provider_ids(change)
 
 
-def _cluster_names(change: Change) -> list[str]:
+def _cluster_names(change: Change) -> list[str] | None:
+    if change.same_generation:
+        return None
     name = (change.body.get("spec") or {}).get("clusterName")
     return [str(Key(change.key.namespace, name))] if name else []
-
-
-def _node_names(change: Change) -> list[str]:
-    name = (change.body.get("spec") or {}).get("nodeName")
-    return [name] if name else []
-
-
-_MACHINES_BY_PROVIDER_ID: Final = _indexed(_provider_ids)
-_MACHINES_BY_CLUSTER: Final = _indexed(_cluster_names)
 
 
 def build_core_machines(settings: CoreSettings, context: ManagerContext) -> Controller:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import Any
 
 import pytest
@@ -11,7 +13,6 @@ from fivespot.runtime import find_condition
 from fivespot.testing.clusterapi import (
     SIMULATED,
     SIMULATED_EARLIER,
-    Contract,
     KindFamily,
     NodeScript,
     cluster_bodies,
@@ -19,7 +20,7 @@ from fivespot.testing.clusterapi import (
     lifecycle,
 )
 from fivespot.testing.clusterapi.kinds import MachineScript
-from fivespot.testing.clusterapi.providers import secret_body
+from fivespot.testing.clusterapi.providers import build_control_planes, secret_body
 from fivespot.testing.clusterapi.views import cluster_of, machine_owner, read_cluster, read_machine
 from fivespot.testing.clusterapi.workload import node_body, node_name, provider_id, running_status
 
@@ -56,39 +57,38 @@ def test_a_script_ignores_unknown_fields() -> None:
         MachineScript.model_validate({"createAfterSeconds": -1})
 
 
-MADE = [
-    (
-        "v1beta2",
-        {"dataSecretName": "s", "initialization": {"dataSecretCreated": True}},
-        {"addresses": [], "initialization": {"provisioned": True}},
-        {"initialization": {"provisioned": True}},
-        {"externalManagedControlPlane": True, "initialization": {"controlPlaneInitialized": True}},
-    ),
-    (
-        "v1beta1",
-        {"dataSecretName": "s", "ready": True},
-        {"addresses": [], "ready": True},
-        {"ready": True},
-        {"externalManagedControlPlane": True, "initialized": True, "ready": True},
-    ),
-]
+@pytest.mark.parametrize(
+    ("provisioned", "newer", "earlier"),
+    [
+        (lifecycle.BOOTSTRAP, {"initialization": {"dataSecretCreated": True}}, {"ready": True}),
+        (lifecycle.INFRASTRUCTURE, {"initialization": {"provisioned": True}}, {"ready": True}),
+        (lifecycle.CONTROL_PLANE, {"initialization": {"controlPlaneInitialized": True}}, {"initialized": True}),
+    ],
+)
+def test_each_contract_reports_provisioning_in_its_own_fields(provisioned: Any, newer: Any, earlier: Any) -> None:
+    for contract, own, other in (("v1beta2", newer, earlier), ("v1beta1", earlier, newer)):
+        assert provisioned.status(contract) == own
+        assert provisioned.reported(contract, own)
+        assert not provisioned.reported(contract, other)
+        assert not provisioned.reported(contract, {"initialization": None})
 
 
-@pytest.mark.parametrize(("contract", "bootstrap", "machine", "cluster", "control_plane"), MADE)
-def test_each_contract_reports_provisioning_in_its_own_fields(
-    contract: Any, bootstrap: Any, machine: Any, cluster: Any, control_plane: Any
-) -> None:
-    assert lifecycle.bootstrap_status(contract, "s") == bootstrap
-    assert lifecycle.infrastructure_machine_status(contract, []) == machine
-    assert lifecycle.infrastructure_cluster_status(contract) == cluster
-    assert lifecycle.control_plane_status(contract) == control_plane
-    assert lifecycle.is_provisioned(contract, "provisioned", "ready", machine)
-    assert lifecycle.is_provisioned(contract, "dataSecretCreated", "ready", bootstrap)
-    other: Contract = "v1beta1" if contract == "v1beta2" else "v1beta2"
-    assert not lifecycle.is_provisioned(other, "provisioned", "ready", machine), (
-        "said in words that the other does not hear"
-    )
-    assert not lifecycle.is_provisioned(contract, "provisioned", "ready", {"initialization": None})
+@pytest.mark.parametrize(
+    ("family", "fields"),
+    [
+        (SIMULATED, {"initialization": {"controlPlaneInitialized": True}}),
+        (SIMULATED_EARLIER, {"initialized": True, "ready": True}),
+    ],
+)
+async def test_a_control_plane_is_managed_externally(fivespot_cluster: Any, family: Any, fields: Any) -> None:
+    cluster, resource = fivespot_cluster, family.control_plane
+    await cluster.install(*family.definitions())
+    body = {"apiVersion": resource.api_version, "kind": resource.kind, "spec": {}}
+    made = await cluster.client.create(resource, {**body, "metadata": {"name": "east", "namespace": "default"}})
+    async with cluster.manager(partial(build_control_planes, family)):
+        await asyncio.sleep(5)
+    status = (await cluster.client.get(resource, made.key)).decode()["status"]
+    assert status == {"externalManagedControlPlane": True, **fields, "conditions": status["conditions"]}
 
 
 def test_the_ready_condition_follows_and_keeps_its_instant() -> None:
