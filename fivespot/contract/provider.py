@@ -7,6 +7,7 @@ provider unresolved, and nothing here raises.
 from __future__ import annotations
 
 import re
+from datetime import datetime
 from typing import Any, Final
 
 import msgspec
@@ -16,13 +17,12 @@ from fivespot.runtime.objects import parse_rfc3339
 from .calendar_end import CalendarEnd
 from .resolution import PROVIDER_NOT_READY, STATUS_ACTIVE_MISSING, Display, Resolved, Unresolved
 
-__all__ = ["MESSAGE_BYTES", "REASON_BYTES", "clean", "cut_provider", "read_provider"]
+__all__ = ["MESSAGE_BYTES", "REASON_BYTES", "clean", "cut_provider", "read_provider", "strict_instant"]
 
 # A reason and a message may appear three times (in two conditions and in status.spotSchedule); with the time that
 # stays under 1 KiB.
 REASON_BYTES: Final = 64
 MESSAGE_BYTES: Final = 256
-TIME_BYTES: Final = 40
 
 
 class _Status(msgspec.Struct, rename="camel", gc=False):
@@ -172,16 +172,20 @@ def _generation(raw: msgspec.Raw) -> int | None:
     return value if value is not None and 0 <= value < 2**63 else None
 
 
+def strict_instant(value: object) -> datetime | None:
+    """Parse a date-time as the API server accepts it in a status; None for anything else."""
+    if not isinstance(value, str) or not _RFC3339.fullmatch(value):
+        return None
+    try:
+        return parse_rfc3339(value)
+    except ValueError:
+        return None
+
+
 def _instant(raw: msgspec.Raw) -> str:
     """Return a date-time unchanged, and "" for anything else, which our own status would not accept."""
-    text = _scalar(_string, raw)
-    if text is None or len(text) > TIME_BYTES:
-        return ""
-    try:
-        parse_rfc3339(text)
-    except ValueError:
-        return ""
-    return text if _RFC3339.fullmatch(text) else ""
+    text: str = _scalar(_string, raw)
+    return text if strict_instant(text) is not None else ""
 
 
 def _text(fields: dict[str, msgspec.Raw], name: str) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -23,13 +23,14 @@ from fivespot.runtime import (
     ManagerSettings,
     NotFoundError,
     Random,
-    Resource,
 )
 from fivespot.runtime.cache import ReflectorSettings
+from fivespot.runtime.cache.crds import read_definition
 from fivespot.runtime.client import WATCH_LIMITS
 from fivespot.runtime.clock import InlineOffload, LoopClock, system_random
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 from fivespot.runtime.manager import ControllerFactory, ControllerSettings, assemble
+from fivespot.testing._objects import NAMESPACES
 from fivespot.testing.faults import Faults
 
 from .transport import ServerTransport
@@ -38,9 +39,8 @@ __all__ = ["EmbeddedCluster", "RunningManager"]
 
 START: Final = datetime(2026, 1, 5, tzinfo=UTC)
 """A Monday, at midnight."""
-_NAMESPACES: Final = Resource("", "v1", "namespaces", "Namespace", namespaced=False)
-_POLL: Final = 0.05
 _NOT_YET: Final = (AssertionError, LookupError, NotFoundError, NotServedError, KindNotServedError)
+_POLL: Final = 0.05
 """Seconds between two checks of :meth:`EmbeddedCluster.until`, on the cluster's clock."""
 
 
@@ -70,7 +70,9 @@ class RunningManager:
     async def stop(self) -> None:
         """Stop as at SIGTERM and raise the manager's error."""
         self._stop.set()
-        await self._end()
+        task, self._task = self._task, None
+        if task is not None:
+            await task
 
     async def kill(self) -> None:
         """End at once, as when its node fails; the Lease is not released."""
@@ -78,11 +80,6 @@ class RunningManager:
         if task is not None:
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
-
-    async def _end(self) -> None:
-        task, self._task = self._task, None
-        if task is not None:
-            await task
 
 
 @renamed(chance="rng")
@@ -170,14 +167,14 @@ class EmbeddedCluster:
         names = [Key("", definition["metadata"]["name"]) for definition in definitions]
 
         async def established() -> bool:
-            found = [(await self.client.get(CRDS, name)).decode() for name in names]
-            return all(_is_established(definition) for definition in found)
+            found = [await self.client.get(CRDS, name) for name in names]
+            return all(read_definition(definition).established for definition in found)
 
         await self.until(established, what="the definitions are established")
 
     async def namespace(self, name: str) -> str:
         """Create a namespace; returns its name."""
-        await self.client.create(_NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
+        await self.client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
         return name
 
     @asynccontextmanager
@@ -240,8 +237,3 @@ class EmbeddedCluster:
             if self.clock.monotonic() >= deadline:
                 raise AssertionError(f"not within {within:g} s: {what or check}; last: {last!r}")
             await asyncio.sleep(_POLL)
-
-
-def _is_established(definition: Mapping[str, Any]) -> bool:
-    conditions: Iterable[Mapping[str, Any]] = (definition.get("status") or {}).get("conditions") or ()
-    return any(c["type"] == "Established" and c["status"] == "True" for c in conditions)

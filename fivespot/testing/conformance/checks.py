@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from fivespot.providers.sdk.status import stored_instant
-from fivespot.runtime import InvalidError, Key
+from fivespot.runtime import InvalidError, Key, find_condition
 from fivespot.runtime.objects import rfc3339
 
 from .harness import FINALIZER, Harness, InconclusiveError, NoVerdictError, ViolationError
@@ -90,11 +90,8 @@ async def check_flip(harness: Harness) -> None:
     for active in (False, True):
         await harness.sleep(_SECOND)
         await harness.edit(key, active=active)
-        try:
-            await harness.verdict(key, active)
-        except NoVerdictError as error:
-            state = "active" if active else "inactive"
-            raise ViolationError(f"after a change that makes it {state}: {error}") from None
+        state = "active" if active else "inactive"
+        await harness.require_verdict(key, active, f"after a change that makes it {state}")
 
 
 async def check_boundary(harness: Harness) -> str | None:
@@ -170,18 +167,18 @@ async def check_foreign_conditions(harness: Harness) -> None:
     present = list(conditions) if isinstance(conditions, list) else []
     version = await harness.patch_status(key, {"conditions": [*present, _FOREIGN]})
     stored = await harness.recorder.until(key, lambda record: _at(record.seen, version), harness.timing.settle)
-    if stored is None or _FOREIGN["type"] not in _condition_types(stored):
+    if stored is None or find_condition(stored.conditions, _FOREIGN["type"]) is None:
         raise InconclusiveError("the API server does not store a condition of another type")
     await harness.quiet(key)
     await harness.sleep(_SECOND)
     await harness.edit(key, active=False)
     await harness.verdict(key, False)
     for write in harness.record(key).writes(version):
-        found = [entry for entry in write.after.conditions if entry.get("type") == _FOREIGN["type"]]
-        if not found:
+        found = find_condition(write.after.conditions, _FOREIGN["type"])
+        if found is None:
             raise ViolationError("a condition of another controller was lost when the provider wrote its own")
-        if dict(found[0]) != _FOREIGN:
-            raise ViolationError(f"a condition of another controller was changed to {brief(found[0])}")
+        if found != _FOREIGN:
+            raise ViolationError(f"a condition of another controller was changed to {brief(found)}")
 
 
 async def check_status_restored(harness: Harness) -> None:
@@ -198,10 +195,6 @@ async def check_status_restored(harness: Harness) -> None:
 
 def _at(seen: Sequence[Observation], version: int) -> Observation | None:
     return next((state for state in seen if state.version == version), None)
-
-
-def _condition_types(seen: Observation) -> set[object]:
-    return {entry.get("type") for entry in seen.conditions}
 
 
 def _describe_write(write: StatusWrite) -> str:
@@ -279,10 +272,7 @@ async def check_isolation(harness: Harness) -> None:
         for key in invalid:
             await harness.annotate(key)
     await harness.edit(good, active=False)
-    try:
-        await harness.verdict(good, False)
-    except NoVerdictError as error:
-        raise ViolationError(f"beside {_INVALID_OBJECTS} objects with an invalid spec: {error}") from None
+    await harness.require_verdict(good, False, f"beside {_INVALID_OBJECTS} objects with an invalid spec")
     written = list(harness.record(neighbour).reports(since))
     if written and written[-1].after.active is not True:
         raise ViolationError(f"events of invalid objects changed another one; {harness.describe(neighbour)}")
@@ -330,10 +320,7 @@ async def check_recreated(harness: Harness) -> None:
     await harness.delete(key)
     await _until_deleted(harness, key)
     await harness.create("again", active=False)
-    try:
-        await harness.verdict(key, False)
-    except NoVerdictError as error:
-        raise ViolationError(f"of an object that was deleted and recreated: {error}") from None
+    await harness.require_verdict(key, False, "of an object that was deleted and recreated")
     uid = harness.record(key).seen[-1].uid
     stale = [seen for seen in harness.record(key).seen if seen.uid == uid and seen.active is True]
     if stale:
@@ -371,10 +358,7 @@ async def check_restart(harness: Harness) -> None:
             )
     first = next(iter(keys))
     await harness.edit(first, active=False)
-    try:
-        await harness.verdict(first, False)
-    except NoVerdictError as error:
-        raise ViolationError(f"after the restart: {error}") from None
+    await harness.require_verdict(first, False, "after the restart")
 
 
 async def _until_deleted(harness: Harness, key: Key) -> Observation:

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from fivespot.api.names import LABEL_CLUSTERCTL, LABEL_CLUSTERCTL_MOVE, PROVIDER_GROUP
 from fivespot.api.types import UNOBSERVED_STATUS
+from fivespot.runtime import find_condition
 
 from .harness import Harness, InconclusiveError, ViolationError
 
@@ -24,9 +25,8 @@ async def check_served(harness: Harness) -> str:
         raise ViolationError(f"{resource.kind} is cluster-scoped")
     if harness.definition is None:
         return f"served as {resource}; its CustomResourceDefinition cannot be read"
-    conditions = (harness.definition.get("status") or {}).get("conditions") or ()
-    states = {entry.get("type"): entry.get("status") for entry in conditions}
-    if states.get("Established") != "True":
+    conditions = (harness.definition.get("status") or {}).get("conditions")
+    if (find_condition(conditions, "Established") or {}).get("status") != "True":
         raise ViolationError(f"{resource.qualified} is not Established")
     if harness.definition["metadata"].get("deletionTimestamp"):
         raise ViolationError(f"{resource.qualified} is being deleted")

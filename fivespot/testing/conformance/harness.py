@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from datetime import datetime
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from fivespot.runtime import (
     Client,
@@ -22,6 +23,7 @@ from fivespot.runtime import (
     merge_patch,
 )
 from fivespot.runtime.objects import finalizer_patch
+from fivespot.testing._objects import delete_by_name
 
 from .history import Episode, ObjectHistory, Observation, brief
 from .recorder import Recorder
@@ -37,7 +39,6 @@ __all__ = [
     "single_error",
 ]
 
-T = TypeVar("T")
 
 ANNOTATION = "conformance.5spot.finos.org/touched"
 FINALIZER = "conformance.5spot.finos.org/hold"
@@ -169,11 +170,7 @@ class Harness:
 
     async def delete(self, key: Key) -> int:
         """Delete an object; returns its version while a finalizer holds it, else 0."""
-        try:
-            obj = await self.client.get(self.resource, key, metadata_only=True)
-        except NotFoundError:
-            return 0
-        remains = await self.client.delete(self.resource, key, uid=obj.head.uid)
+        remains = await delete_by_name(self.client, self.resource, key)
         return self._record_own(self.recorder.records[key], remains) if remains is not None else 0
 
     def record(self, key: Key) -> ObjectHistory:
@@ -208,6 +205,16 @@ class Harness:
                 f"no verdict {str(active).lower()} within {self.timing.settle:g} s; {self.describe(key)}"
             )
         return found
+
+    async def require_verdict(self, key: Key, active: bool, when: str) -> None:
+        """As :meth:`verdict`, for the rule that demands it.
+
+        :raises ViolationError: it did not appear in time; the text begins with ``when``.
+        """
+        try:
+            await self.verdict(key, active)
+        except NoVerdictError as error:
+            raise ViolationError(f"{when}: {error}") from None
 
     async def quiet(self, key: Key) -> None:
         """Wait until no write to an object has been seen for a moment."""
@@ -266,12 +273,15 @@ def _passing(check: Callable[[Observation], bool], record: ObjectHistory) -> Obs
     return last if last is not None and known and check(last) else None
 
 
-def single_error(errors: BaseExceptionGroup[BaseException]) -> FivespotError | None:
-    """Return the first error of a task group if all are fivespot's own, for the others are consequences; else None."""
-    known, others = errors.split(FivespotError)
-    if known is None or others is not None:
-        return None
-    error: BaseException = known
-    while isinstance(error, BaseExceptionGroup):
-        error = error.exceptions[0]
-    return error if isinstance(error, FivespotError) else None
+@contextmanager
+def single_error() -> Iterator[None]:
+    """Raise the first error of a task group alone if all are fivespot's own, for the others are consequences."""
+    try:
+        yield
+    except BaseExceptionGroup as errors:
+        if errors.split(FivespotError)[1] is not None:
+            raise
+        error: BaseException = errors
+        while isinstance(error, BaseExceptionGroup):
+            error = error.exceptions[0]
+        raise error from errors

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
 from fivespot.api.types import UNOBSERVED_STATUS
-from fivespot.runtime import Key
+from fivespot.runtime import Key, find_condition
 
 __all__ = ["CLOCK_SKEW", "MANAGER", "Episode", "ObjectHistory", "Observation", "StatusWrite", "brief"]
 
@@ -69,7 +69,7 @@ class Observation:
     @property
     def ready(self) -> Mapping[str, Any] | None:
         """The first condition Ready, or None."""
-        return next((entry for entry in self.conditions if entry.get("type") == "Ready"), None)
+        return find_condition(self.status.get("conditions"), "Ready")
 
     @property
     def authoritative(self) -> bool:

@@ -50,18 +50,14 @@ async def with_provider(
     """
     before = await _install(provider, client, clock)
     try:
-        async with asyncio.TaskGroup() as group:
-            host = _Host(provider, group, kubeconfig, context)
-            await host.start()
-            try:
-                return await work(host.restart)
-            finally:
-                await host.stop()
-    except BaseExceptionGroup as errors:
-        error = single_error(errors)
-        if error is None:
-            raise
-        raise error from errors
+        with single_error():
+            async with asyncio.TaskGroup() as group:
+                host = _Host(provider, group, kubeconfig, context)
+                await host.start()
+                try:
+                    return await work(host.restart)
+                finally:
+                    await host.stop()
     finally:
         if not before:
             await remove_definition(client, provider.resource)

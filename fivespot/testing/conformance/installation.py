@@ -7,8 +7,10 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from fivespot.runtime import CRDS, Client, Clock, ConfigError, Discovery, Key, NotFoundError, Resource, find_condition
+from fivespot.runtime import CRDS, Client, Clock, ConfigError, Discovery, Key, NotFoundError, Resource
+from fivespot.runtime.cache.crds import read_definition
 from fivespot.runtime.errors import FivespotError, KindNotServedError, NotServedError
+from fivespot.testing._objects import delete_by_name
 
 __all__ = ["SERVED_LIMIT", "apply_definition", "remove_definition"]
 
@@ -45,9 +47,7 @@ async def _until_served(client: Client, clock: Clock, resource: Resource) -> Non
     key = Key("", resource.qualified)
     deadline = clock.monotonic() + SERVED_LIMIT
     while clock.monotonic() < deadline:
-        conditions = ((await client.get(CRDS, key)).decode().get("status") or {}).get("conditions")
-        established = find_condition(conditions, "Established")
-        if established is not None and established.get("status") == "True":
+        if read_definition(await client.get(CRDS, key)).established:
             try:
                 # Discovery and the request handlers follow a moment later, independently.
                 await client.page(resource, limit=1, metadata_only=True)
@@ -61,9 +61,4 @@ async def _until_served(client: Client, clock: Clock, resource: Resource) -> Non
 
 async def remove_definition(client: Client, resource: Resource) -> None:
     """Remove a definition, and with it every object of the kind."""
-    key = Key("", resource.qualified)
-    try:
-        obj = await client.get(CRDS, key, metadata_only=True)
-        await client.delete(CRDS, key, uid=obj.head.uid)
-    except NotFoundError:
-        return
+    await delete_by_name(client, CRDS, Key("", resource.qualified))

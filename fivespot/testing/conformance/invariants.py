@@ -7,7 +7,8 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final, TypeAlias
 
-from fivespot.runtime.objects import parse_rfc3339, rfc3339
+from fivespot.contract.provider import strict_instant
+from fivespot.runtime.objects import rfc3339
 
 from .harness import Harness, InconclusiveError, ViolationError
 from .history import CLOCK_SKEW, Episode, ObjectHistory, Observation, brief
@@ -31,7 +32,6 @@ __all__ = [
 HistoryCheck: TypeAlias = Callable[[ObjectHistory], Iterator[str]]
 """Yields a description of each violation in the history of one object."""
 
-_RFC3339: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)", re.ASCII)
 _REASON: Final = re.compile(r"[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?", re.ASCII)
 _STATES: Final = ("True", "False", "Unknown")
 _TEXT_BYTES: Final = 1024
@@ -161,14 +161,14 @@ def next_transition(record: ObjectHistory) -> Iterator[str]:
     announced_in: Episode | None = None
     for write in record.reports():
         before, after = write.before, write.after
-        ends = _instant(after.status.get("nextTransitionTime"))
+        ends = strict_instant(after.status.get("nextTransitionTime"))
         if ends is not None and ends < after.wall - CLOCK_SKEW:
-            yield f"at {_text(after.wall)} nextTransitionTime was written as {_text(ends)}, which is past"
+            yield f"at {rfc3339(after.wall)} nextTransitionTime was written as {rfc3339(ends)}, which is past"
         episode = record.episode(after.version)
         flipped = before.active is not None and after.active is not None and before.active is not after.active
         # An announcement binds only the episode of the report that made it: an edit may change the verdict at any time.
         if flipped and announced is not None and announced_in == episode and after.wall < announced - CLOCK_SKEW:
-            yield f"active flipped at {_text(after.wall)}, although {_text(announced)} was announced"
+            yield f"active flipped at {rfc3339(after.wall)}, although {rfc3339(announced)} was announced"
         announced, announced_in = ends, episode
 
 
@@ -204,7 +204,7 @@ def timestamps(record: ObjectHistory) -> Iterator[str]:
             if entry.get("lastTransitionTime") is not None:
                 times[f"conditions[{number}].lastTransitionTime"] = entry["lastTransitionTime"]
         for where, value in times.items():
-            if _instant(value) is None:
+            if strict_instant(value) is None:
                 yield f"{where} is {brief(value)}"
 
 
@@ -220,7 +220,7 @@ def spec_untouched(record: ObjectHistory) -> Iterator[str]:
 
 def _due(before: Observation, after: Observation) -> bool:
     """Whether a flip came at the instant that was announced for it."""
-    announced = _instant(before.status.get("nextTransitionTime"))
+    announced = strict_instant(before.status.get("nextTransitionTime"))
     return announced is not None and after.active is not before.active and after.wall >= announced - CLOCK_SKEW
 
 
@@ -257,16 +257,3 @@ def _texts(seen: Observation) -> Iterator[tuple[str, str]]:
         for field in ("reason", "message"):
             if isinstance(entry.get(field), str):
                 yield f"the {field} of condition {entry.get('type')}", entry[field]
-
-
-def _instant(value: object) -> datetime | None:
-    if not isinstance(value, str) or not _RFC3339.fullmatch(value):
-        return None
-    try:
-        return parse_rfc3339(value)
-    except ValueError:
-        return None
-
-
-def _text(instant: datetime) -> str:
-    return rfc3339(instant)

@@ -29,6 +29,7 @@ from fivespot.runtime import (
 )
 from fivespot.runtime.errors import BadRequestError, DeadlineError, KindNotServedError
 from fivespot.runtime.objects import group_of, rfc3339
+from fivespot.testing._objects import NAMESPACES, delete_by_name
 
 from .harness import Harness, InconclusiveError, ViolationError, single_error
 from .report import NOT_SELECTED, ConformanceReport, RuleOutcome, RuleResult
@@ -40,7 +41,6 @@ __all__ = ["Progress", "check_provider"]
 Progress: TypeAlias = Callable[[RuleResult, int, int], None]
 """``progress(result, done, total)`` is called after each rule."""
 
-_NAMESPACES = Resource("", "v1", "namespaces", "Namespace", namespaced=False)
 _LETTERS = "bcdfghjklmnpqrstvwxz"
 _CLEAN_UP = 30.0
 _SHOWN = 200
@@ -113,7 +113,7 @@ async def _in_namespace(
 ) -> tuple[list[RuleResult], str]:
     namespace = given or f"conformance-{suffix}"
     if given is None:
-        await client.create(_NAMESPACES, {"metadata": {"name": namespace}, "apiVersion": "v1", "kind": "Namespace"})
+        await client.create(NAMESPACES, {"metadata": {"name": namespace}, "apiVersion": "v1", "kind": "Namespace"})
     made: list[tuple[Resource, Key]] = []
     harness = Harness(subject, client, resource, namespace, clock=clock, timing=timing, suffix=suffix)
     try:
@@ -149,7 +149,7 @@ async def _run_phases(
         await harness.recorder.run()
 
     deadline = asyncio.get_running_loop().time() + harness.timing.total
-    try:
+    with single_error():
         async with asyncio.TaskGroup() as group:
             recorder = group.create_task(record())
             await recording.wait()
@@ -170,11 +170,6 @@ async def _run_phases(
                         if rule.phase is phase:
                             inner.create_task(judge(rule))
             recorder.cancel()
-    except BaseExceptionGroup as errors:
-        error = single_error(errors)
-        if error is None:
-            raise
-        raise error from errors
     return [outcomes[rule.id] for rule in RULES], note
 
 
@@ -312,20 +307,12 @@ async def _clean_up(harness: Harness, client: Client, made: list[tuple[Resource,
                 await harness.remove_finalizer(key)
                 await harness.delete(key)
             for resource, key in made:
-                await _remove(client, resource, key)
+                await delete_by_name(client, resource, key)
             if namespace is not None:
-                await _remove(client, _NAMESPACES, Key("", namespace))
+                await delete_by_name(client, NAMESPACES, Key("", namespace))
     except (ApiError, FivespotError, TimeoutError) as error:
         _log.warning(
             "some objects of the run were not removed",
             namespace=harness.namespace,
             error=str(error) or type(error).__name__,
         )
-
-
-async def _remove(client: Client, resource: Resource, key: Key) -> None:
-    try:
-        obj = await client.get(resource, key, metadata_only=True)
-    except NotFoundError:
-        return
-    await client.delete(resource, key, uid=obj.head.uid)

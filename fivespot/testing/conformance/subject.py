@@ -138,7 +138,7 @@ def soon(spec: Spec) -> BoundarySpec:
 
     :raises ConfigError: the spec does not hold it.
     """
-    if not _holds_soon(spec):
+    if _with_soon(spec, "") == spec:
         raise ConfigError(f"the spec that ends soon must hold {_SOON}, which stands for the instant at which it ends")
 
     def boundary(now: datetime) -> tuple[Spec, datetime]:
@@ -146,12 +146,6 @@ def soon(spec: Spec) -> BoundarySpec:
         return _with_soon(spec, rfc3339(ends)), ends
 
     return boundary
-
-
-def _holds_soon(value: object) -> bool:
-    if isinstance(value, Mapping):
-        return any(map(_holds_soon, value.values()))
-    return any(map(_holds_soon, value)) if isinstance(value, list) else isinstance(value, str) and _SOON in value
 
 
 def _with_soon(value: Any, instant: str) -> Any:
@@ -219,11 +213,6 @@ def _spec(document: Mapping[str, Any], source: str) -> Spec:
     return spec
 
 
-def _valid_until(now: datetime) -> tuple[Spec, datetime]:
-    ends = (now + _AHEAD).replace(microsecond=0)
-    return {**_ALWAYS, "validUntil": rfc3339(ends)}, ends
-
-
 def _frozen_from(now: datetime) -> tuple[Spec, datetime]:
     begins = (now + _AHEAD).replace(microsecond=0)
     event = f"BEGIN:VEVENT\nDTSTART:{begins:%Y%m%dT%H%M%SZ}\nDURATION:P1D\nEND:VEVENT"
@@ -233,11 +222,7 @@ def _frozen_from(now: datetime) -> tuple[Spec, datetime]:
 def _overridden(base: Spec) -> BoundarySpec:
     """Add an override that ends within seconds to a spec that is inactive."""
 
-    def boundary(now: datetime) -> tuple[Spec, datetime]:
-        ends = (now + _AHEAD).replace(microsecond=0)
-        return {**base, "overrides": [{"name": "conformance", "active": True, "until": rfc3339(ends)}]}, ends
-
-    return boundary
+    return soon({**base, "overrides": [{"name": "conformance", "active": True, "until": _SOON}]})
 
 
 def _switch(state: str) -> dict[str, str]:
@@ -263,7 +248,7 @@ SHIPPED: Final[Mapping[str, Subject]] = MappingProxyType(
                 active=_ALWAYS,
                 inactive={"daysOfWeek": [], "hoursOfDay": []},
                 invalid={**_ALWAYS, "timezone": _NO_ZONE},
-                boundary=_valid_until,
+                boundary=soon({**_ALWAYS, "validUntil": _SOON}),
             ),
             Subject(
                 kind="CapitalMarketsSchedule",

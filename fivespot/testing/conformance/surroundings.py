@@ -9,6 +9,7 @@ from typing import Any, Final
 from fivespot.api.names import PROVIDER_GROUP
 from fivespot.runtime import ForbiddenError, Key, NotFoundError, Resource
 from fivespot.runtime.errors import NotServedError
+from fivespot.testing._objects import schemaless_definition
 
 from .harness import Harness, InconclusiveError, ViolationError
 from .history import MANAGER, brief
@@ -27,7 +28,7 @@ async def check_other_kinds(harness: Harness) -> None:
     kind = f"ConformanceBystander{harness.suffix.capitalize()}"
     resource = Resource(PROVIDER_GROUP, "v1", f"{kind.lower()}s", kind)
     try:
-        await apply_definition(harness.client, harness.clock, resource, _definition(resource))
+        await apply_definition(harness.client, harness.clock, resource, schemaless_definition(resource))
     except ForbiddenError:
         raise InconclusiveError("the user may not install another kind for the run") from None
     try:
@@ -48,28 +49,6 @@ async def check_other_kinds(harness: Harness) -> None:
             )
     finally:
         await remove_definition(harness.client, resource)
-
-
-def _definition(resource: Resource) -> dict[str, Any]:
-    anything = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
-    schema = {"type": "object", "properties": {"spec": anything, "status": anything}}
-    version = {"name": resource.version, "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
-    return {
-        "apiVersion": "apiextensions.k8s.io/v1",
-        "kind": "CustomResourceDefinition",
-        "metadata": {"name": resource.qualified},
-        "spec": {
-            "group": resource.group,
-            "scope": "Namespaced",
-            "names": {
-                "kind": resource.kind,
-                "listKind": f"{resource.kind}List",
-                "plural": resource.plural,
-                "singular": resource.kind.lower(),
-            },
-            "versions": [{**version, "subresources": {"status": {}}}],
-        },
-    }
 
 
 def _writer(seen: Mapping[str, Any]) -> str:
