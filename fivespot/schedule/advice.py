@@ -16,10 +16,10 @@ from .grammar import DAY, DAYS, HOUR, MINUTE, format_time
 from .intervals import Interval, merge
 from .recurrence import Recurrence
 from .rules import DailyWindow, HourRule, RecurringWindow, SpanWindow, WeeklySchedule, window_length
+from .search import WEEK
 
 __all__ = ["advice_on", "day_gap_advice", "gap_advice", "hour_rule_advice", "unused_date", "week_of", "zone_advice"]
 
-WEEK = 7 * DAY
 _SHORT_GAP = 5 * MINUTE
 """A gap in which hardly any machine is drained and up again."""
 
@@ -100,8 +100,7 @@ def week_of(rules: Iterable[HourRule | DailyWindow | RecurringWindow | SpanWindo
             start = rule.from_day * DAY + rule.from_time
             found.append((start, start + rule.length))
         elif isinstance(rule, DailyWindow) or rule.recurrence.is_weekly:
-            days = rule.days if isinstance(rule, DailyWindow) else rule.recurrence.weekdays
-            found += [(day * DAY + rule.start, day * DAY + rule.start + rule.length) for day in days]
+            found += [(day * DAY + rule.start, day * DAY + rule.start + rule.length) for day in rule.days]
     return merge([*found, *((start - WEEK, end - WEEK) for start, end in found if end > WEEK)])
 
 
@@ -149,11 +148,7 @@ def unused_date(bounds: Bounds, day: date, seen: Container[date]) -> str:
 
 
 def _starts_on(rules: Iterable[HourRule | DailyWindow | RecurringWindow | SpanWindow], weekday: int) -> bool:
-    return any(
-        weekday in (rule.recurrence.weekdays if isinstance(rule, RecurringWindow) else rule.days)
-        for rule in rules
-        if not isinstance(rule, HourRule) or rule.hours
-    )
+    return any(weekday in rule.days for rule in rules if not isinstance(rule, HourRule) or rule.hours)
 
 
 def _is_outside(schedule: Bounds, day: date) -> bool:

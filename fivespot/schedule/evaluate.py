@@ -10,7 +10,7 @@ from functools import lru_cache
 from typing import Protocol
 
 from .civil import Zone, date_of
-from .grammar import DAY
+from .grammar import DAY, format_time
 from .intervals import LAST, instant_at, seconds_after, seconds_of
 from .pattern import Pattern
 from .rules import WeeklySchedule
@@ -121,7 +121,7 @@ class BaseTimeline:
             return []
         opens, closes = self._bounds.valid_from, self._bounds.valid_until
         return [
-            SkippedWindow(date_of(first // DAY), _clock(first), _clock(last, end=True), at)
+            SkippedWindow(date_of(first // DAY), format_time(first % DAY), format_time(last % DAY or DAY), at)
             for jump, (first, last) in self._search.skipped(seconds_after(start), seconds_after(end))
             if (at := _before(instant_at(jump), closes)) is not None and (opens is None or at >= opens)
         ]
@@ -179,10 +179,3 @@ def skipped(schedule: WeeklySchedule, start: datetime, end: datetime) -> list[Sk
 
 def _before(at: datetime | None, limit: datetime | None) -> datetime | None:
     return None if at is None or (limit is not None and at >= limit) else at
-
-
-def _clock(reading: int, *, end: bool = False) -> str:
-    minutes = reading % DAY // 60
-    if end and not minutes:
-        return "24:00"
-    return f"{minutes // 60:02}:{minutes % 60:02}"

@@ -17,13 +17,27 @@ _BLOCK = 64
 _KEPT = 16
 
 
-def leaves_nothing_out(windows: Iterable[Interval], hours: Sequence[Sequence[Interval]]) -> bool:
-    """Whether windows of a week (in seconds from its Monday), or else the hours of each weekday, cover all of it."""
-    merged = merge((start + shift, end + shift) for start, end in windows for shift in (-WEEK, 0, WEEK))
-    return all(list(day) == [(0, DAY)] for day in hours) or any(start <= 0 and end >= WEEK for start, end in merged)
+class WeekPattern:
+    """The usual week of a pattern: the hours and the windows of each weekday, in seconds from its midnight."""
+
+    _hours: list[list[Interval]]
+    _weekly: list[list[Interval]]
+
+    def weekly_hours(self, weekday: int) -> Sequence[Interval]:
+        return self._hours[weekday]
+
+    def weekly_windows(self, weekday: int) -> Sequence[Interval]:
+        return self._weekly[weekday]
+
+    @property
+    def covers_every_week(self) -> bool:
+        """Whether the windows, or else the hours, leave nothing of the week out."""
+        windows = ((day * DAY + start, day * DAY + end) for day in range(7) for start, end in self.weekly_windows(day))
+        merged = merge((start + shift, end + shift) for start, end in windows for shift in (-WEEK, 0, WEEK))
+        return all(day == [(0, DAY)] for day in self._hours) or any(start <= 0 and end >= WEEK for start, end in merged)
 
 
-class Pattern:
+class Pattern(WeekPattern):
     """The rules of a schedule, arranged by weekday and date (:class:`~.search.Readings`).
 
     Spans are split at midnight, so that an exception removes the part of its own date alone. The parts are adjacent,
@@ -45,15 +59,12 @@ class Pattern:
                 for passed in range((end - 1) // DAY + 1):
                     part = max(start - passed * DAY, 0), min(end - passed * DAY, DAY)
                     parts[(window.from_day + passed) % 7].append(part)
-            elif isinstance(window, DailyWindow):
+            elif isinstance(window, DailyWindow) or window.recurrence.is_weekly:
                 for day in window.days:
-                    self._daily[day].append((window.start, window.start + window.length))
-            elif window.recurrence.is_weekly:
-                for day in window.recurrence.weekdays:
                     self._daily[day].append((window.start, window.start + window.length))
             else:
                 self._recurring.append((window.recurrence, (window.start, window.start + window.length)))
-        self._windows = [merge((*daily, *spans)) for daily, spans in zip(self._daily, parts, strict=True)]
+        self._weekly = [merge((*daily, *spans)) for daily, spans in zip(self._daily, parts, strict=True)]
         self._hours: list[list[Interval]] = [[] for _ in range(7)]
         if schedule.hours:
             open_hours = merge((hour * HOUR, (hour + 1) * HOUR) for hour in schedule.hours.hours)
@@ -66,11 +77,11 @@ class Pattern:
         self._exceptions = {day: merge(windows) for day, windows in self._written.items()}
         self._exception_days = sorted(self._exceptions)
         recurring = [window for _, window in self._recurring]
-        ends = [end for windows in (*self._windows, *self._exceptions.values(), recurring) for _, end in windows]
+        ends = [end for windows in (*self._weekly, *self._exceptions.values(), recurring) for _, end in windows]
         self.reach = (max(ends, default=0) + DAY - 1) // DAY
         self.has_windows = bool(ends)
         self.has_hours = any(self._hours)
-        self.has_rule = self.has_hours or any(self._windows)
+        self.has_rule = self.has_hours or any(self._weekly)
         # If the week is open throughout, recurring windows matter only next to an exception.
         self.recurs = bool(self._recurring) and not self.covers_every_week
         if self._recurring and not self.recurs:
@@ -112,11 +123,6 @@ class Pattern:
     def _is_recurring(self, day: int) -> bool:
         return any(each.matches(day) for each, _ in self._recurring)
 
-    @property
-    def covers_every_week(self) -> bool:
-        windows = ((day * DAY + start, day * DAY + end) for day in range(7) for start, end in self._windows[day])
-        return leaves_nothing_out(windows, self._hours)
-
     def hours(self, day: int) -> Sequence[Interval]:
         return () if day in self._exceptions else self._hours[weekday_of(day)]
 
@@ -126,20 +132,14 @@ class Pattern:
             return found
         weekday = weekday_of(day)
         if not self._recurring or not (bits := self._recurring_on(day)):
-            return self._windows[weekday]
+            return self._weekly[weekday]
         found = self._merged.get((weekday, bits))
         if found is None:
             if len(self._merged) >= _KEPT:
                 self._merged.clear()
             recurring = [window for number, (_, window) in enumerate(self._recurring) if bits >> number & 1]
-            found = self._merged[weekday, bits] = merge((*self._windows[weekday], *recurring))
+            found = self._merged[weekday, bits] = merge((*self._weekly[weekday], *recurring))
         return found
-
-    def weekly_hours(self, weekday: int) -> Sequence[Interval]:
-        return self._hours[weekday]
-
-    def weekly_windows(self, weekday: int) -> Sequence[Interval]:
-        return self._windows[weekday]
 
     def occurrences(self, first: int, last: int) -> Iterator[Occurrence]:
         for day in range(first, last + 1):

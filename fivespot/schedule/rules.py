@@ -134,6 +134,11 @@ class RecurringWindow:
         return cls(recurrence, *parse_times(start, end))
 
     @property
+    def days(self) -> frozenset[int]:
+        """The days of the week on which it may start."""
+        return self.recurrence.weekdays
+
+    @property
     def length(self) -> int:
         """Wall-clock seconds from start to end."""
         return window_length(self.start, self.end)
@@ -159,7 +164,9 @@ class DateException:
         read = []
         for index, (start, end) in enumerate(windows):
             with within(f"windows[{index}]"):
-                read.append(parse_times(start, end))
+                times = parse_times(start, end)
+                _check_times(*times)
+            read.append(times)
         with within("date"):
             return cls(parse_date(day), tuple(read))
 
@@ -219,9 +226,7 @@ def parse_times(start: str, end: str) -> tuple[int, int]:
     with within("start"):
         first = parse_time(start)
     with within("end"):
-        last = parse_time(end, end=True)
-    _check_times(first, last)
-    return first, last
+        return first, parse_time(end, end=True)
 
 
 def window_length(start: int, end: int) -> int:

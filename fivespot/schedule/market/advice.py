@@ -8,7 +8,7 @@ from datetime import date
 from fivespot.schedule.advice import day_gap_advice, gap_advice, hour_rule_advice, unused_date, week_of, zone_advice
 from fivespot.schedule.evaluate import widening
 from fivespot.schedule.grammar import DAY, DAYS, format_time
-from fivespot.schedule.intervals import Interval, merge
+from fivespot.schedule.intervals import Interval, clip, merge
 from fivespot.schedule.rules import HourRule, SpanWindow
 
 from .rules import MarketCalendar
@@ -51,9 +51,7 @@ def _week(calendar: MarketCalendar) -> list[Interval]:
 def _on(week: list[Interval], weekday: int) -> list[Interval]:
     """Return the open times of one day of the week, in seconds from its midnight."""
     first = weekday * DAY
-    return [
-        (max(start - first, 0), min(end - first, DAY)) for start, end in week if start < first + DAY and end > first
-    ]
+    return clip(((start - first, end - first) for start, end in week), 0, DAY)
 
 
 def _holidays(calendar: MarketCalendar, holidays: tuple[date, ...], week: list[Interval] | None) -> Iterator[str]:

@@ -9,7 +9,6 @@ from datetime import date
 from fivespot.schedule.civil import date_of, day_of, weekday_of
 from fivespot.schedule.grammar import DAY
 from fivespot.schedule.intervals import Interval, clip, merge, subtract
-from fivespot.schedule.pattern import leaves_nothing_out
 
 from .exchange import Exchange, Hours
 from .rules import Breaks, EarlyClose, LateOpen, MarketCalendar
@@ -36,11 +35,6 @@ class OverlayPattern(MarketPattern):
         self.has_windows = True
         self.has_rule |= endless
         self._week = exchange.weeks[max(exchange.weeks)] if endless else ((),) * 7
-
-    @property
-    def covers_every_week(self) -> bool:
-        windows = ((day * DAY + a, day * DAY + b) for day in range(7) for a, b in self.weekly_windows(day))
-        return leaves_nothing_out(windows, self._hours)
 
     def weekly_windows(self, weekday: int) -> Sequence[Interval]:
         return merge((*super().weekly_windows(weekday), *self._around(weekday, lambda day: self._week[day % 7])))

@@ -14,9 +14,9 @@ from enum import StrEnum
 from fivespot.schedule.civil import Zone
 from fivespot.schedule.errors import GrammarError
 from fivespot.schedule.fields import within
-from fivespot.schedule.grammar import DAY, HOUR, format_time, parse_days, parse_time
+from fivespot.schedule.grammar import DAY, HOUR, format_time, parse_days
 from fivespot.schedule.intervals import Interval, merge, subtract
-from fivespot.schedule.rules import HourRule, SpanWindow, check_bounds, check_days, window_length
+from fivespot.schedule.rules import HourRule, SpanWindow, check_bounds, check_days, parse_times, window_length
 
 
 class Breaks(StrEnum):
@@ -60,16 +60,11 @@ class TradingHours:
     @classmethod
     def parse(cls, opens: str, closes: str, breaks: Iterable[tuple[str, str]] = ()) -> TradingHours:
         """Read ``start``, ``end`` and ``breaks``. Raises :class:`GrammarError`."""
-        with within("start"):
-            first = parse_time(opens)
-        with within("end"):
-            last = parse_time(closes, end=True)
+        first, last = parse_times(opens, closes)
         read = []
         for index, (start, end) in enumerate(breaks):
-            with within(f"breaks[{index}].start"):
-                begins = parse_time(start)
-            with within(f"breaks[{index}].end"):
-                read.append((begins, parse_time(end, end=True)))
+            with within(f"breaks[{index}]"):
+                read.append(parse_times(start, end))
         return cls(first, last, tuple(read))
 
     def pieces(self, breaks: Breaks) -> list[Interval]:

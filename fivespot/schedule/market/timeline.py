@@ -12,14 +12,14 @@ from fivespot.schedule.evaluate import (
 )
 from fivespot.schedule.grammar import DAY, HOUR
 from fivespot.schedule.intervals import Interval, merge, subtract
-from fivespot.schedule.pattern import leaves_nothing_out
+from fivespot.schedule.pattern import WeekPattern
 from fivespot.schedule.rules import HourRule, SpanWindow
 from fivespot.schedule.search import Occurrence
 
 from .rules import MarketCalendar
 
 
-class MarketPattern:
+class MarketPattern(WeekPattern):
     """A calendar arranged by weekday and date (:class:`~fivespot.schedule.search.Readings`)."""
 
     recurs = False
@@ -80,13 +80,6 @@ class MarketPattern:
         index = bisect_left(self._exception_days, day)
         return self._exception_days[index] if index < len(self._exception_days) else None
 
-    @property
-    def covers_every_week(self) -> bool:
-        windows = (
-            (day * DAY + start, day * DAY + end) for day, pieces in enumerate(self._weekly) for start, end in pieces
-        )
-        return leaves_nothing_out(windows, self._hours)
-
     def hours(self, day: int) -> Sequence[Interval]:
         usual = self._hours[weekday_of(day)]
         cuts = self._cuts.get(day)
@@ -95,12 +88,6 @@ class MarketPattern:
     def windows(self, day: int) -> Sequence[Interval]:
         found = self._exceptions.get(day)
         return self._weekly[weekday_of(day)] if found is None else found
-
-    def weekly_hours(self, weekday: int) -> Sequence[Interval]:
-        return self._hours[weekday]
-
-    def weekly_windows(self, weekday: int) -> Sequence[Interval]:
-        return self._weekly[weekday]
 
     def occurrences(self, first: int, last: int) -> Iterator[Occurrence]:
         for day in range(first, last + 1):
