@@ -20,12 +20,10 @@ from fivespot.runtime.clock import Clock
 from fivespot.runtime.errors import ApiError, ForbiddenError, ProtocolError, TransportError
 from fivespot.runtime.telemetry import LogLimiter
 
-__all__ = ["REVIEW_PATHS", "AccessDecision", "AccessReview"]
+__all__ = ["AccessDecision", "AccessReview"]
 
 _TOKENS: Final = "/apis/authentication.k8s.io/v1/tokenreviews"
 _RIGHTS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
-REVIEW_PATHS: Final = (_TOKENS, _RIGHTS)
-"""The paths that are posted to. Nothing is stored there."""
 
 _ALLOWED_FOR: Final = 60.0
 _DENIED_FOR: Final = 10.0

@@ -88,11 +88,11 @@ async def check_provider(
     if not resource.namespaced:
         return _not_referable(subject.kind, f"{resource.kind} is cluster-scoped", clock.monotonic() - begun)
     suffix = "".join(_LETTERS[int(rng.random() * len(_LETTERS))] for _ in range(5))
+    place = namespace or f"conformance-{suffix}"
+    harness = Harness(subject, client, resource, place, clock=clock, timing=timing, suffix=suffix)
     try:
         async with asyncio.timeout(timing.total + _CLEAN_UP * 2):
-            results, note = await _in_namespace(
-                subject, client, resource, clock, timing, suffix, namespace, excluded, progress
-            )
+            results, note = await _in_namespace(harness, excluded, progress, temporary=namespace is None)
     except TimeoutError as error:
         raise DeadlineError(f"the run did not end within {timing.total + _CLEAN_UP * 2:g} s") from error
     except ForbiddenError as error:
@@ -101,29 +101,23 @@ async def check_provider(
 
 
 async def _in_namespace(
-    subject: Subject,
-    client: Client,
-    resource: Resource,
-    clock: Clock,
-    timing: Timing,
-    suffix: str,
-    given: str | None,
-    skip: Collection[str],
-    progress: Progress | None,
+    harness: Harness, skip: Collection[str], progress: Progress | None, *, temporary: bool
 ) -> tuple[list[RuleResult], str]:
-    namespace = given or f"conformance-{suffix}"
-    if given is None:
+    """Prepare the namespace, run all phases, and clean up; a ``temporary`` namespace is created and removed."""
+    client, namespace = harness.client, harness.namespace
+    if temporary:
         await client.create(NAMESPACES, {"metadata": {"name": namespace}, "apiVersion": "v1", "kind": "Namespace"})
     made: list[tuple[Resource, Key]] = []
-    harness = Harness(subject, client, resource, namespace, clock=clock, timing=timing, suffix=suffix)
     try:
-        for body in subject.prerequisites:
+        for body in harness.subject.prerequisites:
             made.append(await _make(client, namespace, body))  # noqa: PERF401 - objects created before a failure are removed
-        await _try_samples(harness, client, skip)
-        harness.definition = await _definition(client, resource)
+        await _try_samples(harness, skip)
+        harness.definition = await _definition(client, harness.resource)
         return await _run_phases(harness, skip, progress)
     finally:
-        await _clean_up(harness, client, made, None if given else namespace)
+        if temporary:
+            made.append((NAMESPACES, Key("", namespace)))
+        await _clean_up(harness, made)
 
 
 async def _run_phases(
@@ -142,17 +136,11 @@ async def _run_phases(
         finished(await _check(rule, harness, skip, deadline))
 
     await harness.recorder.begin()
-    recording = asyncio.Event()
-
-    async def record() -> None:
-        recording.set()
-        await harness.recorder.run()
 
     deadline = asyncio.get_running_loop().time() + harness.timing.total
     with single_error():
         async with asyncio.TaskGroup() as group:
-            recorder = group.create_task(record())
-            await recording.wait()
+            recorder = group.create_task(harness.recorder.run())
             for phase in CheckPhase:
                 if phase is CheckPhase.LIVE and not await _answers(harness, "present"):
                     note = f"{_silent(harness)} No other rule can be judged."
@@ -251,7 +239,7 @@ async def _definition(client: Client, resource: Resource) -> dict[str, Any] | No
         return None
 
 
-async def _try_samples(harness: Harness, client: Client, skip: Collection[str]) -> None:
+async def _try_samples(harness: Harness, skip: Collection[str]) -> None:
     """Create each sample with a dry run.
 
     :raises ConfigError: admission refuses one that should be valid.
@@ -261,16 +249,16 @@ async def _try_samples(harness: Harness, client: Client, skip: Collection[str]) 
     if subject.boundary is not None and "boundary" not in skip:
         samples["soon"] = subject.boundary(harness.clock.now())[0]
     for name, spec in samples.items():
-        refusal = await _refusal(harness, client, f"conformance-{name}", spec) if spec is not None else ""
+        refusal = await _refusal(harness, f"conformance-{name}", spec) if spec is not None else ""
         if refusal:
             raise ConfigError(f"the {name} spec is refused: {refusal}")
     if subject.invalid is not None:
-        harness.refusal = await _refusal(harness, client, "conformance-invalid", subject.invalid)
+        harness.refusal = await _refusal(harness, "conformance-invalid", subject.invalid)
 
 
-async def _refusal(harness: Harness, client: Client, name: str, spec: Spec) -> str:
+async def _refusal(harness: Harness, name: str, spec: Spec) -> str:
     try:
-        await client.create(harness.resource, harness.body(name, spec), dry_run=True)
+        await harness.client.create(harness.resource, harness.body(name, spec), dry_run=True)
     except (InvalidError, BadRequestError, ForbiddenError) as error:
         if isinstance(error, ForbiddenError) and "admission webhook" not in error.message:
             raise
@@ -299,7 +287,7 @@ async def _make(client: Client, namespace: str, body: Mapping[str, Any]) -> tupl
     return resource, obj.key
 
 
-async def _clean_up(harness: Harness, client: Client, made: list[tuple[Resource, Key]], namespace: str | None) -> None:
+async def _clean_up(harness: Harness, made: list[tuple[Resource, Key]]) -> None:
     """Remove all objects of the run; a failure is only logged, because the result does not depend on it."""
     try:
         async with asyncio.timeout(_CLEAN_UP):
@@ -307,9 +295,7 @@ async def _clean_up(harness: Harness, client: Client, made: list[tuple[Resource,
                 await harness.remove_finalizer(key)
                 await harness.delete(key)
             for resource, key in made:
-                await delete_by_name(client, resource, key)
-            if namespace is not None:
-                await delete_by_name(client, NAMESPACES, Key("", namespace))
+                await delete_by_name(harness.client, resource, key)
     except (ApiError, FivespotError, TimeoutError) as error:
         _log.warning(
             "some objects of the run were not removed",
