@@ -10,6 +10,7 @@ import click
 
 from fivespot import settings
 from fivespot.cli.exchanges import exchange_data_option
+from fivespot.cli.provider_loader import provider_option
 from fivespot.providers.settings import ProviderSettings
 from fivespot.settings import Setting
 
@@ -61,12 +62,7 @@ def _log_format() -> Literal["json", "text"]:
     metavar="KIND,...",
     help="Kinds to reconcile, in lower case, or all; default all, or none with --provider.",
 )
-@click.option(
-    "--provider",
-    multiple=True,
-    metavar="MODULE:OBJECT",
-    help="A provider of your own, such as my_package:WEEKS; may be given several times.",
-)
+@provider_option(help="A provider of your own, such as my_package:WEEKS; may be given several times.")
 @click.option("--namespaces", multiple=True, metavar="NAME,...", help="Namespaces to watch; default all.")
 @click.option(
     "--calendar-namespaces",

@@ -6,11 +6,13 @@ import asyncio
 import functools
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any, Final, TypeVar
 
 import click
 
 from fivespot import __version__
+from fivespot.api import duration_seconds
 from fivespot.runtime import ConfigError, FivespotError, ForbiddenError, TransportError, configure_logging, connect
 from fivespot.runtime.client.connection import CHECK_SECONDS
 
@@ -26,6 +28,7 @@ __all__ = [
     "complete_objects",
     "complete_schedules",
     "output_option",
+    "parse_duration",
 ]
 
 T = TypeVar("T")
@@ -99,6 +102,14 @@ def cluster_options(command: Callable[..., None]) -> Callable[..., None]:
         command(cluster=ClusterFlags(kubeconfig, context, namespace or None), **others)
 
     return with_cluster
+
+
+def parse_duration(ctx: click.Context, param: click.Parameter, value: str | None) -> timedelta | None:
+    """Convert the value of an option that takes a duration such as ``90m``."""
+    try:
+        return timedelta(seconds=duration_seconds(value)) if value is not None else None
+    except (ValueError, OverflowError) as error:
+        raise click.BadParameter(str(error)) from None
 
 
 def complete_machines(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import click
 
-from fivespot.cli.provider_loader import load_providers
+from fivespot.cli.provider_loader import load_providers, provider_option
 from fivespot.runtime import ConfigError
 from fivespot.runtime.crd import SchemaError
 
@@ -26,12 +26,7 @@ _ACCOUNT = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?/[a-z0-9]([-a-z0-9.]*[a-z0-
     metavar="DIR",
     help="Write one file per kind into this directory, instead of all to standard output.",
 )
-@click.option(
-    "--provider",
-    multiple=True,
-    metavar="MODULE:OBJECT",
-    help="Write the kind of this provider, such as my_package:WEEKS, instead; may be given several times.",
-)
+@provider_option(help="Write the kind of this provider, such as my_package:WEEKS, instead; may be given several times.")
 @click.option("--rbac", is_flag=True, help="Write the roles that the providers need instead of the definitions.")
 @click.option(
     "--service-account",

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import sys
+from datetime import timedelta
 from math import isnan
 from pathlib import Path
 from typing import Final
 
 import click
 
-from fivespot.api.types import duration_seconds
+from fivespot.cli.cluster.flags import parse_duration
 from fivespot.cli.extras import require_modules
 
 from .session import DemoOptions, run_demo
@@ -17,15 +18,6 @@ from .session import DemoOptions, run_demo
 __all__ = ["demo"]
 
 _FILE: Final = click.Path(dir_okay=False, path_type=Path)
-
-
-def _seconds(ctx: click.Context, param: click.Parameter, value: str | None) -> float | None:
-    if value is None:
-        return None
-    try:
-        return float(duration_seconds(value))
-    except ValueError as error:
-        raise click.BadParameter(str(error)) from None
 
 
 def _number(ctx: click.Context, param: click.Parameter, value: float) -> float:
@@ -47,8 +39,8 @@ def _number(ctx: click.Context, param: click.Parameter, value: float) -> float:
 )
 @click.option(
     "--for",
-    "seconds",
-    callback=_seconds,
+    "length",
+    callback=parse_duration,
     metavar="TIME",
     help="Real time to run, such as 40s or 5m; default: until Ctrl-C.",
 )
@@ -56,7 +48,7 @@ def _number(ctx: click.Context, param: click.Parameter, value: float) -> float:
 @click.option("--kubeconfig", type=_FILE, metavar="FILE", help="Write the kubeconfig here; it is removed at the end.")
 @click.option("--log", type=_FILE, metavar="FILE", help="Write the controllers' logs here.")
 def demo(
-    headless: bool, speed: float, seconds: float | None, port: int, kubeconfig: Path | None, log: Path | None
+    headless: bool, speed: float, length: timedelta | None, port: int, kubeconfig: Path | None, log: Path | None
 ) -> None:
     """Watch machines come and go: the whole system in one process.
 
@@ -75,4 +67,5 @@ def demo(
     require_modules("cel_expr_python", *(["rich"] if view else []), extra="demo")
 
     path = kubeconfig.absolute() if kubeconfig is not None else None
+    seconds = length.total_seconds() if length is not None else None
     run_demo(DemoOptions(view=view, speed=speed, seconds=seconds, port=port, kubeconfig=path, log=log))

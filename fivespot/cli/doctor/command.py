@@ -12,8 +12,7 @@ from typing import Final
 
 import click
 
-from fivespot.api import duration_seconds
-from fivespot.cli.cluster.flags import ClusterFlags, cluster_options, output_option
+from fivespot.cli.cluster.flags import ClusterFlags, cluster_options, output_option, parse_duration
 from fivespot.cli.console import colours, count, echo_json, progress, text_width
 
 from .checks import CHECK_NAMES, run_checks
@@ -27,13 +26,6 @@ _SHOWN: Final = 10
 _NAMED: Final = 5
 """Further objects of one finding in the text; one cause can have thousands."""
 _INDENT: Final = " " * 21
-
-
-def _duration(ctx: click.Context, param: click.Parameter, value: str) -> timedelta:
-    try:
-        return timedelta(seconds=duration_seconds(value))
-    except (ValueError, OverflowError) as error:
-        raise click.BadParameter(str(error)) from None
 
 
 def _account(ctx: click.Context, param: click.Parameter, value: str | None) -> str | None:
@@ -55,7 +47,7 @@ def _account(ctx: click.Context, param: click.Parameter, value: str | None) -> s
     metavar="TIME",
     default="30m",
     show_default=True,
-    callback=_duration,
+    callback=parse_duration,
     help="Time after which a deletion, or a machine on its way up, counts as stuck.",
 )
 @click.option("--strict", is_flag=True, help="Also fail on warnings, and on checks that had to be skipped.")

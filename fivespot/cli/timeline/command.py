@@ -12,7 +12,7 @@ import click
 from fivespot.cli.cluster.flags import ClusterFlags, cluster_options, complete_objects, output_option
 from fivespot.cli.console import colours, echo_json, shows, unusable
 from fivespot.cli.exchanges import exchange_data_option, read_catalog
-from fivespot.cli.provider_loader import load_providers
+from fivespot.cli.provider_loader import load_providers, provider_option
 from fivespot.cli.timeline.documents import STDIN
 from fivespot.cli.timeline.files import read_files
 from fivespot.cli.timeline.live import read_live
@@ -51,13 +51,7 @@ __all__ = ["timeline"]
     help="Draw the period as a picture, too; - is standard output, in place of the text.",
 )
 @click.option("--ics", metavar="FILE", help="Write the active times as a calendar (iCalendar), too; - as for --png.")
-@click.option(
-    "--provider",
-    "providers",
-    metavar="MODULE:OBJECT",
-    multiple=True,
-    help="A provider of a kind that does not come with fivespot. Repeatable.",
-)
+@provider_option(help="A provider of a kind that does not come with fivespot. Repeatable.")
 @click.option(
     "--samples",
     metavar="NAME=FILE",
@@ -79,7 +73,7 @@ def timeline(
     output: str,
     png: str | None,
     ics: str | None,
-    providers: tuple[str, ...],
+    provider: tuple[str, ...],
     samples: tuple[str, ...],
     exchange_data: str | None,
 ) -> None:
@@ -97,7 +91,7 @@ def timeline(
     if png == ics == "-":
         raise ConfigError("--png - and --ics - both write to standard output: name a file for one of them")
     exchanges, recordings = read_catalog(exchange_data), read_samples(samples)
-    own = load_providers(providers)
+    own = load_providers(provider)
     if recordings and start == "now":
         start = rfc3339(min(each.start for each in recordings.values()), fraction=True)
         end = rfc3339(max(each.end for each in recordings.values()), fraction=True) if end == "+14d" else end

@@ -6,7 +6,7 @@ import click
 
 from fivespot.cli.cluster.flags import ClusterFlags, cluster_options
 from fivespot.cli.exchanges import exchange_data_option, read_catalog
-from fivespot.cli.provider_loader import load_providers
+from fivespot.cli.provider_loader import load_providers, provider_option
 from fivespot.providers.settings import ProviderSettings
 from fivespot.ui import UiSettings
 
@@ -19,12 +19,7 @@ __all__ = ["ui"]
 @cluster_options
 @click.option("--port", type=click.IntRange(0, 65535), default=0, metavar="PORT", help="Default: a free one.")
 @click.option("--open", "open_browser", is_flag=True, help="Open the page in your browser.")
-@click.option(
-    "--provider",
-    multiple=True,
-    metavar="MODULE:OBJECT",
-    help="A provider of your own, to forecast its schedules; may be given several times.",
-)
+@provider_option(help="A provider of your own, to forecast its schedules; may be given several times.")
 @exchange_data_option
 def ui(
     cluster: ClusterFlags, port: int, open_browser: bool, provider: tuple[str, ...], exchange_data: str | None
