@@ -14,6 +14,7 @@ from typing import Final
 from fivespot.forecast.forecast import Interval
 from fivespot.forecast.schedules import Schedule
 from fivespot.providers.registry import SHIPPED
+from fivespot.schedule.intervals import subtract
 
 __all__ = ["margins", "without_margins"]
 
@@ -38,13 +39,8 @@ def margins(active: Iterable[Interval], core: Sequence[Interval]) -> list[tuple[
     starts, ends = [part.start for part in core], [part.end for part in core]
     found: list[tuple[datetime, datetime]] = []
     for interval in active:
-        start = interval.start
-        for part in core[bisect_right(ends, start) : bisect_left(starts, interval.end)]:
-            if part.start > start:
-                found.append((start, part.start))
-            start = part.end
-        if start < interval.end:
-            found.append((start, interval.end))
+        near = core[bisect_right(ends, interval.start) : bisect_left(starts, interval.end)]
+        found += subtract((interval.start, interval.end), ((part.start, part.end) for part in near))
     return found
 
 

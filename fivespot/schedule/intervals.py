@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
+from typing import TypeVar
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
@@ -31,6 +32,7 @@ def instant_at(seconds: int) -> datetime | None:
 
 
 Interval = tuple[int, int]
+_Time = TypeVar("_Time", int, datetime)
 
 
 def merge(intervals: Iterable[Interval]) -> list[Interval]:
@@ -52,9 +54,9 @@ def clip(intervals: Iterable[Interval], start: int, end: int) -> list[Interval]:
     return [(max(a, start), min(b, end)) for a, b in intervals if max(a, start) < min(b, end)]
 
 
-def subtract(interval: Interval, cuts: Sequence[Interval]) -> list[Interval]:
+def subtract(interval: tuple[_Time, _Time], cuts: Iterable[tuple[_Time, _Time]]) -> list[tuple[_Time, _Time]]:
     """Return ``interval`` without ``cuts``, which are sorted and disjoint."""
-    rest: list[Interval] = []
+    rest = []
     start, end = interval
     for cut_start, cut_end in cuts:
         if cut_end <= start or cut_start >= end:
