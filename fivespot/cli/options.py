@@ -12,7 +12,7 @@ from fivespot.api import duration_seconds
 from fivespot.cli.exchanges import read_catalog
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import Provider
-from fivespot.providers.settings import ProviderSettings
+from fivespot.providers.settings import DNS_LABEL_PATTERN, ProviderSettings
 from fivespot.runtime import ConfigError
 from fivespot.runtime.manager.entrypoint import EventLoop
 from fivespot.settings import ProcessSettings, lease_name
@@ -37,7 +37,6 @@ CONTROLLERS = tuple(sorted((MACHINE_CONTROLLER, *map(str.lower, SHIPPED))))
 
 _DAY = 86_400
 
-_LABEL = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 
 _API_VERSION = re.compile(r"v[1-9][0-9]*((alpha|beta)[1-9][0-9]*)?")
 
@@ -79,7 +78,7 @@ def namespaces(texts: Sequence[str], flag: str = "--namespaces") -> tuple[str, .
     """
     chosen = sorted(set(_split(texts)))
     for name in chosen:
-        if _LABEL.fullmatch(name) is None:
+        if re.fullmatch(DNS_LABEL_PATTERN, name) is None:
             raise ConfigError(f"{flag}: {name!r} cannot be a namespace (lower-case letters, digits and '-')")
     return tuple(chosen) or None
 

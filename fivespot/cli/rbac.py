@@ -10,6 +10,7 @@ import click
 import yaml
 
 from fivespot import __version__
+from fivespot.api.names import ADMISSION_POLICIES, GROUP, PROVIDER_GROUP
 from fivespot.explanation.live import served_group
 from fivespot.runtime import ConfigError, Discovery, Resource, TransportError, connect
 
@@ -20,7 +21,6 @@ _LIMIT: Final = 30.0
 
 CHILD_GROUPS: Final = ("bootstrap.cluster.x-k8s.io", "infrastructure.cluster.x-k8s.io", "k0smotron.io")
 """The groups of bootstrap and infrastructure objects, as in the shipped roles."""
-_SCHEDULES: Final = "spotschedules.5spot.finos.org"
 _NOT_OF_A_MACHINE: Final = ("Template", "Cluster", "ControlPlane", "Identity")
 """Ends of the names of kinds that no machine is made of, by the conventions of Cluster API."""
 
@@ -38,8 +38,7 @@ def rbac(kubeconfig: str | None, context: str | None) -> None:
     fivespot rbac | kubectl apply --server-side --force-conflicts -f -
     """
     served = asyncio.run(_served(kubeconfig, context))
-    documents = (yaml.safe_dump(role, sort_keys=False, width=110) for role in roles(served))
-    click.echo("---\n".join(documents), nl=False)
+    click.echo(yaml.safe_dump_all(roles(served), sort_keys=False, width=110), nl=False)
 
 
 async def _served(kubeconfig: str | None, context: str | None) -> dict[str, list[Resource]]:
@@ -51,7 +50,7 @@ async def _served(kubeconfig: str | None, context: str | None) -> dict[str, list
         found: dict[str, list[Resource]] = {}
         try:
             async with asyncio.timeout(_LIMIT):
-                for group in (*CHILD_GROUPS, _SCHEDULES):
+                for group in (*CHILD_GROUPS, PROVIDER_GROUP):
                     served = await served_group(discovery, group)
                     kinds = {resource.kind: resource for kind in served.kinds.values() for resource in kind.values()}
                     found[group] = [kinds[kind] for kind in sorted(kinds) if kinds[kind].namespaced]
@@ -75,16 +74,15 @@ def roles(served: Mapping[str, Sequence[Resource]]) -> list[Json]:
         others = [found.plural for found in served.get(group, ()) if found.kind.endswith(_NOT_OF_A_MACHINE)]
         children += _rule(group, made, "get", "list", "watch", "create", "delete")
         children += _rule(group, others, "list")
-    schedules = _rule(_SCHEDULES, [found.plural for found in served.get(_SCHEDULES, ())], "list", "watch")
+    schedules = _rule(PROVIDER_GROUP, [found.plural for found in served.get(PROVIDER_GROUP, ())], "list", "watch")
     policies = ["validatingadmissionpolicies", "validatingadmissionpolicybindings"]
-    named = {"resourceNames": ["scheduledmachine-validation", "scheduledmachine-controller"]}
-    own = "5spot.finos.org"
+    named = {"resourceNames": list(ADMISSION_POLICIES)}
     return [
         _role(
             "5spot-scheduledmachine-controller",
-            *_rule(own, ["scheduledmachines"], "list", "watch", "patch"),
-            *_rule(own, ["scheduledmachines/status"], "patch"),
-            *_rule(own, ["scheduledmachines/finalizers"], "update"),
+            *_rule(GROUP, ["scheduledmachines"], "list", "watch", "patch"),
+            *_rule(GROUP, ["scheduledmachines/status"], "patch"),
+            *_rule(GROUP, ["scheduledmachines/finalizers"], "update"),
             *_rule("cluster.x-k8s.io", ["machines"], "get", "list", "watch", "create", "patch", "delete"),
             *_rule("cluster.x-k8s.io", ["clusters"], "list", "watch"),
             *children,
@@ -92,7 +90,7 @@ def roles(served: Mapping[str, Sequence[Resource]]) -> list[Json]:
             *({**rule, **named} for rule in _rule("admissionregistration.k8s.io", policies, "get")),
         ),
         *(
-            _role(f"5spot-{name}-controller", *schedules, *_rule(_SCHEDULES, [f"{name}s/status"], "patch"))
+            _role(f"5spot-{name}-controller", *schedules, *_rule(PROVIDER_GROUP, [f"{name}s/status"], "patch"))
             for name in ("manualschedule", "compositeschedule", "mirroredschedule")
         ),
     ]

@@ -71,4 +71,4 @@ def write(directory: Path, providers: Sequence[Provider[Any]] = ()) -> list[Path
 
 
 def _yaml(documents: Iterable[dict[str, Any]]) -> str:
-    return "---\n".join(yaml.dump(each, Dumper=_Dumper, sort_keys=False, width=110) for each in documents)
+    return yaml.dump_all(list(documents), Dumper=_Dumper, sort_keys=False, width=110)

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
 
+from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import Key, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi import SIMULATED, KindFamily
@@ -38,11 +40,9 @@ ZONE: Final = "Europe/Berlin"
 START_OF_DAY: Final = timedelta(hours=7, minutes=50)
 """Start of the demo, on a Monday in :data:`ZONE`: ten real seconds before the office opens, at the default speed."""
 
-_GROUP: Final = "spotschedules.5spot.finos.org"
-HOURS: Final = Resource(_GROUP, "v1alpha1", "timebasedspotschedules", "TimeBasedSpotSchedule")
-MARKET: Final = Resource(_GROUP, "v1alpha1", "capitalmarketsschedules", "CapitalMarketsSchedule")
-MANUAL: Final = Resource(_GROUP, "v1alpha1", "manualschedules", "ManualSchedule")
-SCHEDULED_MACHINES: Final = Resource("5spot.finos.org", "v1beta1", "scheduledmachines", "ScheduledMachine")
+HOURS: Final = shipped_resource("TimeBasedSpotSchedule")
+MARKET: Final = shipped_resource("CapitalMarketsSchedule")
+MANUAL: Final = shipped_resource("ManualSchedule")
 
 _SHORT: Final = {
     HOURS: "tbss",

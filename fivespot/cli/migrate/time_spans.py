@@ -8,10 +8,11 @@ from datetime import UTC, datetime
 from typing import Final, Literal, TypeAlias
 
 from fivespot.schedule.civil import FAR
+from fivespot.schedule.grammar import DAYS
 from fivespot.schedule.intervals import Interval, seconds_of
 
 from .conversion import NotConvertible
-from .week import ALWAYS, DAY, DAYS, NEVER, Week, daily
+from .week import ALWAYS, DAY, NEVER, Week, daily
 
 __all__ = ["FORCED", "PREFIX", "Dialect", "InvalidAnnotation", "SpanRule", "read_instant", "read_spans"]
 

@@ -7,12 +7,13 @@ from collections.abc import Iterable
 from itertools import groupby
 from typing import Any, Final, TypeAlias
 
-__all__ = ["ALWAYS", "DAY", "DAYS", "NEVER", "Week", "daily", "latched", "windows", "without_blips"]
+from fivespot.schedule.grammar import DAYS
+
+__all__ = ["ALWAYS", "DAY", "NEVER", "Week", "daily", "latched", "windows", "without_blips"]
 
 Week: TypeAlias = int
 """A bit set: bit 0 is Monday 00:00, bit 1 is Monday 00:01."""
 
-DAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 DAY: Final = 24 * 60
 _WEEK: Final = 7 * DAY
 NEVER: Final[Week] = 0
