@@ -105,8 +105,9 @@ class Decider(Generic[Spec]):
         if not self._provider.asynchronous:
             found = self.decide_now(prepared, at, context)
             # Only overrides ask a verdict's rule. It may hold many other schedules, while the status waits its turn.
-            unasked = isinstance(found, Verdict) and found.rule is not None and not prepared.overrides
-            return replace(found, rule=None) if unasked else found
+            if isinstance(found, Verdict) and found.rule is not None and not prepared.overrides:
+                return replace(found, rule=None)
+            return found
         limit = asyncio.timeout(self._provider.timeout)
         try:
             async with limit:

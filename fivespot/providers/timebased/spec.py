@@ -72,7 +72,7 @@ class Window(ApiModel):
     """A window, in one of three forms: {days, start, end}, {from, until}, or {recurrence, start, end}."""
 
     EXAMPLE: ClassVar[str] = '{days: [mon-fri], start: "08:00", end: "18:00"}'
-    RULES = (
+    RULES: ClassVar[tuple[Cel, ...]] = (
         Cel(
             "has(self.start) && has(self.end) && has(self.days) != has(self.recurrence) && !has(self.from)"
             " && !has(self.until)"
