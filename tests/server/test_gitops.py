@@ -90,6 +90,7 @@ def first_examples(namespace: str) -> list[Json]:
 
 
 @pytest.mark.contract("C9")
+@pytest.mark.programs
 def test_an_object_that_no_controller_has_seen_is_in_progress_and_a_script_can_give_its_verdict(
     own_control_plane: Callable[..., ControlPlane], checks: HealthChecks
 ) -> None:
@@ -114,6 +115,7 @@ def test_an_object_that_no_controller_has_seen_is_in_progress_and_a_script_can_g
 
 
 @pytest.mark.long
+@pytest.mark.programs
 def test_helm_waits_for_a_controller(own_control_plane: Callable[..., ControlPlane], tmp_path: Path) -> None:
     plane = own_control_plane(audit=False, controller_manager=False)
     install(plane, definitions=False)
