@@ -12,7 +12,6 @@ import pytest
 
 from fivespot.cli.options import ManagerOptions
 from fivespot.cli.process import assemble
-from fivespot.controllers import scheduledmachine
 from fivespot.controllers.scheduledmachine import MachineSettings
 from fivespot.controllers.scheduledmachine.settings import ActivationLimits
 from fivespot.runtime import ConfigError, Connection, Manager
@@ -71,7 +70,7 @@ async def test_the_machine_controller_gets_its_own_settings(monkeypatch: pytest.
     def build_instead(context: Any, *, settings: MachineSettings, holds: Any) -> Any:
         given.append(settings)
 
-    monkeypatch.setattr(scheduledmachine, "build", build_instead)
+    monkeypatch.setattr("fivespot.cli.process.build", build_instead)
     manager, _ = build(
         shortest_grace=300,
         max_activations_per_hour=1,
