@@ -39,7 +39,6 @@ Json = dict[str, Any]
 
 _HOURS, _MANUAL, _COMPOSITE = "TimeBasedSpotSchedule", "ManualSchedule", "CompositeSchedule"
 _START = datetime(2027, 1, 4, tzinfo=UTC)
-_GOAL = 12
 
 
 class _Meter:
@@ -70,7 +69,7 @@ def main() -> int:
     with Path(os.devnull).open("wb") as nowhere:
         configure_logging(stream=nowhere)
         rows = [_row(name, given.repeat) for name in _CASES if given.only in (None, name)]
-    report(given, f"Usual size and ten times that; the goal is a ratio of at most {_GOAL}", rows)
+    report(given, "Usual size and ten times that", rows)
     return 0
 
 
