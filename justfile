@@ -135,6 +135,10 @@ manifests:
 image *ARGS:
     @exec python -m release image "$@"
 
+# Write the pages in docs/reference from the models, the commands' help and the controllers' source
+reference:
+    @python -m docsite.reference
+
 # Write the dashboard, the alerts and docs/metrics.md from tools/monitoring/metrics.yaml
 monitoring: && manifests
     @python -m monitoring

@@ -27,6 +27,7 @@ _LIMITS = {
 
 def api_reference() -> Iterator[str]:
     """Yield the blocks of the page: a section for each kind."""
+    shown: dict[str, str] = {}
     for spec in sorted((crd["spec"] for crd in definitions()), key=lambda spec: spec["group"] != names.GROUP):
         kind, version = spec["names"]["kind"], spec["versions"][0]
         schema = version["schema"]["openAPIV3Schema"]
@@ -37,15 +38,26 @@ def api_reference() -> Iterator[str]:
         for part in ("spec", "status"):
             if part in schema["properties"]:
                 yield f"### {kind} {part}"
-                yield table(("Field", "Type", "Description"), _fields(schema["properties"][part], ""))
+                rows = _fields(schema["properties"][part], "", f"{kind} {part}", shown)
+                yield table(("Field", "Type", "Description"), rows)
 
 
-def _fields(schema: Schema, prefix: str) -> Iterator[tuple[str, str, str]]:
+def _fields(schema: Schema, prefix: str, heading: str, shown: dict[str, str]) -> Iterator[tuple[str, str, str]]:
+    """Yield the rows of an object. ``shown`` has the link to each nested type that has its rows already."""
     for name, field in schema.get("properties", {}).items():
         required = ", required" if name in schema.get("required", ()) else ""
         limits = [text.format(json.dumps(field[key])) for key, text in _LIMITS.items() if key in field]
-        yield f"`{prefix}{name}`", _type(field) + required, prose(" ".join([field.get("description", ""), *limits]))
-        yield from _fields(field.get("items", field), f"{prefix}{name}{'[]' if 'items' in field else ''}.")
+        path, inner = f"{prefix}{name}", field.get("items", field)
+        row = f"`{path}`", _type(field) + required
+        description = prose(" ".join([field.get("description", ""), *limits]))
+        members = json.dumps([inner.get("properties"), inner.get("required")])
+        if members in shown:
+            yield *row, f"{description} Same fields as {shown[members]}."
+            continue
+        yield *row, description
+        if "properties" in inner:
+            shown[members] = f"`{path}` in [{heading}](#{heading.lower().replace(' ', '-')})"
+            yield from _fields(inner, f"{path}{'[]' if 'items' in field else ''}.", heading, shown)
 
 
 def _type(field: Schema) -> str:

@@ -24,7 +24,7 @@ def _subcommands(group: click.Group, parent: click.Context, level: str) -> Itera
         command = group.get_command(parent, name)
         if command is None or command.hidden:
             continue
-        context = click.Context(command, parent, name)
+        context = click.Context(command, parent, name, show_default=True)
         yield f"{level} {context.command_path}"
         yield f"```text\n{context.command_path} {' '.join(command.collect_usage_pieces(context))}\n```"
         for paragraph in inspect.cleandoc(command.help or "").split("\n\n"):
@@ -38,7 +38,8 @@ def _subcommands(group: click.Group, parent: click.Context, level: str) -> Itera
 
 def _options(command: click.Command, context: click.Context) -> Iterator[tuple[str, str]]:
     for option in command.params:
-        if record := option.get_help_record(context):
-            flags, text = record
+        if isinstance(option, click.Option) and (record := option.get_help_record(context)):
+            # A bar would end the table's cell, and renderers disagree on how to escape one in code.
+            flags, text = record[0].replace("|", ", "), record[1]
             variables = [option.envvar] if isinstance(option.envvar, str) else option.envvar or ()
             yield f"`{flags}`", prose(text + "".join(f" Variable: `{name}`." for name in variables if name not in text))

@@ -1,4 +1,4 @@
-"""The content of the site: the pages, the generated reference, and the files of the repository that they link to.
+"""The content of the site: the pages, and the files of the repository that they link to.
 
 Pages are written to be read in the repository, with relative links into all of it. The site has to stand alone, so each
 linked file or folder outside of ``docs/`` becomes a page under ``repository/``.
@@ -10,18 +10,11 @@ import posixpath
 import re
 from pathlib import Path
 
-from .api_reference import api_reference
-from .cli_reference import cli_reference
-from .status_reference import status_reference
-
 __all__ = ["DOCS", "ROOT", "BrokenLink", "site_content"]
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 
-_GENERATORS = {"api": api_reference, "cli": cli_reference, "status": status_reference}
-_GENERATED = re.compile(r"^<!-- generated: (\w+) -->\n.*", re.MULTILINE | re.DOTALL)
-"""The rest of the page is a placeholder for readers of the repository."""
 _CODE_OR_LINK = re.compile(r"(`+).*?\1|\]\((?![a-z]+:)(?P<path>[^)#\s]+)", re.DOTALL)
 _IMAGES = frozenset({".png", ".svg", ".jpg", ".gif", ".webp"})
 
@@ -71,7 +64,7 @@ def _relinked(source: Path, linked: list[Path]) -> str:
 
 def _markdown(source: Path) -> str:
     if source.suffix == ".md":
-        return _GENERATED.sub(lambda found: "\n\n".join(_GENERATORS[found[1]]()) + "\n", source.read_text())
+        return source.read_text()
     head = f"---\nsearch:\n  exclude: true\n---\n\n# `{source.relative_to(ROOT)}`\n\n"
     if source.is_dir():
         names = sorted(path.name for path in source.iterdir() if path.name != "__pycache__")

@@ -11,6 +11,7 @@ import pytest
 from docsite.content import DOCS, site_content
 from docsite.markup import prose
 from docsite.navigation import llms_txt
+from docsite.reference import reference_pages
 from docsite.status_reference import meanings, written_names
 from fivespot.cli.main import cli
 from fivespot.providers.registry import SHIPPED
@@ -37,6 +38,11 @@ def test_no_link_leaves_the_site(site: dict[str, str]) -> None:
     for path, text in site.items():
         for target in re.findall(r"\]\((?![a-z]+:)([^)#\s]+)", re.sub(r"(?s)(`+).*?\1", "", text)):
             assert posixpath.normpath(posixpath.join(posixpath.dirname(path), target)) in site, path
+
+
+def test_the_committed_reference_is_current() -> None:
+    outdated = [page.name for page, text in reference_pages().items() if page.read_text(encoding="utf-8") != text]
+    assert not outdated, "run ./dev reference"
 
 
 def test_the_reference_has_every_kind_and_command(site: dict[str, str]) -> None:

@@ -1,0 +1,30 @@
+"""``./dev reference``: writes the generated part of the pages in ``docs/reference`` from the code."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from .api_reference import api_reference
+from .cli_reference import cli_reference
+from .content import DOCS
+from .status_reference import status_reference
+
+__all__ = ["reference_pages"]
+
+_GENERATORS = {"api.md": api_reference, "cli.md": cli_reference, "status.md": status_reference}
+_MARK = "<!-- The rest is written by ./dev reference. Do not edit. -->"
+
+
+def reference_pages() -> dict[Path, str]:
+    """Return path -> text: each page's own introduction, followed by what the code says today."""
+    pages = {}
+    for name, generate in _GENERATORS.items():
+        path = DOCS / "reference" / name
+        introduction = path.read_text(encoding="utf-8").partition(_MARK)[0].rstrip()
+        pages[path] = "\n\n".join([introduction, _MARK, *generate()]) + "\n"
+    return pages
+
+
+if __name__ == "__main__":
+    for page, text in reference_pages().items():
+        page.write_text(text, encoding="utf-8")
