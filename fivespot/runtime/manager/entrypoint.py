@@ -278,8 +278,10 @@ def stop_on_signals(stop: asyncio.Event) -> None:
     def received(number: signal.Signals) -> None:
         if stop.is_set():
             os._exit(128 + number)
-        _log.info("signal received", signal=number.name)
         stop.set()
+        # A command that has not configured logging prints to standard output, whose reader may be gone.
+        with contextlib.suppress(OSError):
+            _log.info("signal received", signal=number.name)
 
     loop = asyncio.get_running_loop()
     for number in (signal.SIGTERM, signal.SIGINT):

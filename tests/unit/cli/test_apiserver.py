@@ -34,6 +34,18 @@ def test_it_serves_until_it_is_told_to_stop(tmp_path: Path) -> None:
     assert "Traceback" not in errors
 
 
+def test_it_stops_on_a_signal_though_nobody_reads_its_output() -> None:
+    command = [sys.executable, "-u", "-m", "fivespot.cli", "apiserver"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as running:
+        try:
+            assert running.stdout.readline().startswith("http://127.0.0.1:")
+            running.stdout.close()
+            running.terminate()
+            running.wait(timeout=30)
+        finally:
+            running.kill()
+
+
 def test_a_simulated_cluster_api_comes_with_a_cluster_that_is_ready(tmp_path: Path) -> None:
     config = tmp_path / "kubeconfig"
     command = [
