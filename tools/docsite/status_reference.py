@@ -18,6 +18,7 @@ import yaml
 import fivespot
 from fivespot.api import names
 from fivespot.providers.registry import SHIPPED
+from fivespot.runtime.status_writer import ANOTHER_WRITER
 
 from .markup import table
 
@@ -61,6 +62,9 @@ def written_names() -> dict[str, dict[str, str]]:
             for name, event in _scan(ast.parse(path.read_text())):
                 if _CAMEL_CASE.fullmatch(name) and name not in _NOT_REASONS:
                     written[owner][name] = event or written[owner].get(name, "")
+    for owner in (names.KIND, _ANY_SCHEDULE):
+        # The runtime's status writer records this event for both.
+        written[owner][ANOTHER_WRITER] = "Warning"
     return written
 
 
@@ -80,6 +84,8 @@ def _scan(module: ast.Module) -> Iterator[tuple[str, str]]:
                 given = {keyword.arg: keyword.value for keyword in keywords}
                 expressions = [given["reason"]]
                 event = "Normal" if ast.unparse(given["warning"]) == "False" else "Warning"
+            case ast.keyword("unwritten_reason", value):
+                expressions, event = [value], "Warning"
             case ast.Call(ast.Name("Condition" | "Verdict" | "NoVerdict"), arguments):
                 expressions = arguments
             case (
