@@ -15,7 +15,7 @@ def test_a_flip_takes_no_more_runs_and_calls_than_it_needs() -> None:
     command = [sys.executable, "-m", "benchmarks", "reconcile", "--machines=20", "--count", "--output=json"]
     environ = {**os.environ, "PYTHONPATH": str(ROOT / "tools")}
     on, off = json.loads(subprocess.run(command, cwd=ROOT, env=environ, capture_output=True, check=True).stdout)["rows"]
-    # Off: one run deletes the Machine, and one the leftovers. The limits on calls leave a quarter of headroom.
+    # Off: one run deletes the Machine, and one the leftovers.
     assert (on["runs"], off["runs"]) == (1, 2)
     assert on["calls"] < 1200
     assert off["calls"] < 2100

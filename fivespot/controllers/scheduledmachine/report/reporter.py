@@ -57,9 +57,10 @@ _metadata_decoder: msgspec.json.Decoder[Mapping[str, Any]] = msgspec.json.Decode
 
 
 def _summary(status: Mapping[str, Any]) -> str:
-    stored = read_stored_status({"status": status})
-    verdict = f"phase {stored.phase}, {stored.scheduled_reason}, generation {status.get('observedGeneration')}"
-    return f"{verdict}, Machine {stored.machine_uid or 'none'}"
+    machine = status.get("machineRef")
+    uid = machine.get("uid") if isinstance(machine, Mapping) else "none"
+    verdict = f"phase {status.get('phase')}, inSchedule {str(status.get('inSchedule')).lower()}"
+    return f"{verdict}, generation {status.get('observedGeneration')}, Machine {uid}"
 
 
 _STATUS: Final = StatusRules(
