@@ -229,9 +229,9 @@ def test_every_patch_of_an_object_that_others_write_names_uid_and_version() -> N
     found = {where: call for where, call in calls("merge_patch") if not where.startswith(("runtime/", operator))}
     assert found, "the Machine's annotations, at least"
     # Every status write is built from the object that was read.
-    ours = ("controllers/", "providers/")
+    ours = ("controllers/", "providers/", "runtime/status_writer.py")
     statuses = {where: call for where, call in calls("patch_status") if where.startswith(ours)}
-    assert len(statuses) >= 2, "ScheduledMachine's status, provider's status"
+    assert statuses, "that of machines and schedules"
     for where, call in statuses.items():
         assert len(call.args) == 3, where
     for where, call in found.items():

@@ -166,11 +166,12 @@ def test_a_schedule_with_neither_or_both_is_refused_when_applied(api: Api, names
 
 @pytest.mark.contract("C9")
 def test_the_status_of_a_new_kind_has_no_verdict_by_default(api: Api, namespace: str) -> None:
-    api.create(manual("any", namespace, enabled=True))
-    with pytest.raises(ApiError, match=r"status\.active: Required value"):
-        api.request(
-            "PATCH",
-            f"/apis/{MANUAL[0]}/namespaces/{namespace}/manualschedules/any/status",
-            {"status": {"active": None, "observedGeneration": 1}},
-            content_type="application/merge-patch+json",
-        )
+    created = api.create(manual("any", namespace, enabled=True))
+    assert created["status"] == {"observedGeneration": -1}
+    patched = api.request(
+        "PATCH",
+        f"/apis/{MANUAL[0]}/namespaces/{namespace}/manualschedules/any/status",
+        {"status": {"active": None, "observedGeneration": 1}},
+        content_type="application/merge-patch+json",
+    )
+    assert "active" not in patched["status"]

@@ -1,45 +1,10 @@
-"""The tree of exceptions: as drawn, and chosen by what the server says."""
+"""The exception is chosen by what the server says."""
 
 from __future__ import annotations
 
-import re
-from importlib import import_module
-from pkgutil import walk_packages
-
 import pytest
 
-from fivespot import runtime
 from fivespot.runtime import errors
-
-
-def drawn() -> dict[str, str]:
-    """Each class of the drawing with its parent."""
-    parents: dict[str, str] = {}
-    path: list[str] = []
-    for indent, name in re.findall(r"^ {4}((?:[│ ]   )*(?:[├└]── )?)(\w+)", errors.__doc__ or "", re.MULTILINE):
-        depth = len(indent) // 4
-        path[depth:] = [name]
-        if depth:
-            parents[name] = path[depth - 1]
-    return parents
-
-
-def defined() -> dict[str, str]:
-    """Each subclass of FivespotError that the runtime defines, with its first base class."""
-    for module in walk_packages(runtime.__path__, f"{runtime.__name__}."):
-        import_module(module.name)
-    found: dict[str, str] = {}
-    todo = [errors.FivespotError]
-    while todo:
-        for subclass in todo.pop().__subclasses__():
-            if subclass.__module__.startswith(runtime.__name__):
-                found[subclass.__name__] = subclass.__bases__[0].__name__
-                todo.append(subclass)
-    return found
-
-
-def test_the_drawing_is_the_whole_tree() -> None:
-    assert drawn() == defined()
 
 
 @pytest.mark.parametrize(

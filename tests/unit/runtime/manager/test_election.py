@@ -833,7 +833,8 @@ async def test_a_server_that_never_answered_is_reported_as_silent(stage: Stage) 
 async def test_a_leader_that_was_suspended_during_a_renewal_stops_at_once_and_stands_again(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    renewing = asyncio.Event()
+    renewing, suspended = asyncio.Event(), 0
+    monkeypatch.setattr(LoopClock, "boottime", lambda clock: clock.monotonic() + suspended)
 
     async def first_renewal_hangs(when: str) -> None:
         if stage.working and not renewing.is_set():
@@ -842,7 +843,7 @@ async def test_a_leader_that_was_suspended_during_a_renewal_stops_at_once_and_st
 
     async with stopping(stage.start(stage.process("a", fault=first_renewal_hangs), "a")):
         await renewing.wait()
-        monkeypatch.setattr(LoopClock, "boottime", lambda clock: clock.monotonic() + 3600)
+        suspended = 3600
         await asyncio.sleep(ElectionTimings().pause_threshold / 4 * 1.5)
         assert stage.at("a", "ends")
         await asyncio.sleep(30)
