@@ -143,14 +143,14 @@ async def test_a_slow_answer_is_awaited_delays_no_other_object_and_is_given_up_a
                 await prices.until_asked(name)
             prices.create("quick", Say(active=True))
             await prices.until("quick", "True", "Cheap", active=True)
-            assert [prices.status(name) for name in slow] == [{}] * len(slow)
+            assert [prices.status(name) for name in slow] == [{"observedGeneration": -1}] * len(slow)
             for name in slow[20:]:
                 world.says[name] = Say(active=False)
             began = asyncio.get_running_loop().time()
         # All of them were under way.
         assert asyncio.get_running_loop().time() - began < 15
         await eventually_async(lambda: all(world.asked[name][0].left for name in slow), 15, what="all were let go")
-        assert [prices.status(name) for name in slow] == [{}] * len(slow)
+        assert [prices.status(name) for name in slow] == [{"observedGeneration": -1}] * len(slow)
         async with running(PRICE, kubeconfig, namespace):
             await prices.until_asked(slow[0], 2)
             open_.set()

@@ -59,9 +59,9 @@ def test_it_works_under_the_rights_of_its_own_manifests(project: Path, control_p
     variables = {"PYTHONPATH": path, "POD_NAMESPACE": NAMES.slug, "POD_NAME": "night-shift-1"}
     with ManagerProcess(plane, *deployed, kubeconfig=kubeconfig, environment=variables) as manager:
         plane.kubectl("apply", "-n", namespace, "-f", str(project / "examples" / "example.yaml"))
-        status = eventually(
-            lambda: plane.api.get(API_VERSION, NAMES.kind, "example", namespace)["status"], 30, what="a verdict"
-        )
+        where = (API_VERSION, NAMES.kind, "example", namespace)
+        eventually(lambda: "active" in plane.api.get(*where)["status"], 30, what="a verdict")
+        status = plane.api.get(*where)["status"]
         assert status["conditions"][0]["status"] == "True"
         shown = plane.kubectl("get", NAMES.kind.lower(), "-n", namespace)
         assert re.match(r"NAME +ACTIVE +OPENS +CLOSES +NEXTTRANSITION +AGE\n", shown), shown
