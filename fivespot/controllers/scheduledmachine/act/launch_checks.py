@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
+from datetime import timedelta
 from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, Reason
@@ -80,19 +81,20 @@ class LaunchChecks:
         self._waiting: dict[str, dict[Key, _Request]] = {}
         self._running: set[Key] = set()
         self._records = records
-        self._leading_since = self._clock.now()
+        self._leading_since = self._clock.monotonic()
 
     def begin_term(self) -> None:
         """Go by status again: another leader may have checked since."""
         self._waiting.clear()
-        self._leading_since = self._clock.now()
+        self._leading_since = self._clock.monotonic()
 
     def schedule(self, run: Run) -> float | None:
         """Queue the machine's check if it is due; otherwise return the seconds until it is, if ever."""
         key, (s, plan) = run.obj.key, run.decided
         if self._dry_run or key in self._running:
             return None
-        due = check_due(s, plan, run.record.launch_checked or self._leading_since)
+        last = self._leading_since if run.record.launch_checked is None else run.record.launch_checked
+        due = check_due(s, plan, s.now - timedelta(seconds=s.monotonic - last))
         if due is None or due > s.now:
             self.withdraw(key)
             return None if due is None else (due - s.now).total_seconds() + 0.001
@@ -129,7 +131,7 @@ class LaunchChecks:
         obj = self._informers.scheduled_machines.get(key)
         if condition is not None and obj is not None and obj.head.uid == request.uid:
             record = self._records.of(obj)
-            record.launch_check, record.launch_checked = LaunchCheck(request.inputs, condition), self._clock.now()
+            record.launch_check, record.launch_checked = LaunchCheck(request.inputs, condition), self._clock.monotonic()
         self._enqueue(key, 0.0)
         if self._waiting:
             self._enqueue(lane, 0.0)

@@ -119,7 +119,7 @@ def check_due(s: Snapshot, plan: Plan, last: datetime) -> datetime | None:
     due = []
     if check.condition.status != "True":
         # Rights, quotas, policies and webhooks are not watched.
-        due.append(min(last, s.now) + timedelta(seconds=s.timings.launch_retry))
+        due.append(last + timedelta(seconds=s.timings.launch_retry))
     resolution = s.world.resolution
     if plan.want is Want.INACTIVE and isinstance(resolution, Resolved) and resolution.until is not None:
         lead = timedelta(seconds=s.timings.launch_lead)

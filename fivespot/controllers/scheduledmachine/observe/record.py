@@ -67,7 +67,7 @@ class Record:
     attempt: Attempt | None = None
     # act
     launch_check: LaunchCheck | None = None
-    launch_checked: datetime | None = None
+    launch_checked: float | None = None
     # report
     status: StatusRecord = field(default_factory=StatusRecord)
     cancelled: tuple[str, float] | None = None
