@@ -13,6 +13,7 @@ from fivespot.controllers.scheduledmachine.decide.children import build_embedded
 from fivespot.explanation.explain import explain
 from fivespot.explanation.judge import judge
 from fivespot.runtime import Key, merge_patch
+from fivespot.runtime.clock import LoopClock
 from fivespot.testing.clusterapi import SIMULATED, KindFamily
 from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.faults import Fail, HalfOpen, Rule
@@ -117,6 +118,20 @@ async def test_a_check_delays_no_opening_and_is_repeated_until_it_passes(fivespo
         await asyncio.sleep(60)
         assert (await one.condition("Launchable"))["status"] == status
         one.cluster.faults.clear()
+        await asyncio.sleep(600)
+        assert (await one.condition("Launchable"))["status"] == "True"
+
+
+@pytest.mark.contract("B10.2")
+async def test_a_clock_that_is_set_back_delays_no_repeated_check(fivespot_cluster, monkeypatch):
+    async with one_machine(fivespot_cluster, on=False) as (one, _):
+        one.fail(Fail(403), "create", "machines")
+        await one.edit(machineTemplate={"version": "v1.34.4"})
+        await asyncio.sleep(60)
+        assert (await one.condition("Launchable"))["status"] == "False"
+        one.cluster.faults.clear()
+        now = LoopClock.now
+        monkeypatch.setattr(LoopClock, "now", lambda clock: now(clock) - timedelta(hours=2))
         await asyncio.sleep(600)
         assert (await one.condition("Launchable"))["status"] == "True"
 
