@@ -55,6 +55,8 @@ class GarbageCollector:
         """Follow a change of an object."""
         new = event.new
         self._index(event)
+        # A uid comes back when a test restores a backup.
+        self._deleted.discard(new.uid)
         if event.deleted:
             if new.uid in self._dependants:
                 self._deleted.add(new.uid)

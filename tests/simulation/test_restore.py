@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
-from fivespot.runtime import merge_patch
+from fivespot.runtime import Resource, merge_patch, owner_reference
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Latency
 from unit.controllers.one_machine import KEY, one_machine
@@ -29,6 +29,25 @@ async def test_an_edit_that_the_restore_undoes_has_no_effect_any_more(fivespot_c
         assert before is not None
         assert after is not None
         assert (after.head.uid, (await one.status())["phase"]) == (before.head.uid, "Active")
+
+
+async def test_the_garbage_collector_keeps_what_a_restored_owner_owns(fivespot_cluster: EmbeddedCluster) -> None:
+    client, maps = fivespot_cluster.client, Resource("", "v1", "configmaps", "ConfigMap")
+
+    async def create(name, **metadata):
+        body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, **metadata}}
+        return await client.create(maps, body, namespace="default")
+
+    owner = await create("owner")
+    owned = {"ownerReferences": [owner_reference(maps, owner.head)]}
+    await create("held", finalizers=["example.com/hold"], **owned)
+    plain = await create("plain", **owned)
+    backup = Backup(fivespot_cluster.server.cluster.store)
+    await client.delete(maps, owner.key, uid=owner.head.uid)
+    await asyncio.sleep(5)
+    backup.restore()
+    await asyncio.sleep(5)
+    assert (await client.get(maps, plain.key)).head.uid == plain.head.uid
 
 
 async def test_a_kill_switch_acts_although_its_generation_was_seen_before(fivespot_cluster: EmbeddedCluster) -> None:
