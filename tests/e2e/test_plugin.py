@@ -142,7 +142,7 @@ def test_doctor_finds_a_fault_of_each_sort(own_environment: Callable[..., Enviro
             "surplus": [],
             "policies": ["PolicyNotInForce"],
             "clock": ["ManagerClockSkew"],
-            "providers": ["ScheduleNotReady", "ProviderSilent"],
+            "providers": ["ProviderSilent", "ScheduleNotReady"],
             "machines": ["MachineFailed"],
             "orphans": ["Orphan"],
             "finalizers": ["FinalizerStuck"],
