@@ -128,6 +128,7 @@ class ConditionType(StrEnum):
     PAUSED = "Paused"
     UNSUPPORTED_FIELDS = "UnsupportedFields"
     CALENDAR_ENDING = "CalendarEnding"
+    LATE = "Late"
 
 
 class Reason(StrEnum):
@@ -183,6 +184,9 @@ class Reason(StrEnum):
     KIND_UNUSABLE = "KindUnusable"
     VERSION_INVALID = "VersionInvalid"
     NAME_TAKEN = "NameTaken"
+    HANDING_BACK = "HandingBack"
+    RECLAIMED = "Reclaimed"
+    RECLAIM_ENDED = "ReclaimEnded"
 
 
 class ProviderReason(StrEnum):

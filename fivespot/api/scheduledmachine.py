@@ -173,6 +173,28 @@ class KataReference(ApiModel):
     """The systemd unit to restart after a change."""
 
 
+class HandbackSpec(ApiModel):
+    """The time by which the machine is gone after its schedule closes."""
+
+    deadline: Duration
+    """Longest time from the close of the schedule until the machine is gone, such as 15m; 0s means gone at the close.
+    If the schedule announces its close, the drain begins early enough; otherwise grace and drain are shortened."""
+    reserve: Duration = "2m"
+    """Part of the time that is kept for the provider to tear the machine down, after the drain."""
+    min_drain: Duration = "1m"
+    """The drain is not shortened below this, even if the deadline is missed."""
+
+
+ReadyTimeout = Annotated[
+    Duration,
+    Cel(
+        "self.matches('[1-9]')",
+        "must be longer than 0s, such as 20m",
+        check=lambda text: any(digit in text for digit in "123456789"),
+    ),
+]
+
+
 class ScheduledMachineSpec(ApiModel):
     """The desired machine and the schedule that it follows."""
 
@@ -203,6 +225,11 @@ class ScheduledMachineSpec(ApiModel):
     node_drain_timeout: Duration = "5m"
     """Limit on the time for draining: a duration such as 90m or 1h30m, at most 24h; 0s means that the node is not
     drained."""
+    handback: HandbackSpec | None = None
+    """A deadline for giving the machine back. Without one it goes after the close, the grace period and the drain."""
+    ready_timeout: ReadyTimeout | None = None
+    """Time within which a machine that is wanted must be ready, or it is reported as Late: a duration such as 20m. The
+    default is the manager's --ready-timeout, 30m unless it is set."""
     kill_switch: bool = False
     """True removes the machine at once, without grace period and drain."""
     node_taints: Annotated[NodeTaints, undefaulted()] = Field(default=[])
@@ -296,7 +323,8 @@ class ScheduledMachineStatus(ApiModel):
     """The phase in a sentence."""
     conditions: Conditions | None = None
     """Ready: settled as wanted. MachineReady: the machine's node is ready. SpotScheduleResolved: the schedule can be
-    read. Scheduled: whether a machine is wanted, and who decided. Launchable: the next opening would work."""
+    read. Scheduled: whether a machine is wanted, and who decided. Launchable: the next opening would work. Late:
+    it is not ready, or not gone, in time."""
     in_schedule: bool | None = None
     """The schedule's verdict, before enabled and killSwitch are considered."""
     ready: bool | None = None
@@ -321,6 +349,14 @@ class ScheduledMachineStatus(ApiModel):
     """The manager's --shortest-grace, which applies where gracefulShutdownTimeout is shorter. Absent without one."""
     shutdown_requested_time: Timestamp | None = None
     """Time from which the machine has not been wanted; the grace period counts from it."""
+    start_requested_time: Timestamp | None = None
+    """Time from which the machine has been wanted and not ready; readyTimeout counts from it."""
+    handback_close: Timestamp | None = None
+    """The close of the schedule, announced or past, from which spec.handback.deadline counts."""
+    handback_start: Timestamp | None = None
+    """Time at which the drain for that close begins, or began. Absent while a hold without an end is in its way."""
+    handback_deadline: Timestamp | None = None
+    """Time by which the machine must be gone."""
     spot_schedule: SpotScheduleStatus | None = None
     """The schedule's verdict."""
     replacements: Replacements | None = None
@@ -360,6 +396,8 @@ COLUMNS: Final = (
     Column("Reason", "string", '.status.conditions[?(@.type=="Ready")].reason', priority=1),
     Column("NextCleanup", "string", ".status.nextCleanup", priority=1),
     Column("Message", "string", ".status.message", priority=1),
+    Column("BackBy", "string", ".status.handbackDeadline", priority=1),
+    Column("Late", "string", '.status.conditions[?(@.type=="Late")].reason', priority=1),
 )
 
 

@@ -62,13 +62,19 @@ class Reference:
 
 @dataclass(frozen=True, slots=True)
 class Display:
-    """The displayed values of a provider, never acted on. Texts are shortened and free of control characters."""
+    """The values of a provider beside its verdict. Texts are shortened and free of control characters."""
 
     reason: str = ""
     message: str = ""
     generation: int | None = None
     observed_generation: int | None = None
     last_transition_time: str = ""
+
+    @property
+    def behind(self) -> bool:
+        """Whether the provider says that it has not seen its present spec."""
+        seen, present = self.observed_generation, self.generation
+        return seen is not None and present is not None and seen < present
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ conditions:
   SpotScheduleResolved: The schedule gives a verdict.
   UpToDate: The Machine was created from the current spec.
   Launchable: The next opening would create the machine as specified.
+  Late: The machine is not ready, or not gone, in time. Absent while it is on time.
   Reconciling: A change is in progress.
   Stalled: Nothing will change until a person acts.
   Paused: A pause, a hold or an administrator's stop keeps the machine as it is.
@@ -34,6 +35,10 @@ reasons:
   DryRunRefused: The API server refuses one of the three objects.
   FinalizerCleanupTimeout: The deletion of the ScheduledMachine has outlasted its time limit.
   GracePeriodActive: The machine is no longer wanted, and is kept until `status.nextCleanup`.
+  HandbackAtRisk: The machine is not late yet, but will miss its deadline. The message says what is in the way.
+  HandbackOverdue: The machine should be gone, and is not.
+  HandingBack: The schedule is about to close, and the machine goes early to keep its deadline, or is not created.
+  HeldPastClose: The machine should be gone, and a hold, a pause or an administrator's stop keeps it.
   StaysAsItIs: After the end of the calendar the machine keeps a verdict that is not known yet.
   StaysDown: After the end of the calendar the machine does not start.
   StaysUp: After the end of the calendar the machine is not given back.
@@ -49,6 +54,10 @@ reasons:
   NameTaken: Somebody else's object has the name of one of the three.
   NamespaceLimitReached: The namespace has as many machines as an administrator allows.
   NoMachine: There is no Machine.
+  NodeLost: The machine's node was ready, and is not any more.
+  NotReadyInTime: The machine has been wanted for longer than `spec.readyTimeout`, and is not ready.
+  ReclaimEnded: A reclaim has expired or was removed.
+  Reclaimed: Somebody has taken the machine back for a time. The message says who, why and until when.
   NoTemplateHash: The Machine was created by 5-Spot, so its template is unknown.
   NodeDraining: Cluster API is draining and removing the machine.
   NodeTaintsUnsupported: With this bootstrap kind, `nodeTaints` needs Cluster API's feature gate `MachineTaintPropagation`.

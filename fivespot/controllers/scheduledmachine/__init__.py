@@ -31,7 +31,7 @@ from .observe.pause import TEXT_BYTES, Pause, read_pause
 from .observe.protocols import Inputs, NamedKind, ObjectReader
 from .observe.snapshot import Answers, CreationHold, Question, Refusal, Slot, Snapshot
 from .observe.sources import CHILDREN, kinds_of
-from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_references, read_spec
+from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_handback, read_references, read_spec
 from .observe.stored_status import StoredStatus, read_shortest_grace, read_stored_status
 from .observe.world import CLUSTER_KIND, KNOWN_VERSIONS, MACHINE_KIND, machine_version, named_kinds, observe_machine
 from .report.status import build_status
@@ -95,6 +95,7 @@ __all__ = [
     "named_users",
     "observe_machine",
     "read_duration",
+    "read_handback",
     "read_instant",
     "read_machine",
     "read_pause",

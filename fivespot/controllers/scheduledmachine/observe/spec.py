@@ -17,6 +17,7 @@ import msgspec
 
 from fivespot.api import InvalidObject, names, validate_machine
 from fivespot.contract import Reference
+from fivespot.contract.handback import Handback
 from fivespot.runtime import GroupKind, Object, Resource
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import group_of, replace, share, version_of
@@ -32,6 +33,7 @@ __all__ = [
     "TemplateKind",
     "outline",
     "read_duration",
+    "read_handback",
     "read_references",
     "read_spec",
     "spec_checksum",
@@ -82,6 +84,8 @@ class SpecView(msgspec.Struct, frozen=True):
     template_hash: str = ""
     unsupported: tuple[str, ...] = ()
     problems: tuple[str, ...] = ()
+    handback: Handback | None = None
+    ready_timeout: timedelta | None = None
 
     @property
     def drains(self) -> bool:
@@ -194,6 +198,8 @@ def read_spec(body: Mapping[str, Any]) -> SpecView:
         template_hash="" if too_deep else template_hash(spec),
         unsupported=tuple(field for field in _NOT_ACTED_ON if spec.get(field)),
         problems=problems,
+        handback=read_handback(spec),
+        ready_timeout=_duration(spec.get("readyTimeout")) or None,
     )
 
 
@@ -211,8 +217,24 @@ def _template_kind(api_version: str, kind: str) -> TemplateKind | None:
 
 def read_duration(value: object) -> timedelta:
     """Read a timeout of the spec; the default for one that is absent or invalid."""
+    found = _duration(value)
+    return _DEFAULT_TIMEOUT if found is None else found
+
+
+def read_handback(spec: Mapping[str, Any]) -> Handback | None:
+    """Read ``spec.handback``; None without a valid deadline."""
+    given = _mapping(spec.get("handback"))
+    if (deadline := _duration(given.get("deadline"))) is None:
+        return None
+    usual, reserve, min_drain = Handback(deadline), _duration(given.get("reserve")), _duration(given.get("minDrain"))
+    return Handback(
+        deadline, usual.reserve if reserve is None else reserve, usual.min_drain if min_drain is None else min_drain
+    )
+
+
+def _duration(value: object) -> timedelta | None:
     seconds = whole_seconds(value) if isinstance(value, str) else None
-    return _DEFAULT_TIMEOUT if seconds is None else _bounded(seconds)
+    return None if seconds is None else _bounded(seconds)
 
 
 @lru_cache(maxsize=128)

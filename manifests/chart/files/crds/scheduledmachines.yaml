@@ -331,6 +331,81 @@ spec:
                     : (''''))))'
                   rule: "self.matches('^[+]?(0|(0*[0-9]{1,5}([.][0-9]*)?h|0*[0-9]{1,9}([.][0-9]*)?m?s|0*[0-9]{1,6}([.][0-9]*)?m|0*[0-9]{1,15}([.][0-9]*)?[nu\xB5\
                     \u03BC]s|[.][0-9]+([nu\xB5\u03BCm]?s|m|h))+)$') && duration(self) <= duration('24h')"
+              handback:
+                description: A deadline for giving the machine back. Without one it goes after the close, the grace
+                  period and the drain.
+                type: object
+                properties:
+                  deadline:
+                    description: Longest time from the close of the schedule until the machine is gone, such as
+                      15m; 0s means gone at the close. If the schedule announces its close, the drain begins early
+                      enough; otherwise grace and drain are shortened.
+                    type: string
+                    maxLength: 32
+                    x-kubernetes-validations:
+                    - message: must be a duration such as 90m or 1h30m, and at most 24h
+                      messageExpression: '''must be a duration such as 90m or 1h30m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                        *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'')
+                        + self.lowerAscii().find(''[smh]'')) <= duration(''24h'') ? ''; did you mean "'' + self.find(''[0-9]+'')
+                        + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'')
+                        && duration(self.lowerAscii().substring(2)) <= duration(''24h'') ? ''; did you mean "''
+                        + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'') && duration(self
+                        + ''s'') <= duration(''24h'') ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                      rule: "self.matches('^[+]?(0|(0*[0-9]{1,5}([.][0-9]*)?h|0*[0-9]{1,9}([.][0-9]*)?m?s|0*[0-9]{1,6}([.][0-9]*)?m|0*[0-9]{1,15}([.][0-9]*)?[nu\xB5\
+                        \u03BC]s|[.][0-9]+([nu\xB5\u03BCm]?s|m|h))+)$') && duration(self) <= duration('24h')"
+                  reserve:
+                    description: Part of the time that is kept for the provider to tear the machine down, after
+                      the drain.
+                    type: string
+                    default: 2m
+                    maxLength: 32
+                    x-kubernetes-validations:
+                    - message: must be a duration such as 90m or 1h30m, and at most 24h
+                      messageExpression: '''must be a duration such as 90m or 1h30m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                        *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'')
+                        + self.lowerAscii().find(''[smh]'')) <= duration(''24h'') ? ''; did you mean "'' + self.find(''[0-9]+'')
+                        + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'')
+                        && duration(self.lowerAscii().substring(2)) <= duration(''24h'') ? ''; did you mean "''
+                        + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'') && duration(self
+                        + ''s'') <= duration(''24h'') ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                      rule: "self.matches('^[+]?(0|(0*[0-9]{1,5}([.][0-9]*)?h|0*[0-9]{1,9}([.][0-9]*)?m?s|0*[0-9]{1,6}([.][0-9]*)?m|0*[0-9]{1,15}([.][0-9]*)?[nu\xB5\
+                        \u03BC]s|[.][0-9]+([nu\xB5\u03BCm]?s|m|h))+)$') && duration(self) <= duration('24h')"
+                  minDrain:
+                    description: The drain is not shortened below this, even if the deadline is missed.
+                    type: string
+                    default: 1m
+                    maxLength: 32
+                    x-kubernetes-validations:
+                    - message: must be a duration such as 90m or 1h30m, and at most 24h
+                      messageExpression: '''must be a duration such as 90m or 1h30m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                        *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'')
+                        + self.lowerAscii().find(''[smh]'')) <= duration(''24h'') ? ''; did you mean "'' + self.find(''[0-9]+'')
+                        + self.lowerAscii().find(''[smh]'') + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'')
+                        && duration(self.lowerAscii().substring(2)) <= duration(''24h'') ? ''; did you mean "''
+                        + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'') && duration(self
+                        + ''s'') <= duration(''24h'') ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
+                      rule: "self.matches('^[+]?(0|(0*[0-9]{1,5}([.][0-9]*)?h|0*[0-9]{1,9}([.][0-9]*)?m?s|0*[0-9]{1,6}([.][0-9]*)?m|0*[0-9]{1,15}([.][0-9]*)?[nu\xB5\
+                        \u03BC]s|[.][0-9]+([nu\xB5\u03BCm]?s|m|h))+)$') && duration(self) <= duration('24h')"
+                required:
+                - deadline
+              readyTimeout:
+                description: 'Time within which a machine that is wanted must be ready, or it is reported as Late:
+                  a duration such as 20m. The default is the manager''s --ready-timeout, 30m unless it is set.'
+                type: string
+                maxLength: 32
+                x-kubernetes-validations:
+                - message: must be a duration such as 90m or 1h30m, and at most 24h
+                  messageExpression: '''must be a duration such as 90m or 1h30m, and at most 24h'' + (self.lowerAscii().matches(''^[0-9]{1,6}
+                    *(s|m|h|secs?|seconds?|mins?|minutes?|hrs?|hours?)$'') && duration(self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]''))
+                    <= duration(''24h'') ? ''; did you mean "'' + self.find(''[0-9]+'') + self.lowerAscii().find(''[smh]'')
+                    + ''"?'' : (self.lowerAscii().matches(''^pt[0-9]{1,6}[hms]$'') && duration(self.lowerAscii().substring(2))
+                    <= duration(''24h'') ? ''; did you mean "'' + self.lowerAscii().substring(2) + ''"?'' : (self.matches(''^[0-9]{1,6}$'')
+                    && duration(self + ''s'') <= duration(''24h'') ? ''; did you mean "'' + self + ''s'' + ''"?''
+                    : (''''))))'
+                  rule: "self.matches('^[+]?(0|(0*[0-9]{1,5}([.][0-9]*)?h|0*[0-9]{1,9}([.][0-9]*)?m?s|0*[0-9]{1,6}([.][0-9]*)?m|0*[0-9]{1,15}([.][0-9]*)?[nu\xB5\
+                    \u03BC]s|[.][0-9]+([nu\xB5\u03BCm]?s|m|h))+)$') && duration(self) <= duration('24h')"
+                - message: must be longer than 0s, such as 20m
+                  rule: self.matches('[1-9]')
               killSwitch:
                 description: True removes the machine at once, without grace period and drain.
                 type: boolean
@@ -459,7 +534,7 @@ spec:
               conditions:
                 description: 'Ready: settled as wanted. MachineReady: the machine''s node is ready. SpotScheduleResolved:
                   the schedule can be read. Scheduled: whether a machine is wanted, and who decided. Launchable:
-                  the next opening would work.'
+                  the next opening would work. Late: it is not ready, or not gone, in time.'
                 type: array
                 items:
                   description: A condition, as in the Kubernetes API conventions.
@@ -602,6 +677,28 @@ spec:
                 type: string
                 format: date-time
                 maxLength: 64
+              startRequestedTime:
+                description: Time from which the machine has been wanted and not ready; readyTimeout counts from
+                  it.
+                type: string
+                format: date-time
+                maxLength: 64
+              handbackClose:
+                description: The close of the schedule, announced or past, from which spec.handback.deadline counts.
+                type: string
+                format: date-time
+                maxLength: 64
+              handbackStart:
+                description: Time at which the drain for that close begins, or began. Absent while a hold without
+                  an end is in its way.
+                type: string
+                format: date-time
+                maxLength: 64
+              handbackDeadline:
+                description: Time by which the machine must be gone.
+                type: string
+                format: date-time
+                maxLength: 64
               spotSchedule:
                 description: The schedule's verdict.
                 type: object
@@ -711,4 +808,12 @@ spec:
     - name: Message
       type: string
       jsonPath: .status.message
+      priority: 1
+    - name: BackBy
+      type: string
+      jsonPath: .status.handbackDeadline
+      priority: 1
+    - name: Late
+      type: string
+      jsonPath: .status.conditions[?(@.type=="Late")].reason
       priority: 1

@@ -1,0 +1,59 @@
+"""The arithmetic of a hand-back deadline (contract B11), for the controller and for previews.
+
+.. code-block:: text
+
+    unwanted_from      drain_start                       cut_off      gone_by
+         |-- shortest grace --|-- drain, then volumes --|-- reserve --|
+                                             close |---- deadline ----|
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from .resolution import Resolution, Resolved
+
+__all__ = ["Handback", "announced_close"]
+
+
+@dataclass(frozen=True, slots=True)
+class Handback:
+    """``spec.handback``. In the methods, ``drain`` is ``nodeDrainTimeout`` and ``grace`` the grace that applies."""
+
+    deadline: timedelta
+    reserve: timedelta = timedelta(minutes=2)
+    min_drain: timedelta = timedelta(minutes=1)
+
+    def gone_by(self, close: datetime) -> datetime:
+        """Return the instant by which nothing of the machine may be left."""
+        return close + self.deadline
+
+    def latest_start(self, close: datetime, drain: timedelta) -> datetime:
+        """Return the last instant at which the whole drain still fits."""
+        return close + self.deadline - self.reserve - drain
+
+    def drain_start(self, close: datetime, grace: timedelta, drain: timedelta) -> datetime:
+        """Return when the Machine is deleted for a close that was announced in time."""
+        return min(close + grace, self.latest_start(close, drain))
+
+    def unwanted_from(self, close: datetime, drain: timedelta, shortest_grace: timedelta) -> datetime:
+        """Return when the hand-back for an announced close begins; no machine is created from then on.
+
+        The administrator's shortest grace is served ahead of the drain, so that it does not cost the deadline.
+        """
+        return min(close, self.latest_start(close, drain) - shortest_grace)
+
+    def cut_off(self, close: datetime, started: datetime, drain: timedelta) -> datetime:
+        """Return when a drain that began at ``started``, and the wait for volumes after it, are ended."""
+        return max(close + self.deadline - self.reserve, started + min(self.min_drain, drain))
+
+
+def announced_close(resolution: Resolution, now: datetime) -> datetime | None:
+    """Return the close that a schedule announces, unless it is past or was computed from an earlier spec."""
+    if not isinstance(resolution, Resolved) or not resolution.active or resolution.until is None:
+        return None
+    # Later years leave no room for arithmetic.
+    if resolution.until <= now or resolution.until.year >= 9000 or resolution.display.behind:
+        return None
+    return resolution.until.replace(microsecond=0)
