@@ -37,6 +37,7 @@ _COMMANDS = {
     "ui": ("fivespot.cli.ui.command:ui", "Serve a live page of schedules and machines to your browser."),
     "hold": ("fivespot.cli.hold.command:hold", "Keep machines as they are, for a time."),
     "release": ("fivespot.cli.hold.command:release", "End holds, so that the schedule decides again."),
+    "reclaim": ("fivespot.cli.hold.command:reclaim", "Take machines back, for a time."),
     "doctor": ("fivespot.cli.doctor.command:doctor", "Check an installation, and say what to do about each fault."),
     "migrate": ("fivespot.cli.migrate.command:migrate", "Convert schedules of 5-Spot, kube-green or kube-downscaler."),
     "conformance": ("fivespot.cli.conformance:conformance", "Check a schedule provider against the contract."),
@@ -54,6 +55,7 @@ _COMMANDS = {
 _SYNONYMS = {
     "check": "doctor",
     "describe": "why",
+    "drain": "reclaim",
     "explain": "why",
     "get": "tree",
     "list": "tree",

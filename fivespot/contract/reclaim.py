@@ -28,6 +28,7 @@ class _Value(msgspec.Struct, omit_defaults=True):
     reason: str = ""
     now: bool = False
     limited: bool = False
+    node: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +39,7 @@ class Reclaim:
     :param until: None for a reclaim that lasts until the annotation is removed.
     :param now: there is no grace; the node is still drained.
     :param limited: the administrator's limit on deletions applies, as it does when many machines are reclaimed at once.
+    :param node: the node that the machine had, by which commands still find it once it is down.
     """
 
     by: str = ""
@@ -45,6 +47,7 @@ class Reclaim:
     reason: str = ""
     now: bool = False
     limited: bool = False
+    node: str = ""
 
     def in_force(self, now: datetime) -> bool:
         return self.until is None or now < self.until
@@ -52,7 +55,7 @@ class Reclaim:
     def encode(self) -> str:
         """Return the value of the annotation."""
         until = rfc3339(self.until) if self.until else ""
-        return msgspec.json.encode(_Value(self.by, until, self.reason, self.now, self.limited)).decode()
+        return msgspec.json.encode(_Value(self.by, until, self.reason, self.now, self.limited, self.node)).decode()
 
     def __str__(self) -> str:
         by = f" by {self.by}" if self.by else ""
@@ -72,7 +75,8 @@ def read_reclaim(annotations: Mapping[str, str]) -> Reclaim | None:
     until = None
     with suppress(ValueError):
         until = parse_rfc3339(value.until)
-    return Reclaim(clean(value.by, _TEXT_BYTES), until, clean(value.reason, _TEXT_BYTES), value.now, value.limited)
+    by, reason, node = (clean(each, _TEXT_BYTES) for each in (value.by, value.reason, value.node))
+    return Reclaim(by, until, reason, value.now, value.limited, node)
 
 
 def reclaim_in_force(annotations: Mapping[str, str], now: datetime) -> Reclaim | None:

@@ -16,6 +16,7 @@ import click
 import pytest
 
 from controlplane import Api, ControlPlane
+from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.why.ask import WhyQuery
 from fivespot.cli.why.render import render
@@ -73,7 +74,7 @@ def why(scenario: Scenario, administrator: Path) -> Why:
 
 async def ask(name: str, kubeconfig: str) -> Explanation:
     async with await connect(kubeconfig=kubeconfig) as connection:
-        [found] = await WhyQuery(name).ask(Session(connection))
+        [found] = await WhyQuery(Selection((name,))).ask(Session(connection))
     assert isinstance(found, Explanation)
     return found
 

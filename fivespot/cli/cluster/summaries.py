@@ -12,8 +12,9 @@ from datetime import datetime, timedelta
 from itertools import islice
 from typing import Any, Final, NamedTuple
 
-from fivespot.api import ConditionType, Phase, names
+from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import Resolved, clean, read_provider
+from fivespot.contract.reclaim import Reclaim, read_reclaim
 from fivespot.controllers.scheduledmachine import Pause, read_instant, read_pause
 from fivespot.explanation.wording import verdict_word
 from fivespot.runtime import Key, Object, find_condition
@@ -170,6 +171,11 @@ class MachineSummary:
     :param paused: whether the controller reports a pause, of whatever origin.
     :param pause: its own paused annotation, which may have expired.
     :param obstacle: why it is not launchable, if condition Launchable is False.
+    :param reclaim: its reclaim annotation, which may have expired.
+    :param taken_back: by whom, until when and why, while the controller reports that a reclaim decides.
+    :param node: the name of its node, or of the one that it had when it was reclaimed.
+    :param late: the reason of condition Late, if that is True.
+    :param lateness: the message of that condition; without ``late`` it warns of a deadline that will be missed.
     """
 
     key: Key
@@ -185,11 +191,22 @@ class MachineSummary:
     pause: Pause | None
     next_cleanup: datetime | None
     obstacle: str = ""
+    reclaim: Reclaim | None = None
+    taken_back: str = ""
+    node: str = ""
+    late: str = ""
+    lateness: str = ""
 
     @property
     def headline(self) -> str:
-        """The message, or the obstacle where nothing else is amiss."""
+        """What is late, else the message, or the obstacle where nothing else is amiss."""
+        if self.lateness and not self.failed:
+            return f"{'late' if self.late else 'will be late'}: {self.lateness}"
         return f"not launchable: {self.obstacle}" if self.obstacle and self.as_wanted else self.message
+
+    def reclaimed(self, now: datetime) -> Reclaim | None:
+        """Return the reclaim that is in force."""
+        return self.reclaim if self.reclaim is not None and self.reclaim.in_force(now) else None
 
 
 def summarize_machine(obj: Object) -> MachineSummary:
@@ -201,7 +218,9 @@ def summarize_machine(obj: Object) -> MachineSummary:
         return text_at(condition(status, type_), "status")
 
     phase = text_at(status, "phase")
-    launch = condition(status, ConditionType.LAUNCHABLE)
+    launch, late = condition(status, ConditionType.LAUNCHABLE), condition(status, ConditionType.LATE)
+    reclaim = read_reclaim(obj.head.annotations)
+    wanted = text_at(condition(status, ConditionType.SCHEDULED), "reason")
     unresolved = state_of(ConditionType.SPOT_SCHEDULE_RESOLVED) in ("False", "Unknown")
     return MachineSummary(
         key=obj.key,
@@ -217,6 +236,11 @@ def summarize_machine(obj: Object) -> MachineSummary:
         pause=read_pause(obj.head.annotations),
         next_cleanup=read_instant(value_at(status, "nextCleanup")),
         obstacle=text_at(launch, "message") if text_at(launch, "status") == "False" else "",
+        reclaim=reclaim,
+        taken_back=str(reclaim) if reclaim is not None and wanted == Reason.RECLAIMED else "",
+        node=text_at(status, "nodeRef", "name") or (reclaim.node if reclaim is not None else ""),
+        late=text_at(late, "reason") if text_at(late, "status") == "True" else "",
+        lateness=text_at(late, "message"),
     )
 
 

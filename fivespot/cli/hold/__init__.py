@@ -1,1 +1,1 @@
-"""``fivespot hold`` and ``fivespot release``: pause ScheduledMachines, with an author and an end."""
+"""``fivespot hold``, ``release`` and ``reclaim``: take machines from their schedule, with an author and an end."""

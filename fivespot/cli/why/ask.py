@@ -5,10 +5,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
+from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
@@ -35,13 +36,17 @@ _PAUSE_PER_ANSWER: Final = 0.01
 class WhyQuery:
     """The objects to explain.
 
-    :param name: a machine or a schedule; None for all machines.
+    :param selection: has at most one name, of a machine or of a schedule that is to be explained itself.
     :param capi_version: the version of Machines that the controller is configured to use, if any.
     """
 
-    name: str | None
-    all_namespaces: bool = False
+    selection: Selection
     capi_version: str | None = None
+
+    @property
+    def single(self) -> bool:
+        """Whether there is exactly one answer."""
+        return bool(self.selection.names or self.selection.node)
 
     async def ask(self, session: Session, step: Callable[[str], None] = lambda _: None) -> list[Answer]:
         """Explain them by the API server's clock.
@@ -50,16 +55,13 @@ class WhyQuery:
         :raises ConfigError: there is no such object, or it may not be read.
         """
         clock = await server_clock(session.connection)
-        if self.name is None:
-            session.snapshot.prefer_lists(self._namespace(session))
-            machines = await session.machines(self._namespace(session))
-        else:
-            target, obj = await read_target(session, self.name)
+        for name in self.selection.names:
+            target, obj = await read_target(session, name)
             if not target.is_machine:
                 return [await explain_schedule(session, target.resource, obj, clock.now())]
-            machines = [obj]
+        machines = await self.selection.machines(session)
         answers: list[Answer] = []
-        for obj in machines:
+        for obj, _ in machines:
             answers.append(explain(await judge(session.snapshot, clock, obj.key, capi_version=self.capi_version)))
             if len(answers) % 100 == 0:
                 step(f"{len(answers)} of {len(machines)} machines")
@@ -70,10 +72,17 @@ class WhyQuery:
 
         :param warn: receives errors after the first evaluation, such as a deletion or an outage; the watch goes on.
         """
-        resource, namespace, selector = SCHEDULED_MACHINE.resource, self._namespace(session), Selector()
+        selection = self.selection
+        if selection.node:
+            # The machine is followed after its node has gone.
+            [(obj, _)] = await selection.machines(session)
+            by_name = Selection((f"{obj.key.namespace}/sm/{obj.key.name}",))
+            await replace(self, selection=by_name).watch(session, show, warn)
+            return
+        resource, namespace, selector = SCHEDULED_MACHINE.resource, selection.namespace(session), selection.selector
         answers = await self.ask(session)
-        if self.name is not None:
-            target, _ = await read_target(session, self.name)
+        for name in selection.names:
+            target, _ = await read_target(session, name)
             resource, namespace = target.resource, target.key.namespace
             selector = Selector(fields=f"metadata.name={target.key.name}")
         changed = asyncio.Event()
@@ -99,9 +108,6 @@ class WhyQuery:
                     if str(error) != failure:
                         warn(str(error))
                     answers, failure = [], str(error)
-
-    def _namespace(self, session: Session) -> str | None:
-        return None if self.all_namespaces else session.namespace
 
 
 def _essence(answer: Answer) -> object:

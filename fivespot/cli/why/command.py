@@ -18,6 +18,7 @@ from fivespot.cli.cluster.flags import (
     complete_objects,
     output_option,
 )
+from fivespot.cli.cluster.selection import Selection, selection_options
 from fivespot.cli.console import colours, echo_json, progress, text_width
 from fivespot.cli.options import api_version
 from fivespot.runtime import ApiError, ConfigError
@@ -33,7 +34,7 @@ EXIT: Final = {"AsWanted": 0, "NotAsWanted": 1, "CannotTell": 2}
 
 @click.command()
 @click.argument("name", metavar="[[NAMESPACE/][KIND/]NAME]", required=False, shell_complete=complete_objects)
-@click.option("--all", "everything", is_flag=True, help="One line for each ScheduledMachine of the namespace.")
+@selection_options
 @all_namespaces_option
 @click.option("-w", "--watch", is_flag=True, help="Print the answer again whenever it changes, until Ctrl-C.")
 @output_option
@@ -42,6 +43,8 @@ EXIT: Final = {"AsWanted": 0, "NotAsWanted": 1, "CannotTell": 2}
 def why(
     *,
     name: str | None,
+    selector: str | None,
+    node: str | None,
     everything: bool,
     all_namespaces: bool,
     watch: bool,
@@ -56,21 +59,23 @@ def why(
     \b
     fivespot why web-1               a ScheduledMachine; also sm/web-1, team-a/web-1
     fivespot why tbss/office-hours   a schedule of any kind
+    fivespot why --node gpu-17       the machine of a node
+    fivespot why -l rack=r1          a line for each machine with these labels
     fivespot why --all --watch       all machines, as they change
 
     Exit codes: 0 as wanted, 1 not (yet) as wanted, 2 unknown, or the arguments are wrong. Of several machines the
     highest code counts.
     """
-    if (name is not None) == (everything or all_namespaces):
-        raise ConfigError("give either a name, such as web-1 or tbss/office-hours, or --all or --all-namespaces")
+    names = [] if name is None else [name]
+    selection = Selection.parse(names, selector, node, everything=everything, all_namespaces=all_namespaces)
+    query = WhyQuery(selection, api_version(capi_machine_api_version))
 
     def show_change(answer: Answer) -> None:
         if output == "json":
             click.echo(json.dumps(as_json(answer), ensure_ascii=False))
         else:
-            click.echo(render_change(answer, width=text_width(), brief=name is None), color=colours())
+            click.echo(render_change(answer, width=text_width(), brief=not query.single), color=colours())
 
-    query = WhyQuery(name, all_namespaces, api_version(capi_machine_api_version))
     if watch:
         with suppress(KeyboardInterrupt):
             cluster.run(lambda session: query.watch(session, show_change, _warn), limit=None)
@@ -82,9 +87,10 @@ def why(
         # Exit code 1 would say that a machine is not as wanted.
         raise ConfigError(str(error)) from error
     if output == "json":
-        echo_json(as_json(answers[0]) if name else [as_json(answer) for answer in answers])
+        echo_json(as_json(answers[0]) if query.single else [as_json(answer) for answer in answers])
     else:
-        click.echo(render(answers[0], width=text_width()) if name else render_all(answers), nl=False, color=colours())
+        text = render(answers[0], width=text_width()) if query.single else render_all(answers)
+        click.echo(text, nl=False, color=colours())
     sys.exit(max((EXIT[answer.settled.value] for answer in answers), default=0))
 
 

@@ -13,6 +13,7 @@ from fivespot.api import names
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.kinds import DiscoveredKind
+from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import parse_target
 from fivespot.cli.completion import kubectl_completions
@@ -132,7 +133,7 @@ def test_requests_do_not_grow_with_the_number_of_machines(terminal: Terminal, mo
 def test_a_watch_prints_changes_only_and_outlives_a_deletion(terminal: Terminal) -> None:
     shown: list[str] = []
     session = Session(terminal.system.cluster.connect(), terminal.namespace)
-    watch = WhyQuery("web").watch(session, lambda answer: shown.append(answer.headline), shown.append)
+    watch = WhyQuery(Selection(("web",))).watch(session, lambda answer: shown.append(answer.headline), shown.append)
     task = terminal.runner.get_loop().create_task(watch)
     terminal.wait(70)
     assert len(shown) == 1

@@ -9,6 +9,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from fivespot.cli.cluster.flags import ClusterFlags
+from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.main import cli
 from fivespot.cli.why.ask import WhyQuery
 from fivespot.explanation.explain import explain
@@ -25,7 +26,7 @@ def run(monkeypatch: pytest.MonkeyPatch) -> Run:
 
     def run(found: Evaluated, *arguments: str) -> Result:
         def ask(query: WhyQuery, flags: ClusterFlags, step: object) -> object:
-            assert (query, flags) == (WhyQuery("team-a/web-1", capi_version="v1beta1"), ClusterFlags("file"))
+            assert (query, flags) == (WhyQuery(Selection(("team-a/web-1",)), "v1beta1"), ClusterFlags("file"))
             return [explain(found)]
 
         monkeypatch.setattr(ClusterFlags, "run", lambda flags, work, limit: work(flags))
