@@ -84,6 +84,8 @@ def timeline(
     fivespot timeline team-a/tbss/hours     from the cluster
     fivespot timeline web-1                 the schedule of a machine
 
+    For a machine with a deadline or a reclaim, also one in the files, it shows when it is drained and gone.
+
     T is an instant (2027-03-28T01:00:00Z), a date or a time of day in the zone (2027-03-28, 2027-03-28T02:30), now, or
     a distance (+7d, +1h30m; s, m, h, d or w).
     """
@@ -122,7 +124,7 @@ def timeline(
         zoned = read_zone(zone or zone_name(schedule, inputs.schedules, exchanges), origin)
         period = read_period(start, end, zoned, now)
         with _adding(reported):
-            report = TimelineReport(inputs, schedule, period, zoned)
+            report = TimelineReport(inputs, schedule, period, zoned, now)
         if png:
             _write("--png", png, report.png())
         if ics:

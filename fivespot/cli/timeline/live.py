@@ -24,7 +24,7 @@ _CONFIG_MAP: Final = GroupKind("", "ConfigMap")
 class FetchedSchedule:
     """A schedule with its sources, grants and feeds.
 
-    :param bodies: the objects, the named schedule first.
+    :param bodies: the objects, the schedule first, and the machine if one was named.
     :param now: by the API server's clock.
     :param reported: the schedule's own status in words, for when its future cannot be computed.
     """
@@ -41,6 +41,7 @@ async def read_live(session: Session, name: str) -> FetchedSchedule:
     """
     target, obj = await read_target(session, name)
     first = ScheduleId(target.key.namespace, target.resource.kind, target.key.name)
+    machines = [obj] if target.is_machine else []
     if target.is_machine:
         first = summarize_machine(obj).schedule
         obj = _required(await find_schedule(session, first), name, first.label)
@@ -51,7 +52,11 @@ async def read_live(session: Session, name: str) -> FetchedSchedule:
         objects = await with_dependencies(session, first, obj)
     except ForbiddenError as error:
         raise ConfigError(f"{first.label}: you may not {error.request}, which it depends on; {reported}") from error
-    return FetchedSchedule([each.decode() for each in objects], await session.now(), reported)
+    return FetchedSchedule(
+        [each.decode() for each in objects] + [each.decode(truncate=True) for each in machines],
+        await session.now(),
+        reported,
+    )
 
 
 async def with_dependencies(session: Session, first: ScheduleId, obj: Object) -> list[Object]:

@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Any
 
+from fivespot.cli.timeline.machines import machine_timelines
 from fivespot.cli.timeline.text import Marks, render
 from fivespot.forecast.forecast import Forecast, HorizonReached, Period
 from fivespot.forecast.margins import margins, without_margins
@@ -28,7 +29,7 @@ class TimelineInputs:
     def __init__(
         self, objects: Sequence[Mapping[str, Any]], kinds: ProviderKinds, samples: Mapping[str, Recording]
     ) -> None:
-        self._objects = objects
+        self.objects = objects
         self._kinds = kinds
         self._samples = samples
         self._grants = find_grants(objects)
@@ -42,7 +43,7 @@ class TimelineInputs:
             start,
             grants=self._grants,
             samples=self._samples,
-            objects=partial(find_object, self._objects),
+            objects=partial(find_object, self.objects),
         )
 
 
@@ -59,10 +60,13 @@ def _simulation(inputs: TimelineInputs, schedule: Schedule, start: datetime) -> 
 class TimelineReport:
     """One schedule over a period.
 
+    :param now: decides which reclaims and holds are in force; by default the start of the period.
     :raises ConfigError: its spec is invalid, or its future cannot be computed.
     """
 
-    def __init__(self, inputs: TimelineInputs, schedule: Schedule, period: Period, zone: Zone) -> None:
+    def __init__(
+        self, inputs: TimelineInputs, schedule: Schedule, period: Period, zone: Zone, now: datetime | None = None
+    ) -> None:
         def variant(schedules: Sequence[Schedule] | None) -> Forecast | None:
             if schedules is None:
                 return None
@@ -74,6 +78,7 @@ class TimelineReport:
         self._simulation = _simulation(inputs, schedule, period.start)
         self._forecast = self._simulation.forecast(schedule)
         self._forecast.changes(period.end)
+        self._machines = machine_timelines(inputs.objects, schedule, self._forecast, period, now or period.start)
         self._core = variant(without_margins(inputs.schedules))
         self._overridden = NOT_OVERRIDDEN
         # A schedule may have no verdict but that of its override; then there is nothing to compare with.
@@ -82,7 +87,7 @@ class TimelineReport:
                 self._overridden = overridden_times(self._forecast, rule, period)
 
     def text(self, marks: Marks) -> str:
-        return render(
+        table = render(
             self._schedule.title,
             self._forecast,
             self._period,
@@ -93,6 +98,7 @@ class TimelineReport:
             almanac=self._simulation.almanac(self._schedule),
             marks=marks,
         )
+        return table + "".join(f"{line}\n" for each in self._machines for line in ("", *each.lines(self._zone)))
 
     def png(self) -> bytes:
         try:
@@ -131,4 +137,6 @@ class TimelineReport:
                 {"start": instant(each.start), "end": instant(each.end), "active": active}
                 for each, active in sorted(marked, key=lambda pair: pair[0].start)
             ]
+        if self._machines:
+            found["machines"] = [each.to_json() for each in self._machines]
         return found

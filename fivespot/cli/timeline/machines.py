@@ -1,0 +1,145 @@
+"""The part of a timeline about machines with a deadline or a reclaim: when they are up, drained and gone."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Final
+
+import click
+
+from fivespot.api import names
+from fivespot.cli.cluster.summaries import text_at, value_at
+from fivespot.cli.timeline.formats import length, moment
+from fivespot.contract.reclaim import Reclaim, reclaim_in_force
+from fivespot.controllers.scheduledmachine import Pause, read_pause, read_shortest_grace, read_spec
+from fivespot.forecast.forecast import Forecast, Period
+from fivespot.forecast.lending import Lending, ShutdownTerms, lendings
+from fivespot.forecast.schedules import Schedule
+from fivespot.providers.references import section
+from fivespot.runtime import ConfigError
+from fivespot.runtime.objects import group_of, rfc3339
+from fivespot.schedule import Zone
+
+__all__ = ["MachineTimeline", "machine_timelines"]
+
+_ROWS: Final = 31
+_NAMED: Final = 5
+_COLUMN: Final = 25
+_TIMEOUTS: Final = ("spec.handback", "spec.gracefulShutdownTimeout", "spec.nodeDrainTimeout")
+
+
+@dataclass(frozen=True, slots=True)
+class _Situation:
+    """All that sets a machine's timeline apart from those of others on its schedule.
+
+    :param away: the reclaim or else the hold in force.
+    :param off: the field that keeps it down.
+    """
+
+    terms: ShutdownTerms
+    away: Reclaim | Pause | None
+    off: str
+
+
+@dataclass(frozen=True, slots=True)
+class MachineTimeline:
+    """The windows of a period, for machines that behave alike."""
+
+    names: Sequence[str]
+    situation: _Situation
+    lendings: Sequence[Lending]
+
+    @property
+    def note(self) -> str:
+        """What keeps the machines from following their schedule."""
+        return self.situation.off or str(self.situation.away or "")
+
+    def to_json(self) -> dict[str, Any]:
+        return {"names": list(self.names), "note": self.note, "windows": [_window_json(each) for each in self.lendings]}
+
+    def lines(self, zone: Zone) -> Iterator[str]:
+        """Yield the text, with styles for a terminal."""
+        more = f" and {len(self.names) - _NAMED} more" if len(self.names) > _NAMED else ""
+        title = click.style(f"{names.KIND} {', '.join(self.names[:_NAMED])}{more}", bold=True)
+        if (handback := self.situation.terms.handback) is not None:
+            title += f": gone {f'{length(handback.deadline)} after' if handback.deadline else 'at'} the close"
+        yield title
+        if self.note:
+            yield click.style(f"{self.note[0].upper()}{self.note[1:]}", fg="yellow")
+        if self.lendings:
+            yield click.style(_cells("Wanted from", "Drain begins", "Gone by" if handback else ""), dim=True)
+        for lending in self.lendings[:_ROWS]:
+            yield _row(lending, zone)
+        if len(self.lendings) > _ROWS:
+            yield f"and {len(self.lendings) - _ROWS} more; -o json lists all"
+
+
+def machine_timelines(
+    objects: Sequence[Mapping[str, Any]], schedule: Schedule, forecast: Forecast, period: Period, now: datetime
+) -> list[MachineTimeline]:
+    """Return the timelines of the objects that follow a schedule and have a deadline or a reclaim.
+
+    :raises ConfigError: a deadline is invalid.
+    """
+    alike: dict[_Situation, list[str]] = {}
+    for body in objects:
+        if _follows(body, schedule) and (situation := _situation(body, now)) is not None:
+            alike.setdefault(situation, []).append(text_at(body, "metadata", "name"))
+    found = []
+    for situation, members in alike.items():
+        away = situation.away
+        never = situation.off or (away is not None and away.until is None)
+        windows = [] if never else lendings(situation.terms, forecast, period, not_before=away.until if away else None)
+        found.append(MachineTimeline(members, situation, windows))
+    return found
+
+
+def _follows(body: Mapping[str, Any], schedule: Schedule) -> bool:
+    reference, namespace = value_at(body, "spec", "schedule"), text_at(body, "metadata", "namespace")
+    return (
+        (group_of(text_at(body, "apiVersion")), body["kind"]) == (names.GROUP, names.KIND)
+        and (text_at(reference, "kind"), text_at(reference, "name")) == (schedule.kind, schedule.name)
+        and (namespace == schedule.namespace or "" in (namespace, schedule.namespace))
+    )
+
+
+def _situation(body: Mapping[str, Any], now: datetime) -> _Situation | None:
+    written = section(section(body, "metadata"), "annotations")
+    annotations = {name: value for name, value in written.items() if isinstance(value, str)}
+    reclaim, pause = reclaim_in_force(annotations, now), read_pause(annotations)
+    if reclaim is None and value_at(body, "spec", "handback") is None:
+        return None
+    spec = read_spec(body)
+    if problems := [each for each in spec.problems if each.startswith(_TIMEOUTS)]:
+        raise ConfigError(f"{names.KIND}/{text_at(body, 'metadata', 'name')}: {'; '.join(problems)}")
+    terms = ShutdownTerms(spec.grace, spec.drain_timeout, read_shortest_grace(section(body, "status")), spec.handback)
+    off = "down while spec.killSwitch is on" if spec.kill_switch else ""
+    off = off or ("" if spec.enabled else "down while spec.enabled is false")
+    return _Situation(terms, reclaim or (pause if pause is not None and pause.in_force(now) else None), off)
+
+
+def _row(lending: Lending, zone: Zone) -> str:
+    start, shutdown = moment(zone, lending.start) if lending.start else "earlier", lending.shutdown
+    if shutdown is None or lending.close is None:
+        return _cells(start, "no close is known")
+    if lending.too_short:
+        why = f"not created: too short to hand it back (closes {moment(zone, lending.close)})"
+        return click.style(_cells(start, why), fg="yellow")
+    return _cells(start, moment(zone, shutdown.drain), moment(zone, shutdown.gone) if shutdown.gone else "")
+
+
+def _cells(*cells: str) -> str:
+    return "".join(f"{cell:<{_COLUMN}}" for cell in cells).rstrip()
+
+
+def _window_json(lending: Lending) -> dict[str, Any]:
+    shutdown = None if lending.too_short else lending.shutdown
+    instants = {
+        "start": lending.start,
+        "close": lending.close,
+        "drainStart": shutdown.drain if shutdown else None,
+        "goneBy": shutdown.gone if shutdown else None,
+    }
+    return {name: at and rfc3339(at) for name, at in instants.items()} | {"tooShort": lending.too_short}

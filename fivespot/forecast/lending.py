@@ -1,0 +1,94 @@
+"""When a machine is up, drained and gone in the coming windows of its schedule, by the arithmetic of contract B11."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from typing import NamedTuple
+
+from fivespot.contract.handback import Handback
+from fivespot.forecast.forecast import Forecast, Period
+
+__all__ = ["Lending", "Shutdown", "ShutdownTerms", "lendings"]
+
+
+class Shutdown(NamedTuple):
+    """The way down for one close.
+
+    :param unwanted: from then on no machine is created.
+    :param gone: when the machine is gone at the latest; None without a deadline.
+    """
+
+    unwanted: datetime
+    drain: datetime
+    gone: datetime | None
+
+
+@dataclass(frozen=True, slots=True)
+class ShutdownTerms:
+    """The timeouts of a ScheduledMachine's spec, and the manager's shortest grace."""
+
+    grace: timedelta
+    drain: timedelta
+    shortest_grace: timedelta = timedelta(0)
+    handback: Handback | None = None
+
+    def shutdown(self, close: datetime, *, announced: bool = True) -> Shutdown:
+        """Return what follows from a close, which the schedule may have announced."""
+        handback, grace = self.handback, max(self.grace, self.shortest_grace)
+        if handback is None:
+            return Shutdown(close, close + grace, None)
+        unwanted = handback.unwanted_from(close, self.drain, self.shortest_grace) if announced else close
+        drain = max(handback.drain_start(close, grace, self.drain), unwanted + self.shortest_grace)
+        return Shutdown(unwanted, drain, handback.cut_off(close, drain, self.drain) + handback.reserve)
+
+
+@dataclass(frozen=True, slots=True)
+class Lending:
+    """One window, or several that one machine outlasts.
+
+    :param start: when the machine is wanted; None if that was so at the start of the period.
+    :param close: None, as is ``shutdown``, if no close is known.
+    :param too_short: the machine could not be handed back in time, so it is not created.
+    """
+
+    start: datetime | None
+    close: datetime | None = None
+    shutdown: Shutdown | None = None
+    too_short: bool = False
+
+
+def lendings(
+    terms: ShutdownTerms, forecast: Forecast, period: Period, *, not_before: datetime | None = None
+) -> list[Lending]:
+    """Return what becomes of a machine in each window of a period.
+
+    :param not_before: the end of a time in which the machine does not follow its schedule.
+    """
+    found: list[Lending] = []
+    for lending in _windows(terms, forecast, period, not_before):
+        before = found[-1].shutdown if found and not found[-1].too_short else None
+        if before is None or lending.start is None or lending.start > before.drain or lending.too_short:
+            found.append(lending)
+        else:
+            # A window that opens within the grace period keeps the machine.
+            found[-1] = replace(lending, start=found[-1].start)
+    return found
+
+
+def _windows(
+    terms: ShutdownTerms, forecast: Forecast, period: Period, not_before: datetime | None
+) -> Iterator[Lending]:
+    intervals = forecast.intervals(period)
+    announced = {verdict.until for _, verdict in forecast.verdicts if verdict.active}
+    for interval in intervals:
+        opens, close = max(interval.start, not_before or interval.start), interval.whole_end
+        if opens >= interval.end:
+            continue
+        start = opens if opens > period.start else None
+        if close is None:
+            yield Lending(start)
+        else:
+            shutdown = terms.shutdown(close, announced=close in announced)
+            yield Lending(start, close, shutdown, too_short=start is not None and start >= shutdown.unwanted)

@@ -1,0 +1,104 @@
+"""``fivespot timeline`` for machines with a deadline or a reclaim."""
+
+from __future__ import annotations
+
+import json
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import pytest
+from click.testing import CliRunner
+
+from fivespot.cli.main import cli
+from fivespot.contract.handback import Handback
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM
+from fivespot.forecast.lending import ShutdownTerms
+from fivespot.runtime import ConfigError
+from support.machines import machine, reference, schedule
+
+NIGHT = ("01:00", "07:00")
+DAY = "2127-03-04"
+
+
+def member(name: str = "web", annotations: dict[str, str] | None = None, **spec: Any) -> dict[str, Any]:
+    usual = {"gracefulShutdownTimeout": "10m", "nodeDrainTimeout": "20m", "handback": {"deadline": "0s"}}
+    spec = {name: value for name, value in (usual | spec).items() if value is not None}
+    body = machine(name, "team", **{"schedule": reference(kind="TimeBasedSpotSchedule", name="nights"), **spec})
+    body["metadata"]["annotations"] = annotations or {}
+    return body
+
+
+def timeline(machines: list[dict[str, Any]], *windows: tuple[str, str], flags: str = "-o json") -> str:
+    spec = {"timezone": "UTC", "windows": [{"days": ["mon-sun"], "start": start, "end": end} for start, end in windows]}
+    items = json.dumps({"kind": "List", "items": [schedule("nights", "team", spec), *machines]})
+    arguments = f"timeline -f - --from {DAY} --to +1d {flags}".split()
+    return CliRunner().invoke(cli, arguments, input=items, catch_exceptions=False).output
+
+
+def rows(body: dict[str, Any], *windows: tuple[str, str]) -> list[tuple[str | None, ...]]:
+    """The times of day at which the machine is wanted, drained and gone."""
+    [found] = json.loads(timeline([body], *windows))["machines"]
+    times = [(each["start"], each["drainStart"], each["goneBy"]) for each in found["windows"]]
+    return [tuple(at and at[11:16] for at in each) for each in times]
+
+
+@pytest.mark.parametrize(
+    ("handback", "expected"),
+    [
+        ({"deadline": "0s"}, ("01:00", "06:38", "07:00")),
+        ({"deadline": "0s", "reserve": "10m"}, ("01:00", "06:30", "07:00")),
+        ({"deadline": "25m"}, ("01:00", "07:03", "07:25")),
+        ({"deadline": "2h"}, ("01:00", "07:10", "09:00")),
+    ],
+)
+def test_the_drain_begins_early_enough_for_the_deadline(handback: dict[str, str], expected: tuple[str, ...]) -> None:
+    assert rows(member(handback=handback), NIGHT) == [expected]
+
+
+def test_a_window_that_is_too_short_is_not_used() -> None:
+    windows = ("01:00", "01:22"), ("02:00", "02:23")
+    assert rows(member(), *windows) == [("01:00", None, None), ("02:00", "02:01", "02:23")]
+    assert timeline([member()], *windows, flags="").count("too short") == 1
+
+
+def test_the_shortest_grace_of_the_manager_comes_before_the_drain() -> None:
+    body = member() | {"status": {"shortestGraceSeconds": 900}}
+    assert rows(body, ("01:00", "01:30"), ("02:00", "07:00")) == [("01:00", None, None), ("02:00", "06:38", "07:00")]
+
+
+def test_a_machine_outlasts_a_gap_within_its_grace_period() -> None:
+    assert rows(member(handback={"deadline": "1h"}), NIGHT, ("07:05", "09:00")) == [("01:00", "09:10", "10:00")]
+
+
+@pytest.mark.parametrize(
+    ("until", "expected"),
+    [
+        (f"{DAY}T03:00:00Z", [("03:00", "06:38", "07:00")]),
+        (f"{DAY}T06:50:00Z", [("06:50", None, None)]),
+        (f"{DAY}T07:00:00Z", []),
+        ("", []),
+        ("2020-01-01T00:00:00Z", [("01:00", "06:38", "07:00")]),
+    ],
+)
+def test_a_reclaim_takes_its_time_from_the_windows(until: str, expected: list[tuple[str, ...]]) -> None:
+    assert rows(member(annotations={ANNOTATION_RECLAIM: json.dumps({"until": until})}), NIGHT) == expected
+
+
+def test_machines_that_behave_alike_are_shown_once_and_others_not_at_all() -> None:
+    elsewhere = member("d", schedule=reference(kind="TimeBasedSpotSchedule", name="days"))
+    machines = [member("a"), member("b"), member("c", handback=None), elsewhere, member("e", enabled=False)]
+    found = json.loads(timeline(machines, NIGHT))["machines"]
+    assert [(each["names"], len(each["windows"])) for each in found] == [(["a", "b"], 1), (["e"], 0)]
+    assert "machines" not in json.loads(timeline([member(handback=None)], NIGHT))
+
+
+@pytest.mark.parametrize("handback", [{"deadline": "07:00"}, {"deadlin": "0s"}, "0s"])
+def test_a_deadline_that_the_server_would_refuse_is_refused(handback: object) -> None:
+    with pytest.raises(ConfigError, match=r"ScheduledMachine/web: spec\.handback"):
+        timeline([member(handback=handback)], NIGHT)
+
+
+def test_without_an_announcement_the_shortest_drain_may_outlast_the_deadline() -> None:
+    close, minute = datetime(2027, 3, 4, 7, tzinfo=UTC), timedelta(minutes=1)
+    terms = ShutdownTerms(10 * minute, 20 * minute, handback=Handback(0 * minute))
+    assert terms.shutdown(close, announced=False) == (close, close, close + 3 * minute)
