@@ -76,6 +76,10 @@ class Board:
             self._line("ScheduledMachine", change.key, new.phase, new.reason, new.message)
         if new.obstacle and new.obstacle != new.message and (old is None or not old.obstacle):
             self._line("ScheduledMachine", change.key, "not launchable", message=new.obstacle)
+        if new.lateness and (old is None or not old.lateness or old.late != new.late):
+            self._line("ScheduledMachine", change.key, "late" if new.late else "will be late", new.late, new.lateness)
+        if new.taken_back and (old is None or old.taken_back != new.taken_back):
+            self._line("ScheduledMachine", change.key, new.taken_back)
         if new.paused != (old is not None and old.paused):
             self._line("ScheduledMachine", change.key, str(new.pause or "paused") if new.paused else "resumed")
 

@@ -41,7 +41,7 @@ _LEGEND: Final = (
     ("Pending", "wanted, and cannot be created yet"),
     ("Active", "its Machine exists"),
     ("ShuttingDown", "kept for the grace period, then drained and deleted"),
-    ("Inactive", "down: the schedule is inactive"),
+    ("Inactive", "down: the schedule is inactive, or it is reclaimed"),
     ("Disabled", "down: spec.enabled is false"),
     ("Terminated", "down: the kill switch is on"),
     ("Error", "a step failed; fivespot why NAME says what to do"),
@@ -213,9 +213,9 @@ def _fails(row: ScheduleSummary, now: datetime) -> bool:
 
 
 def _mark(row: MachineSummary) -> tuple[str, str]:
-    if row.failed or row.obstacle:
+    if row.failed or row.obstacle or row.lateness:
         return _FAILED
-    if row.paused and not row.kill_switch:
+    if row.paused and not row.kill_switch and not row.taken_back:
         return _HELD
     if not row.as_wanted:
         return _MOVING

@@ -51,14 +51,19 @@ _LIMIT: Final = 120.0
 
 
 async def run_checks(
-    session: Session, names: Collection[str], account: str | None, stuck_after: timedelta, step: Callable[[str], None]
+    session: Session,
+    names: Collection[str],
+    account: str | None,
+    stuck_after: timedelta,
+    up_within: timedelta | None,
+    step: Callable[[str], None],
 ) -> list[CheckResult]:
     """Run the named checks; the findings of each are sorted by severity.
 
     :param account: ``NAMESPACE/NAME`` of the manager's ServiceAccount, in place of those of its Deployments.
     :param step: receives the progress.
     """
-    installation = Installation(session, await session.now(), account, stuck_after)
+    installation = Installation(session, await session.now(), account, stuck_after, up_within)
     embedded = await installation.is_embedded()
     results = [CheckResult(name) for name in CHECK_NAMES if name in names]
     # Without the check of the definitions, nothing would name the cause of what is skipped.

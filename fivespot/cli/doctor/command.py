@@ -11,6 +11,7 @@ from datetime import timedelta
 from typing import Final
 
 import click
+from click.core import ParameterSource
 
 from fivespot.cli.cluster.flags import ClusterFlags, cluster_options, output_option, parse_duration
 from fivespot.cli.console import colours, count, echo_json, progress, text_width
@@ -48,7 +49,8 @@ def _account(ctx: click.Context, param: click.Parameter, value: str | None) -> s
     default="30m",
     show_default=True,
     callback=parse_duration,
-    help="Time after which a deletion, or a machine on its way up, counts as stuck.",
+    help="Time after which a deletion counts as stuck. If you give it, so does a machine on its way up that is not "
+    "late yet.",
 )
 @click.option("--strict", is_flag=True, help="Also fail on warnings, and on checks that had to be skipped.")
 @output_option
@@ -69,9 +71,11 @@ def doctor(
 
     Exit codes: 0 no errors, 1 errors, 2 the arguments or the cluster cannot be used.
     """
+    given = click.get_current_context().get_parameter_source("stuck_after") is not ParameterSource.DEFAULT
+    names, up_within = checks or CHECK_NAMES, stuck_after if given else None
     with progress() as step:
         results = cluster.run(
-            lambda session: run_checks(session, checks or CHECK_NAMES, service_account, stuck_after, step), limit=None
+            lambda session: run_checks(session, names, service_account, stuck_after, up_within, step), limit=None
         )
     worst = max(result.severity for result in results)
     if output == "json":

@@ -108,12 +108,14 @@ class Installation:
 
     :param now: the server's time when the run began.
     :param account: the value of ``--service-account``.
+    :param up_within: the time that the user allows a machine to come up; None leaves it to condition Late.
     """
 
     session: Session
     now: datetime
     account: str | None
     stuck_after: timedelta
+    up_within: timedelta | None = None
 
     @property
     def namespace(self) -> str | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from datetime import datetime
+from typing import Final
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.cli.cluster.schedules import list_schedules
@@ -17,6 +18,7 @@ from fivespot.cli.cluster.summaries import (
     value_at,
 )
 from fivespot.cli.console import count
+from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
 from fivespot.controllers.scheduledmachine import read_instant
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Key, Object
@@ -27,6 +29,9 @@ from .hosts import same_hosts
 from .installation import Installation
 
 __all__ = ["check_machines", "check_providers"]
+
+_NOT_UP: Final = (NOT_READY_IN_TIME, NODE_LOST)
+_LISTED: Final = 3
 
 
 async def check_providers(installation: Installation, result: CheckResult) -> None:
@@ -69,8 +74,9 @@ async def check_providers(installation: Installation, result: CheckResult) -> No
 
 
 async def check_machines(installation: Installation, result: CheckResult) -> None:
-    """Find machines that have failed, are ignored, do not or would not come up, share a host, or are held for ever."""
+    """Find machines that have failed, are ignored or late, would not come up, share a host, or are kept for ever."""
     machines, now = await installation.session.machines(installation.namespace), installation.now
+    reclaimed: list[str] = []
     for obj in machines:
         machine, status = summarize_machine(obj), obj.decode(truncate=True).get("status")
         key, ready = machine.key, condition(status, ConditionType.READY)
@@ -86,9 +92,16 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
             message = text_at(ready, "message") or machine.message
             problem = f"{key} is {machine.phase} ({machine.reason}): {message}"
             result.error("MachineFailed", problem, *explain, cause=_cause(key, message))
-        elif coming and now - since >= installation.stuck_after:
+        elif machine.late:
+            code = "MachineStuck" if machine.late in _NOT_UP else "HandbackLate"
+            problem = f"{key} is late ({machine.late}): {machine.lateness}"
+            result.error(code, problem, *explain, cause=_cause(key, machine.lateness))
+        elif coming and installation.up_within is not None and now - since >= installation.up_within:
             problem = f"{key} is not ready since {rfc3339(since)}: {machine.message}"
             result.error("MachineStuck", problem, *explain, cause=_cause(key, machine.message))
+        elif machine.lateness:
+            problem = f"{key} will be late: {machine.lateness}"
+            result.warning("HandbackAtRisk", problem, *explain, cause=_cause(key, machine.lateness))
         elif coming and machine.phase == Phase.PENDING:
             problem = f"{key} is Pending ({machine.reason}): {machine.message}"
             result.warning("MachinePending", problem, *explain, cause=_cause(key, machine.message))
@@ -101,13 +114,20 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
         if machine.pause is not None and machine.pause.until is None:
             advice = "It does not follow its schedule, and uninstalling would hang. If the hold was forgotten:"
             result.warning("HeldForever", f"{key} is {machine.pause}", advice, f"fivespot release {key} --force")
+        if (reclaim := machine.reclaimed(now)) is not None:
+            reclaimed.append(f"{key} is {reclaim}")
+            if reclaim.until is None:
+                advice = "It stays down whatever its schedule says. If the reclaim was forgotten:"
+                result.warning("ReclaimedForever", reclaimed[-1], advice, f"fivespot reclaim {key} --end --force")
     for first, *others in same_hosts(machines):
         problem = f"{first} has the same infrastructure spec, or host, as {', '.join(map(str, others[:5]))}"
         more = f" and {len(others) - 5} more" if len(others) > 5 else ""
         advice = "While their schedules overlap they take the host from each other. If that is a mistake:"
         edit = f"kubectl -n {others[0].namespace} edit scheduledmachine {others[0].name}"
         result.warning("SameInfrastructure", problem + more, advice, edit)
-    result.summary = f"{count(len(machines), 'machine')}, none failed or stuck"
+    if len(reclaimed) > _LISTED:
+        reclaimed[_LISTED:] = [f"{len(reclaimed) - _LISTED} more reclaimed"]
+    result.summary = "; ".join([f"{count(len(machines), 'machine')}, none failed or stuck", *reclaimed])
 
 
 def _cause(key: Key, message: str) -> Cause:

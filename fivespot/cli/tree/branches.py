@@ -109,12 +109,12 @@ async def _scheduled_machine(session: Session, obj: Object) -> Branch:
     summary = summarize_machine(obj)
     pause = (
         text_at(condition(obj.decode(truncate=True).get("status"), ConditionType.PAUSED), "message")
-        if summary.paused
+        if summary.paused and not summary.lateness
         else ""
     )
     state = summary.phase or "no status"
     children = await _machine(session, obj)
-    ok = summary.as_wanted and not summary.obstacle
+    ok = summary.as_wanted and not summary.obstacle and not summary.lateness
     return Branch("ScheduledMachine", *obj.key, state, ok, pause or summary.headline, children)
 
 
