@@ -6,6 +6,7 @@ from typing import Annotated, Any, Final, Literal
 
 from pydantic import Field
 
+from fivespot.api.history import StatusHistory
 from fivespot.api.names import (
     GROUP,
     KIND,
@@ -363,6 +364,8 @@ class ScheduledMachineStatus(ApiModel):
     """Replacements that the schedule did not ask for."""
     launch_check_hash: str | None = None
     """Hash of the inputs of the dry runs that condition Launchable reports; they are repeated when it changes."""
+    history: StatusHistory | None = None
+    """The last periods and monthly totals, which fivespot report prints."""
 
 
 class ScheduledMachine(ApiModel):

@@ -100,7 +100,7 @@ def _panels(metrics: Iterable[Metric]) -> Iterable[Json]:
 def _expression(metric: Metric, panel: Panel, query: str) -> str:
     """Return the query, limited to the jobs that are selected."""
     expression = re.sub(
-        rf"\b({metric.name}\w*)(?:\{{([^}}]*)\}})?",
+        rf"\b({metric.name}\w*|fivespot_\w+_total)(?:\{{([^}}]*)\}})?",
         lambda found: f"{found[1]}{{{', '.join(filter(None, (_SELECTED, found[2])))}}}",
         metric.query(query, window="$__rate_interval"),
     )

@@ -167,6 +167,54 @@ Fleet:
     labels: [phase]
     meaning: Duration of reconciles of ScheduledMachines.
 
+Lending:
+  - name: fivespot_machine_ready_seconds_total
+    type: counter
+    labels: [namespace]
+    meaning: Time for which machines were ready. It is added when a machine stops being ready.
+    panels:
+      - title: Hours lent, last 30 days
+        style: number
+        queries: {hours: "sum(increase($metric[30d])) / 3600"}
+      - title: Hours lent, last day
+        style: stack
+        queries: {"{{namespace}}": "sum by (namespace) (increase($metric[1d])) / 3600"}
+
+  - name: fivespot_machine_activations_total
+    type: counter
+    labels: [namespace]
+    meaning: Periods for which a machine was wanted.
+
+  - name: fivespot_machine_late_starts_total
+    type: counter
+    labels: [namespace]
+    meaning: Activations that were not ready in time.
+    panels:
+      - title: Share on time, last day
+        unit: percentunit
+        queries:
+          starts: 1 - sum(increase($metric[1d])) / (sum(increase(fivespot_machine_activations_total[1d])) > 0)
+
+  - name: fivespot_machine_handbacks_total
+    type: counter
+    labels: [namespace]
+    meaning: Hand-backs that have ended or are late.
+
+  - name: fivespot_machine_late_handbacks_total
+    type: counter
+    labels: [namespace]
+    meaning: Hand-backs that were late.
+    panels:
+      - title: Back on time, last 30 days
+        style: number
+        unit: percentunit
+        queries:
+          share: 1 - sum(increase($metric[30d])) / (sum(increase(fivespot_machine_handbacks_total[30d])) > 0)
+      - title: Share on time, last day
+        unit: percentunit
+        queries:
+          hand-backs: 1 - sum(increase($metric[1d])) / (sum(increase(fivespot_machine_handbacks_total[1d])) > 0)
+
 Schedules:
   - name: fivespot_spot_schedule_transitions_total
     type: counter

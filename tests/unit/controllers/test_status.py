@@ -148,6 +148,7 @@ def test_fields_are_cleared_when_they_are_no_longer_true() -> None:
         "inSchedule",
         "ready",
         "lastScheduledTime",
+        "history",
         "spotSchedule",
         "conditions",
     }

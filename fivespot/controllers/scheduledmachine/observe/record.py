@@ -53,6 +53,7 @@ class Record:
     :ivar overdue: the deletion was counted as overdue.
     :ivar unresolved: the kind of a schedule that gives no verdict, and the reason.
     :ivar unlaunchable: the reason why the next opening would not work.
+    :ivar counted: the history that the counters include, while a write of a later one may have taken effect unseen.
     """
 
     # observe
@@ -76,3 +77,4 @@ class Record:
     unresolved: tuple[str, str] | None = None
     unlaunchable: str = ""
     transition: Transition | None = None
+    counted: object = None

@@ -59,6 +59,7 @@ class StoredStatus(msgspec.Struct, frozen=True):
     infrastructure: ChildRef | None = None
     shutdown_requested: datetime | None = None
     replaced: ReplacementCount = msgspec.field(default_factory=ReplacementCount)
+    history: object = None
 
     @property
     def launch_check(self) -> LaunchCheck | None:
@@ -114,6 +115,7 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
         infrastructure=_child(status.get("infrastructureRef")),
         shutdown_requested=read_instant(status.get("shutdownRequestedTime")),
         replaced=_replaced(status.get("replacements")),
+        history=status.get("history"),
     )
 
 

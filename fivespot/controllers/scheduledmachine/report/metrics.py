@@ -13,6 +13,7 @@ from fivespot.runtime import Key, Metrics, Records, find_condition
 from ..decide.plan import Plan, Want
 from ..observe.record import Record
 from ..observe.snapshot import Snapshot
+from .history import HistoryCounters
 from .transition_times import TransitionTimes
 
 __all__ = ["MachineMetrics"]
@@ -51,6 +52,7 @@ class MachineMetrics:
             "fivespot_machine_replacements_total", "Machines replaced unasked.", ("namespace", "reason")
         )
         self._times = TransitionTimes(metrics, records)
+        self.history = HistoryCounters(metrics)
         self._records = records
         metrics.reading(
             "fivespot_scheduled_machines_unresolved",
@@ -149,6 +151,7 @@ class MachineMetrics:
         if record.unresolved is not None:
             self._forget_kind(key.namespace, *record.unresolved)
         if last:
+            self.history.forget(key.namespace)
             for family in (self._resolutions, self._resolution_errors, self._transitions, self._replacements):
                 family.remove_matching(key.namespace)
 

@@ -152,6 +152,8 @@ class Reporter:
             self.metrics.overdue(record)
         if run.results.let_go:
             self._record(s, list(plan.events))
+            # No status is left to record the last hand-back.
+            self.metrics.history.stored(record, s, build_status(s, plan))
             # The cache will show that the finalizer is gone; in case it does not, the key is requeued.
             return self._timings.next_look
         # Before the status write: a run that is interrupted in between repeats it, and its token prevents a second
@@ -183,10 +185,16 @@ class Reporter:
         cause = error_words(run.error) if run.error is not None else ""
         try:
             written, _ = await self._writer.write(run.obj, status, s.stored.raw, new, interval=interval, cause=cause)
+        except (ConflictError, StaleReadError):
+            raise
+        except BaseException:
+            self.metrics.history.in_doubt(run.record, s)
+            raise
         finally:
             # Also when the run is cancelled for taking too long.
             if status.unwritten is new:
                 self.metrics.status_remembered(s, plan)
+        self.metrics.history.stored(run.record, s, s.stored.raw if written is None else new)
         if written is None:
             return None
         self.metrics.status_written(s, plan)

@@ -26,6 +26,7 @@ from ..observe.cluster_api import Known, MachineView
 from ..observe.pause import Pause
 from ..observe.snapshot import Child, Snapshot
 from .calendar_end import calendar_events, calendar_warning
+from .history import with_history
 
 __all__ = [
     "build_status",
@@ -102,7 +103,7 @@ def build_status(s: Snapshot, plan: Plan) -> dict[str, Any]:
             "uid": plan.replaced.uid,
         }
     status["conditions"] = _conditions(s, plan, unreadable)
-    return {name: value for name, value in status.items() if value is not None}
+    return with_history(s, plan, {name: value for name, value in status.items() if value is not None})
 
 
 def _machine_unreadable(s: Snapshot, plan: Plan) -> str:
@@ -356,7 +357,7 @@ def _kept(existing: object, type_: str) -> list[Condition]:
 
 
 def _without_texts(status: Mapping[str, Any]) -> dict[str, Any]:
-    bare = {name: value for name, value in status.items() if name != "message"}
+    bare = {name: value for name, value in status.items() if name not in ("message", "history")}
     bare["conditions"] = [
         {name: value for name, value in entry.items() if name != "message"}
         for entry in bare.get("conditions") or ()
@@ -366,7 +367,7 @@ def _without_texts(status: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _without_display(status: Mapping[str, Any]) -> dict[str, Any]:
-    bare = dict(status)
+    bare = {**status, "history": None}
     spot = bare.get("spotSchedule")
     if isinstance(spot, Mapping):
         bare["spotSchedule"] = {name: value for name, value in spot.items() if name not in _DISPLAY_FIELDS}

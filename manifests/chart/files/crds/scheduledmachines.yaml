@@ -759,6 +759,65 @@ spec:
                 description: Hash of the inputs of the dry runs that condition Launchable reports; they are repeated
                   when it changes.
                 type: string
+              history:
+                description: The last periods and monthly totals, which fivespot report prints.
+                type: object
+                properties:
+                  since:
+                    description: Time from which the totals count. A move or a restore that loses status starts
+                      them again.
+                    type: string
+                    format: date-time
+                    maxLength: 64
+                  updated:
+                    description: Time of the last change.
+                    type: string
+                    format: date-time
+                    maxLength: 64
+                  current:
+                    description: The period that has not ended yet.
+                    type: object
+                    properties:
+                      wanted:
+                        description: Time at which it began.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      ready:
+                        description: Time at which it was first ready.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      unwanted:
+                        description: Time from which it has not been wanted.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      lateStart:
+                        description: Whether it was not ready in time.
+                        type: boolean
+                      lateHandback:
+                        description: Whether its hand-back is late.
+                        type: boolean
+                      readySince:
+                        description: Beginning of the time ready that the months do not include yet.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      teardown:
+                        description: Time from which its removal has not been waiting for a drain.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                  periods:
+                    description: 'Up to 14 past periods, one a line: the time wanted; the seconds from then until
+                      ready, unwanted and gone, or a dash for never; late-start and late-handback where they apply.'
+                    type: string
+                  months:
+                    description: 'Up to 13 months in UTC, one a line: the month, seconds ready, activations, late
+                      starts, hand-backs, late hand-backs, and the seconds of the longest start and of the longest
+                      teardown.'
+                    type: string
         required:
         - spec
         x-kubernetes-validations:

@@ -1,0 +1,43 @@
+"""The schema of ``status.history``; ``fivespot.contract.history`` computes and reads it."""
+
+from __future__ import annotations
+
+from fivespot.api.types import ApiModel, Timestamp
+
+__all__ = ["StatusHistory"]
+
+
+class CurrentPeriod(ApiModel):
+    """The period that has not ended yet."""
+
+    wanted: Timestamp | None = None
+    """Time at which it began."""
+    ready: Timestamp | None = None
+    """Time at which it was first ready."""
+    unwanted: Timestamp | None = None
+    """Time from which it has not been wanted."""
+    late_start: bool | None = None
+    """Whether it was not ready in time."""
+    late_handback: bool | None = None
+    """Whether its hand-back is late."""
+    ready_since: Timestamp | None = None
+    """Beginning of the time ready that the months do not include yet."""
+    teardown: Timestamp | None = None
+    """Time from which its removal has not been waiting for a drain."""
+
+
+class StatusHistory(ApiModel):
+    """The last periods and monthly totals, in at most 2 kB."""
+
+    since: Timestamp | None = None
+    """Time from which the totals count. A move or a restore that loses status starts them again."""
+    updated: Timestamp | None = None
+    """Time of the last change."""
+    current: CurrentPeriod | None = None
+    """The period that has not ended yet."""
+    periods: str | None = None
+    """Up to 14 past periods, one a line: the time wanted; the seconds from then until ready, unwanted and gone, or a
+    dash for never; late-start and late-handback where they apply."""
+    months: str | None = None
+    """Up to 13 months in UTC, one a line: the month, seconds ready, activations, late starts, hand-backs, late
+    hand-backs, and the seconds of the longest start and of the longest teardown."""

@@ -1,0 +1,95 @@
+"""Keeps ``status.history`` of a machine, and the counters that outlast it (contract B14)."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from fivespot.contract.history import Facts, added, advance
+from fivespot.contract.late import late_reason
+from fivespot.runtime import Metrics
+
+from ..decide.plan import DeleteMachine, Plan
+from ..observe.instants import read_instant
+from ..observe.record import Record
+from ..observe.snapshot import Snapshot
+
+__all__ = ["HistoryCounters", "with_history"]
+
+_DRAINING: Final = ("WaitingForPreDrainHook", "DrainingNode", "WaitingForVolumeDetach")
+"""Reasons of the Machine's condition Deleting."""
+
+
+def with_history(s: Snapshot, plan: Plan, status: dict[str, Any]) -> dict[str, Any]:
+    """Add the history to a status. It changes only together with something else, so it never causes a write."""
+    stored, machine = s.stored, plan.machine
+    if "history" in stored.raw:
+        status["history"] = stored.raw["history"]
+    if status == stored.raw:
+        return status
+    exists = "machineRef" in status or "infrastructureRef" in status or "bootstrapRef" in status
+    facts = Facts(
+        now=s.now,
+        wanted=not plan.want.down and not s.head.deleting,
+        ready=status.get("ready"),
+        exists=exists,
+        late=late_reason(status),
+        ready_changed=machine.ready_since if machine is not None else None,
+        deadline=read_instant(stored.raw["handbackDeadline"]) if "handbackDeadline" in stored.raw else None,
+        renewed=machine is not None and machine.head.uid != stored.machine_uid,
+        # Leftovers, and a Machine that only status names, do not take back a hand-back that has begun.
+        leaving=exists and (machine is None or machine.deleting or DeleteMachine in map(type, plan.steps)),
+        draining=machine is not None and machine.deleting_reason in _DRAINING,
+    )
+    status["history"] = advance(stored.history, facts)
+    return status
+
+
+class HistoryCounters:
+    """Counts by namespace what this process has added to stored histories, so that no other leader counts it too."""
+
+    def __init__(self, metrics: Metrics) -> None:
+        labels = ("namespace",)
+        # In the order of Totals.
+        self._families = (
+            metrics.counter(
+                "fivespot_machine_ready_seconds_total",
+                "Time for which machines were ready, added when it ends.",
+                labels,
+            ),
+            metrics.counter("fivespot_machine_activations_total", "Periods for which a machine was wanted.", labels),
+            metrics.counter("fivespot_machine_late_starts_total", "Activations that were not ready in time.", labels),
+            metrics.counter("fivespot_machine_handbacks_total", "Hand-backs that have ended or are late.", labels),
+            metrics.counter("fivespot_machine_late_handbacks_total", "Hand-backs that were late.", labels),
+        )
+        self._exported: set[str] = set()
+
+    def stored(self, record: Record, s: Snapshot, status: Mapping[str, Any]) -> None:
+        """Count up to a status that the server is known to hold."""
+        namespace = s.head.namespace
+        if namespace not in self._exported:
+            # Exported as 0 beforehand, or increase() would miss the first count after a restart.
+            self._exported.add(namespace)
+            for family in self._families:
+                family.child(namespace)
+        before, record.counted = record.counted, None
+        if before is None:
+            before = s.stored.raw.get("history")
+            if before is None and s.machine is not None:
+                # The status was lost, and this period counted before.
+                return
+        if before is not (after := status.get("history")):
+            for family, amount in zip(self._families, added(before, after), strict=False):
+                if amount:
+                    family.child(namespace).inc(amount)
+
+    def in_doubt(self, record: Record, s: Snapshot) -> None:
+        """Note a write that failed and may have taken effect: the next status that is read or written tells."""
+        if record.counted is None:
+            record.counted = s.stored.raw.get("history") or ({} if s.machine is None else None)
+
+    def forget(self, namespace: str) -> None:
+        """Remove the series of a namespace without machines."""
+        self._exported.discard(namespace)
+        for family in self._families:
+            family.remove_matching(namespace)

@@ -1,0 +1,181 @@
+"""B14: the next history follows from the stored one and what is true now."""
+
+from __future__ import annotations
+
+import json
+import random
+from collections import Counter
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from fivespot.contract.history import MONTHS, PERIODS, Facts, Period, Totals, added, advance, read_history
+
+START = datetime(2027, 1, 31, 22, tzinfo=UTC)
+STATES = {
+    "down": {"wanted": False, "ready": False, "exists": False},
+    "starting": {"wanted": True, "ready": False, "exists": True},
+    "up": {"wanted": True, "ready": True, "exists": True},
+    "grace": {"wanted": False, "ready": True, "exists": True},
+    "draining": {"wanted": False, "ready": False, "exists": True, "leaving": True, "draining": True},
+    "leaving": {"wanted": False, "ready": False, "exists": True, "leaving": True},
+}
+
+
+def at(minutes):
+    return START + timedelta(minutes=minutes)
+
+
+def facts(minutes, state, **more):
+    return Facts(now=at(minutes), **STATES[state] | more)
+
+
+def lived(*steps, stored=None):
+    """Return the history after the steps; each is taken twice, as after a lost response."""
+    for step in steps:
+        stored = advance(stored, step)
+        assert advance(json.loads(json.dumps(stored)), step) == stored
+    return stored
+
+
+def totals(stored, minutes=0):
+    return read_history(stored).totals(at(minutes))
+
+
+NIGHT = (facts(0, "starting"), facts(4, "up"), facts(540, "grace"), facts(545, "draining"), facts(548, "leaving"))
+
+
+@pytest.mark.contract("B14.1")
+def test_a_night_is_one_period_whose_hours_are_divided_between_the_months() -> None:
+    stored = lived(facts(-60, "down"), *NIGHT, facts(549, "down"))
+    assert stored == {
+        "since": "2027-01-31T21:00:00Z",
+        "updated": "2027-02-01T07:09:00Z",
+        "periods": "2027-01-31T22:00:00Z 240 32400 32940\n",
+        "months": "2027-01 6960 1 0 0 0 240 0\n2027-02 25500 0 0 1 0 0 60\n",
+    }
+    assert read_history(stored).past() == [Period(at(0), at(4), at(540), at(549))]
+
+
+@pytest.mark.contract("B14.2")
+def test_time_that_is_running_changes_nothing_and_is_added_by_the_reader() -> None:
+    stored, later = lived(*NIGHT[:2]), 120 + 28 * 1440 + 1
+    assert advance(stored, facts(later, "up")) == stored
+    assert [month.ready_seconds for month in totals(stored, later).values()] == [6960, 28 * 86400, 60]
+
+
+def test_a_cancelled_grace_and_a_lost_node_stay_in_their_period() -> None:
+    stored = lived(*NIGHT[:2], facts(10, "grace"), facts(11, "up"), facts(20, "starting"), facts(30, "up"))
+    assert totals(stored, 40) == {"2027-01": Totals(26 * 60, 1, longest_start=240)}
+    assert read_history(stored).current.unwanted is None
+
+
+def test_a_machine_that_is_wanted_again_while_it_leaves_begins_a_period_when_it_is_replaced() -> None:
+    stored = lived(*NIGHT, facts(549, "leaving", wanted=True), facts(550, "starting", renewed=True))
+    history = read_history(stored)
+    assert (history.past(), history.current) == ([Period(at(0), at(4), at(540), at(550))], Period(at(550)))
+
+
+def test_a_window_in_which_nothing_was_created_has_no_hand_back() -> None:
+    stored = lived(facts(0, "down", wanted=True, late="NotReadyInTime"), facts(60, "down"))
+    assert totals(stored) == {"2027-01": Totals(activations=1, late_starts=1)}
+
+
+@pytest.mark.contract("B14.1")
+@pytest.mark.parametrize(
+    ("late", "deadline", "expected"),
+    [
+        ("", None, 0),
+        ("", 560, 0),
+        ("", 559, 1),
+        ("HandbackOverdue", 550, 1),
+        ("HeldPastClose", None, 1),
+        ("NodeLost", None, 0),
+    ],
+)
+def test_a_hand_back_is_late_once(late, deadline, expected) -> None:
+    stored = lived(*NIGHT, facts(555, "leaving", late=late), facts(560, "down", deadline=deadline and at(deadline)))
+    month = totals(stored)["2027-02"]
+    assert (month.handbacks, month.late_handbacks) == (1, expected)
+    assert read_history(stored).past()[0].late_handback == bool(expected)
+
+
+def test_a_machine_that_is_held_past_two_closes_is_late_twice() -> None:
+    held = {"late": "HeldPastClose"}
+    stored = lived(facts(0, "up"), facts(10, "grace", **held), facts(20, "up"), facts(30, "grace", **held))
+    assert totals(stored, 40) == {"2027-01": Totals(2400, 2, 0, 2, 2)}
+    assert read_history(stored).past()[0].gone is None
+
+
+def test_readiness_that_changed_during_an_outage_is_dated_by_the_machine() -> None:
+    stored = lived(NIGHT[0], facts(60, "up", ready_changed=at(4)), facts(70, "up", ready=None))
+    assert totals(stored, 100) == {"2027-01": Totals(96 * 60, 1, longest_start=240)}
+
+
+@pytest.mark.contract("B14.3")
+def test_a_clock_that_steps_back_counts_no_time_twice() -> None:
+    stored = lived(facts(0, "up"), facts(60, "down"), facts(30, "up", ready_changed=at(30)), facts(90, "down"))
+    assert totals(stored)["2027-01"].ready_seconds == 90 * 60
+
+
+def test_a_history_from_a_clock_that_was_years_ahead_is_not_waited_for() -> None:
+    assert advance(lived(facts(10**7, "up")), NIGHT[0]) == advance(None, NIGHT[0])
+
+
+GOOD = lived(*NIGHT)
+
+
+@pytest.mark.contract("B14.3")
+@pytest.mark.parametrize(
+    "stored",
+    [
+        [],
+        "text",
+        {},
+        GOOD | {"months": "2027-13 1 1 1 1 1 1 1\n"},
+        GOOD | {"months": GOOD["months"] * 7},
+        GOOD | {"periods": ["x"]},
+        GOOD | {"periods": "\ud800"},
+        GOOD | {"since": "0001-01-01T00:00:00+23:00"},
+        GOOD | {"updated": "9999-12-31T23:59:59Z"},
+        GOOD | {"current": {"wanted": "2027-01-31T22:00:00"}},
+        GOOD | {"current": {"wanted": "2030-01-31T22:00:00Z"}},
+    ],
+)
+def test_a_damaged_history_begins_again(stored) -> None:
+    assert advance(stored, NIGHT[0]) == advance(None, NIGHT[0])
+
+
+@pytest.mark.contract("B14.2")
+def test_the_fullest_history_is_within_2_kb_and_says_since_when_it_counts() -> None:
+    months = "".join(f"2026-{month:02} 9999999{' 999999' * 4} 9999999 9999999\n" for month in range(1, 13))
+    stored = {"since": "2020-01-01T00:00:00Z", "updated": "2026-12-31T00:00:00Z", "months": months}
+    for step in range(0, 40 * 10**6, 10**6):
+        stored = lived(
+            facts(step, "starting", late="NotReadyInTime"),
+            facts(step + 500_000, "up"),
+            facts(step + 600_000, "leaving", ready=True, late="HandbackOverdue"),
+            stored=stored,
+        )
+        assert len(json.dumps(stored)) <= 2000
+        stored = lived(facts(step + 700_000, "down"), stored=stored)
+    kept = list(totals(stored))
+    assert (len(kept), stored["since"]) == (MONTHS, f"{kept[0]}-01T00:00:00Z")
+
+
+@pytest.mark.contract("B14.3")
+@pytest.mark.parametrize("seed", range(5))
+def test_totals_and_what_was_added_equal_an_independent_count(seed) -> None:
+    rng, stored, minute, summed, expected = random.Random(seed), None, 0, Totals(), Counter()
+    for _ in range(40):
+        for state in ("starting", *["up", "starting"] * rng.randrange(3), "leaving", "down"):
+            before, stored = stored, lived(facts(minute, state), stored=stored)
+            summed = summed.plus(added(before, stored))
+            length = rng.randrange(1, 3000)
+            if state == "up":
+                expected.update(at(each).month for each in range(minute, minute + length))
+            minute += length
+    found = totals(stored)
+    assert +Counter({int(month[5:]): each.ready_seconds // 60 for month, each in found.items()}) == expected
+    assert summed == Totals(expected.total() * 60, 40, 0, 40, 0)
+    assert len(read_history(stored).past()) == PERIODS
