@@ -9,6 +9,7 @@ import shutil
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Final, TextIO
 
 import click
@@ -28,6 +29,7 @@ __all__ = [
     "text_width",
     "unusable",
     "warn",
+    "write_file",
 ]
 
 WIDEST: Final = 100
@@ -110,3 +112,13 @@ def unusable(what: object) -> Iterator[None]:
         yield
     except OSError as error:
         raise ConfigError(f"{what}: {error.strerror or error}") from error
+
+
+def write_file(option: str, path: str, content: bytes) -> None:
+    """Write the file that an option names; ``-`` is standard output."""
+    if path == "-":
+        sys.stdout.buffer.write(content)
+        sys.stdout.buffer.flush()
+        return
+    with unusable(f"{option} {path}"):
+        Path(path).write_bytes(content)

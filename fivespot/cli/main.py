@@ -38,6 +38,7 @@ _COMMANDS = {
     "hold": ("fivespot.cli.hold.command:hold", "Keep machines as they are, for a time."),
     "release": ("fivespot.cli.hold.command:release", "End holds, so that the schedule decides again."),
     "reclaim": ("fivespot.cli.hold.command:reclaim", "Take machines back, for a time."),
+    "report": ("fivespot.cli.report.command:report", "Show the hours lent, and how often machines were late."),
     "doctor": ("fivespot.cli.doctor.command:doctor", "Check an installation, and say what to do about each fault."),
     "migrate": ("fivespot.cli.migrate.command:migrate", "Convert schedules of 5-Spot, kube-green or kube-downscaler."),
     "conformance": ("fivespot.cli.conformance:conformance", "Check a schedule provider against the contract."),

@@ -5,12 +5,11 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
 
 import click
 
 from fivespot.cli.cluster.flags import ClusterFlags, cluster_options, complete_objects, output_option
-from fivespot.cli.console import colours, echo_json, shows, unusable
+from fivespot.cli.console import colours, echo_json, shows, write_file
 from fivespot.cli.exchanges import exchange_data_option, read_catalog
 from fivespot.cli.provider_loader import load_providers, provider_option
 from fivespot.cli.timeline.documents import STDIN
@@ -126,9 +125,9 @@ def timeline(
         with _adding(reported):
             report = TimelineReport(inputs, schedule, period, zoned, now)
         if png:
-            _write("--png", png, report.png())
+            write_file("--png", png, report.png())
         if ics:
-            _write("--ics", ics, report.ics(now))
+            write_file("--ics", ics, report.ics(now))
         if "-" in (png, ics):
             continue
         if output == "json":
@@ -156,12 +155,3 @@ def _adding(reported: str) -> Iterator[None]:
         if not reported:
             raise
         raise ConfigError(f"{error}; {reported}") from error
-
-
-def _write(option: str, path: str, content: bytes) -> None:
-    if path == "-":
-        sys.stdout.buffer.write(content)
-        sys.stdout.buffer.flush()
-        return
-    with unusable(f"{option} {path}"):
-        Path(path).write_bytes(content)

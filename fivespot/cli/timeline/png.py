@@ -4,16 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import timedelta
-from io import BytesIO
 from typing import Any, Final
 
-import matplotlib as mpl
 from matplotlib.axes import Axes
-from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.collections import PolyCollection
-from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 
+from fivespot.cli.picture import ACTIVE, FAINT, INK, WARNING, WIDTH, picture
 from fivespot.cli.timeline.days import Day, days_of, total
 from fivespot.cli.timeline.formats import length, moment, offset, share
 from fivespot.forecast.forecast import Forecast, Interval, Period
@@ -26,24 +23,17 @@ __all__ = ["MOST_DAYS", "draw", "size"]
 MOST_DAYS: Final = 400
 """The most rows that can be told apart in one picture."""
 
-DPI: Final = 120
-_WIDTH: Final = 11.0
 _HOUR: Final = 3600.0
-_TITLE_LENGTH: Final = 62
 _MARGINS: Final = (1.55, 1.05, 1.3, 0.72)
 """Margins in inches: left for dates, right for totals, above for the title, below for the legend."""
 
-_ACTIVE: Final = "#1b7f5c"
 _MARGIN: Final = "#8fcbb5"
 _EMPTY: Final = "#eef1f3"
 _WEEKEND: Final = "#e2e7ea"
 _OUTSIDE: Final = "#ffffff"
-_GAP: Final = "#d9822b"
 _UNKNOWN: Final = "#f3cfc9"
 _OVERRIDE_ON: Final = "#6f42a8"
 _OVERRIDE_OFF: Final = "#d5c5ea"
-_INK: Final = "#22282d"
-_FAINT: Final = "#7a858d"
 
 _HATCH: Final = {True: "/////", False: "...."}
 """Colours of the time that a clock set forward skips, and of the time that one set back repeats."""
@@ -52,16 +42,6 @@ _FILLED: Final = 0.86
 """The share of its row that a bar fills."""
 
 _Corners = list[tuple[float, float]]
-
-_SETTINGS: Final[dict[Any, Any]] = {
-    "font.family": "sans-serif",
-    "font.sans-serif": ["DejaVu Sans"],
-    "hatch.linewidth": 0.8,
-    "hatch.color": _GAP,
-    "savefig.bbox": None,
-    "text.usetex": False,
-    "svg.hashsalt": "fivespot",
-}
 
 
 def draw(
@@ -86,17 +66,9 @@ def draw(
     if len(days) > MOST_DAYS:
         raise ConfigError(f"--png: {len(days)} days are too many for one picture, at most {MOST_DAYS}: shorten --to")
     spent, whole = total((i.start, i.end) for i in intervals), covered.end - period.start
-    width, height = size(len(days))
-    left, right, above, below = _MARGINS
-    # A configuration file in the user's home must not change the picture.
-    with mpl.rc_context():
-        mpl.rcdefaults()
-        mpl.rcParams.update(_SETTINGS)
-        figure = Figure(figsize=(width, height), dpi=DPI, facecolor="white")
-        FigureCanvasAgg(figure)
-        axes = figure.add_axes(
-            (left / width, below / height, (width - left - right) / width, (height - above - below) / height)
-        )
+    height = size(len(days))[1]
+
+    def paint(axes: Axes) -> None:
         _rows(axes, days, inner)
         marked = {}
         for label, colour, spans in (
@@ -109,28 +81,16 @@ def draw(
                 marked[label] = colour
         _frame(axes, days)
         _sums(axes, days)
-        head = height - 0.34
-        figure.text(left / width, head / height, _cut(title), fontsize=15, fontweight="bold", color=_INK, va="center")
-        times = (
-            "never active" if not intervals else f"active {length(spent)} of {length(whole)} ({share(spent, whole)})"
-        )
-        subtitle = f"{moment(zone, period.start)} to {moment(zone, period.end)}, {zone.name}   ·   {times}"
-        figure.text(left / width, (head - 0.32) / height, subtitle, fontsize=9.5, color=_INK, va="center")
-        _legend(axes, days, below, height, margins=inner is not None, marked=marked)
-        buffer = BytesIO()
-        figure.savefig(buffer, format="png", dpi=DPI, metadata={"Software": None})
-    return buffer.getvalue()
+        _legend(axes, days, _MARGINS[3], height, margins=inner is not None, marked=marked)
 
-
-def _cut(title: str) -> str:
-    # A name may have 253 characters; a dollar sign would begin a formula.
-    short = title if len(title) <= _TITLE_LENGTH else f"{title[: _TITLE_LENGTH - 1]}…"
-    return short.replace("$", r"\$")
+    times = "never active" if not intervals else f"active {length(spent)} of {length(whole)} ({share(spent, whole)})"
+    subtitle = f"{moment(zone, period.start)} to {moment(zone, period.end)}, {zone.name}   ·   {times}"
+    return picture(title, subtitle, height, _MARGINS, paint)
 
 
 def size(days: int) -> tuple[float, float]:
     """Return width and height, in inches, of a picture of so many days."""
-    return _WIDTH, round(_MARGINS[2] + _MARGINS[3] + max(days * _row_height(days), 0.6), 2)
+    return WIDTH, round(_MARGINS[2] + _MARGINS[3] + max(days * _row_height(days), 0.6), 2)
 
 
 def _row_height(days: int) -> float:
@@ -150,10 +110,10 @@ def _rows(axes: Axes, days: Sequence[Day], core: Sequence[Day] | None) -> None:
     for row, day in enumerate(days):
         colour = _WEEKEND if day.date.weekday() >= 5 else _EMPTY
         ground[colour] += (_corners(row, piece.reads, piece.reading(piece.end)) for piece in day.pieces)
-    layers = [(_ACTIVE, active)]
+    layers = [(ACTIVE, active)]
     if core is not None:
         # The core covers the middle of the whole, and what shows is lead and lag time.
-        layers = [(_MARGIN, active), (_ACTIVE, _active_corners(core))]
+        layers = [(_MARGIN, active), (ACTIVE, _active_corners(core))]
     for colour, found in (*ground.items(), *layers):
         _fill(axes, found, colour)
     for row, day in enumerate(days):
@@ -167,7 +127,7 @@ def _rows(axes: Axes, days: Sequence[Day], core: Sequence[Day] | None) -> None:
                 left=first / _HOUR,
                 height=_FILLED,
                 facecolor=_OUTSIDE if change.forward else "none",
-                edgecolor=_GAP,
+                edgecolor=WARNING,
                 hatch=_HATCH[change.forward],
                 linewidth=0.8,
                 zorder=1.5,
@@ -200,13 +160,13 @@ def _sums(axes: Axes, days: Sequence[Day]) -> None:
         (24.25, -0.5),
         xytext=(0, 22),
         textcoords="offset points",
-        color=_FAINT,
+        color=FAINT,
         **style,
     )
     for rows in groups:
         spent = sum((days[row].active_time for row in rows), timedelta(0))
         if spent:
-            axes.text(24.25, (rows[0] + rows[-1]) / 2, length(spent), color=_INK, **style)
+            axes.text(24.25, (rows[0] + rows[-1]) / 2, length(spent), color=INK, **style)
 
 
 def _weeks(days: Sequence[Day]) -> list[list[int]]:
@@ -223,8 +183,8 @@ def _frame(axes: Axes, days: Sequence[Day]) -> None:
     axes.set_ylim(len(days) - 0.5, -0.5)
     axes.set_xticks(range(0, 25, 3), [f"{hour:02}:00" for hour in range(0, 25, 3)])
     axes.xaxis.tick_top()
-    axes.tick_params(axis="x", length=0, labelsize=8.5, colors=_FAINT, pad=3)
-    axes.tick_params(axis="y", length=0, labelsize=8.5, colors=_INK, pad=6)
+    axes.tick_params(axis="x", length=0, labelsize=8.5, colors=FAINT, pad=3)
+    axes.tick_params(axis="y", length=0, labelsize=8.5, colors=INK, pad=6)
     # In long pictures only Mondays are labelled.
     named = [row for row, day in enumerate(days) if _by_day(len(days)) or day.date.weekday() == 0]
     if days and (not named or named[0] > 2):
@@ -232,7 +192,7 @@ def _frame(axes: Axes, days: Sequence[Day]) -> None:
     axes.set_yticks(named, [f"{days[number].date:%a %Y-%m-%d}" for number in named])
     for number, day in enumerate(days):
         if number and day.date.weekday() == 0:
-            axes.axhline(number - 0.5, color=_FAINT, linewidth=0.6)
+            axes.axhline(number - 0.5, color=FAINT, linewidth=0.6)
     for hour in range(3, 24, 3):
         axes.axvline(hour, color="white", linewidth=0.9, alpha=0.75)
     for spine in axes.spines.values():
@@ -242,7 +202,7 @@ def _frame(axes: Axes, days: Sequence[Day]) -> None:
 def _legend(
     axes: Axes, days: Sequence[Day], below: float, height: float, *, margins: bool, marked: dict[str, str]
 ) -> None:
-    shown = [Patch(facecolor=_ACTIVE, label="active"), Patch(facecolor=_EMPTY, label="not active")]
+    shown = [Patch(facecolor=ACTIVE, label="active"), Patch(facecolor=_EMPTY, label="not active")]
     if margins:
         shown.insert(1, Patch(facecolor=_MARGIN, label="active: lead and lag time"))
     shown += [Patch(facecolor=colour, label=label) for label, colour in marked.items()]
@@ -251,7 +211,7 @@ def _legend(
         if changes:
             before, after = (offset(seconds) for seconds in changes[0].offsets)
             label = f"{what} by the clock ({before} to {after})"
-            shown.append(Patch(facecolor=_OUTSIDE, edgecolor=_GAP, hatch=_HATCH[forward], label=label))
+            shown.append(Patch(facecolor=_OUTSIDE, edgecolor=WARNING, hatch=_HATCH[forward], label=label))
     axes.legend(
         handles=shown,
         loc="upper left",
@@ -259,7 +219,7 @@ def _legend(
         ncols=min(len(shown), 4),
         frameon=False,
         fontsize=8.5,
-        labelcolor=_INK,
+        labelcolor=INK,
         handlelength=1.6,
         borderaxespad=0.0,
         columnspacing=1.8,

@@ -1,0 +1,1 @@
+"""``fivespot report``: hours lent and lateness, from the histories in status."""

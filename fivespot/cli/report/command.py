@@ -1,0 +1,87 @@
+"""``fivespot report``: its flags and outputs."""
+
+from __future__ import annotations
+
+import re
+
+import click
+
+from fivespot.cli.cluster.flags import FLEET_LIMIT, ClusterFlags, all_namespaces_option, cluster_options
+from fivespot.cli.cluster.selection import parse_selector
+from fivespot.cli.cluster.session import Session
+from fivespot.cli.console import echo_json, progress, write_file
+from fivespot.runtime import ConfigError
+from fivespot.runtime.objects import Selector
+
+from .formats import as_csv, as_json, as_text
+from .records import read_records
+from .rows import GROUPS, Report, build_report
+
+__all__ = ["report"]
+
+
+@click.command(context_settings={"show_default": True})
+@click.option("--month", metavar="YYYY-MM", help="A month in UTC, or all for the 13 that are kept; default this one.")
+@click.option("--by", type=click.Choice(list(GROUPS)), default="machine", help="What a row stands for.")
+@click.option("-l", "--selector", metavar="SELECTOR", help="Only machines with these labels, such as rack=r1.")
+@all_namespaces_option
+@click.option("-o", "--output", type=click.Choice(["text", "json", "csv"]), default="text", help="Output format.")
+@click.option("--png", metavar="FILE", help="Draw a picture, too; - is standard output, in place of the text.")
+@cluster_options
+def report(
+    *,
+    month: str | None,
+    by: str,
+    selector: str | None,
+    all_namespaces: bool,
+    output: str,
+    png: str | None,
+    cluster: ClusterFlags,
+) -> None:
+    """Show for how long machines were lent, and how often they were late.
+
+    \b
+    fivespot report                                   this month, by machine
+    fivespot report -A --by namespace --month 2027-01 -o csv
+
+    It also gives the leadTime and handback.reserve that would have been enough. The figures come from status.history,
+    so machines that were deleted are not in them.
+
+    Exit codes: 0 shown, 2 the arguments or the cluster cannot be used.
+    """
+    if month is not None and not re.fullmatch(r"all|2[0-9]{3}-(0[1-9]|1[0-2])", month):
+        raise ConfigError(f"--month {month!r}: write a year and a month, such as 2027-01, or all")
+    labels = Selector() if selector is None else parse_selector(selector)
+
+    async def read(session: Session) -> Report:
+        now = await session.now()
+        chosen = None if month == "all" else month or f"{now:%Y-%m}"
+        if chosen is not None and chosen > f"{now:%Y-%m}":
+            raise ConfigError(f"--month {month} has not begun; fivespot timeline shows what is planned")
+        records = await read_records(session, None if all_namespaces else session.namespace, labels)
+        return build_report(records, chosen, by, now)
+
+    with progress() as show:
+        show("listing machines")
+        found = cluster.run(read, limit=FLEET_LIMIT)
+    if png:
+        write_file("--png", png, _picture(found))
+    if png == "-":
+        return
+    if output == "json":
+        echo_json(as_json(found))
+    elif output == "csv":
+        click.echo(as_csv(found), nl=False)
+    elif found.rows:
+        click.echo(as_text(found, all_namespaces=all_namespaces), nl=False)
+    else:
+        which = "no machines" if selector is None else "no machines with these labels"
+        click.echo(f"{which}{'' if all_namespaces else ' in this namespace; try -A'}", err=True)
+
+
+def _picture(found: Report) -> bytes:
+    try:
+        from .png import draw  # noqa: PLC0415 - matplotlib is an extra
+    except ImportError as error:
+        raise ConfigError("--png: matplotlib is not installed; pip install matplotlib") from error
+    return draw(found)

@@ -1,0 +1,97 @@
+"""fivespot report, on histories that the controller wrote and on stored ones."""
+
+from __future__ import annotations
+
+import csv
+from datetime import UTC, datetime
+
+import pytest
+
+from fivespot.cli.report.formats import as_csv, as_json, as_text
+from fivespot.cli.report.png import draw
+from fivespot.cli.report.records import Record
+from fivespot.cli.report.rows import build_report
+from fivespot.contract.history import read_history
+from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
+
+NOW = datetime(2027, 2, 1, 3, tzinfo=UTC)
+
+
+def record(name, months="", *, namespace="a", schedule="Kind/nights", since="2026-12-05T00:00:00Z", **more):
+    history = read_history({"since": since, "updated": "2027-01-31T22:00:00Z", "months": months, **more})
+    return Record("ScheduledMachine", namespace, name, schedule, history)
+
+
+UP = {"wanted": "2027-01-31T22:00:00Z", "readySince": "2027-01-31T22:00:00Z"}
+FLEET = (
+    record("m10", "2026-12 3600 1 0 1 0 900 5\n2027-01 720000 20 1 19 1 241 101\n", current=UP),
+    record("m9", "2027-01 36000 1 0 1 0 60 100\n", since="2027-01-20T00:00:00Z"),
+    record("new", "damaged", namespace="b", schedule="Kind/days"),
+)
+
+
+def test_a_month_is_added_up_with_the_margins_that_would_have_been_enough() -> None:
+    nights, days = as_json(build_report(FLEET, "2027-01", "schedule", NOW))["rows"]
+    assert nights == {
+        "namespace": "a",
+        "name": "Kind/nights",
+        "machines": 2,
+        "withoutRecord": 0,
+        "since": "2027-01-20T00:00:00Z",
+        "hoursReady": 212,
+        "activations": 21,
+        "lateStarts": 1,
+        "handbacks": 20,
+        "lateHandbacks": 1,
+        "onTime": 0.95,
+        "enoughLeadTimeSeconds": 300,
+        "enoughReserveSeconds": 180,
+    }
+    assert (days["withoutRecord"], days["since"], days["onTime"]) == (1, None, None)
+
+
+@pytest.mark.parametrize(("month", "hours", "unrecorded"), [("2026-12", 1, 2), ("2027-02", 3, 1), (None, 216, 1)])
+def test_a_month_before_the_record_is_not_reported_as_idle(month, hours, unrecorded) -> None:
+    total = as_json(build_report(FLEET, month, "namespace", NOW))["total"]
+    assert (total["hoursReady"], total["withoutRecord"]) == (hours, unrecorded)
+
+
+def test_the_table_has_a_row_for_each_machine_and_the_total() -> None:
+    lines = as_text(build_report(FLEET, "2027-01", "machine", NOW), all_namespaces=True).splitlines()
+    assert [" ".join(line.split()) for line in lines[3:7]] == [
+        "a m9 10.0 1 0 0 100 % 1m 2m 2027-01-20",
+        "a m10 202.0 20 1 1 95 % 5m 3m 2027-01-01",
+        "b new - - - - - - - no record",
+        "TOTAL 212.0 21 1 1 95 % 5m 3m 2027-01-20",
+    ]
+
+
+@pytest.mark.parametrize("name", ["=1+1", "+1", "-1", "@a", "\ta", "007", "1e5", "mar-1", "true"])
+def test_names_stay_text_in_a_spreadsheet(name) -> None:
+    text = as_csv(build_report([record(name), record('market,"1"')], None, "machine", NOW))
+    assert {row["name"] for row in csv.DictReader(text.splitlines())} == {f"'{name}", 'market,"1"'}
+
+
+def test_the_picture_shows_the_figures() -> None:
+    pictures = [draw(build_report(FLEET, month, "machine", NOW)) for month in ("2027-01", "2027-01", "2027-02")]
+    assert pictures[0].startswith(b"\x89PNG")
+    assert pictures[0] == pictures[1] != pictures[2]
+
+
+def test_the_report_shows_what_the_controller_recorded(terminal, tmp_path) -> None:
+    terminal.add_machine("other")
+    terminal.patch(SCHEDULED_MACHINES, "web", metadata={"labels": {"rack": "r1"}})
+    terminal.wait(3600)
+    assert terminal.json("report --month all")["total"]["hoursReady"] == pytest.approx(2, abs=0.05)
+    terminal.patch(SWITCHES, "hours", spec={"enabled": False})
+    terminal.wait(3600)
+    [row] = terminal.json(f"report --month all -l rack=r1 --png {tmp_path}/a.png")["rows"]
+    assert (row["name"], row["activations"], row["handbacks"], row["onTime"]) == ("web", 1, 1, 1)
+    assert row["hoursReady"] == pytest.approx(1, abs=0.05)
+    assert (tmp_path / "a.png").read_bytes().startswith(b"\x89PNG")
+    assert "ManualSchedule/hours" in terminal.run("report --by schedule").stdout
+
+
+@pytest.mark.parametrize("month", ["2027-13", "january", "2027-1", "2999-01"])
+def test_a_month_that_cannot_be_reported_is_refused(terminal, month) -> None:
+    assert "--month" in terminal.refusal(f"report --month {month}")
