@@ -81,6 +81,12 @@ def _log_format() -> Literal["json", "text"]:
     metavar="DURATION",
     help="Grace of machines that ask for less, such as 5m; kill switches and deletions know no grace.",
 )
+@click.option(
+    "--ready-timeout",
+    default="30m",
+    metavar="DURATION",
+    help="Time after which a machine that is wanted and not ready is Late, unless it has a spec.readyTimeout.",
+)
 @_limit(
     "--max-activations-per-hour", "Limit on machines created for one ScheduledMachine within an hour; default none."
 )

@@ -10,6 +10,7 @@ from typing import Any, ClassVar, Literal
 
 from fivespot.api import duration_seconds
 from fivespot.cli.exchanges import read_catalog
+from fivespot.contract.late import READY_TIMEOUT
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import Provider
 from fivespot.providers.settings import DNS_LABEL_PATTERN, ProviderSettings
@@ -104,13 +105,15 @@ def api_version(text: str | None) -> str | None:
     return version
 
 
-def _shortest_grace(text: str) -> int:
+def _duration(flag: str, text: str, *, least: int = 0) -> int:
     try:
         seconds = duration_seconds(text)
     except ValueError as error:
-        raise ConfigError(f"--shortest-grace: {error}") from None
+        raise ConfigError(f"{flag}: {error}") from None
     if seconds > _DAY:
-        raise ConfigError(f"--shortest-grace: {text!r} is longer than a day, the longest grace of a ScheduledMachine")
+        raise ConfigError(f"{flag}: {text!r} is longer than a day, the most that a ScheduledMachine may ask for")
+    if seconds < least:
+        raise ConfigError(f"{flag}: must be longer than 0s, such as 30m")
     return seconds
 
 
@@ -124,7 +127,7 @@ class ManagerOptions(ProcessSettings):
 
     :param controllers: shipped kinds, in lower case.
     :param providers: those that ``--provider`` names.
-    :param shortest_grace: in seconds.
+    :param shortest_grace: in seconds, as is ``ready_timeout``.
     """
 
     NAMED_BY: ClassVar[Literal["variable", "flag"]] = "flag"
@@ -141,6 +144,7 @@ class ManagerOptions(ProcessSettings):
     force_finalizer_on_timeout: bool
     max_deletions_per_minute: int | None
     shortest_grace: int = 0
+    ready_timeout: int = int(READY_TIMEOUT.total_seconds())
     max_activations_per_hour: int | None = None
     max_namespace_activations_per_hour: int | None = None
     max_machines_per_namespace: int | None = None
@@ -183,7 +187,8 @@ class ManagerOptions(ProcessSettings):
             namespaces=watched,
             lease_name=lease_name(given.pop("lease_name"), names),
             capi_version=api_version(capi),
-            shortest_grace=_shortest_grace(given.pop("shortest_grace")),
+            shortest_grace=_duration("--shortest-grace", given.pop("shortest_grace")),
+            ready_timeout=_duration("--ready-timeout", given.pop("ready_timeout"), least=1),
             **given,
         )
         options.check()

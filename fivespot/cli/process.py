@@ -199,6 +199,7 @@ def machine_settings(options: ManagerOptions) -> MachineSettings:
         force_finalizer_on_timeout=options.force_finalizer_on_timeout,
         max_deletions_per_minute=options.max_deletions_per_minute,
         shortest_grace=timedelta(seconds=options.shortest_grace),
+        ready_timeout=timedelta(seconds=options.ready_timeout),
         activations=ActivationLimits(
             per_machine=options.max_activations_per_hour,
             per_namespace=options.max_namespace_activations_per_hour,

@@ -83,6 +83,8 @@ limits:
   maxNamespaceActivationsPerHour: 0
   maxMachinesPerNamespace: 0
   maxDeletionsPerMinute: 0
+  # The default of spec.readyTimeout, after which a machine that is not ready is Late; "" means 30m.
+  readyTimeout: ""
 
 # Exchange calendars that replace or extend the packaged ones: --set-file exchangeData=FILE. A change restarts the pods.
 exchangeData: ""

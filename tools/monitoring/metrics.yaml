@@ -15,6 +15,12 @@ Fleet:
     panels:
       - {title: Active machines, style: number, queries: {active: sum($metric)}}
 
+  - name: fivespot_machine_late
+    type: gauge
+    labels: [namespace, name, reason]
+    leader: true
+    meaning: 1 for each ScheduledMachine with `Late=True`; the series exists only while it is late.
+
   - name: fivespot_machines_not_launchable
     type: gauge
     labels: [namespace, reason]

@@ -6,7 +6,7 @@ and ``why``, ``doctor`` and the UI observe and decide with its code. None of it 
 
 from .controller import build
 from .decide.decision import decide as decide_machine
-from .decide.down import deletion_limit, grace_period
+from .decide.down import deletion_limit, grace_period, is_limited
 from .decide.launchable import launch_inputs
 from .decide.plan import (
     CreateChildren,
@@ -87,6 +87,7 @@ __all__ = [
     "deletion_limit",
     "evaluate",
     "grace_period",
+    "is_limited",
     "kinds_of",
     "launch_inputs",
     "machine_is_ours",

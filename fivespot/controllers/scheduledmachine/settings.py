@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import timedelta
 
+from fivespot.contract.late import READY_TIMEOUT
+
 __all__ = ["ActivationLimits", "MachineSettings"]
 
 
@@ -35,6 +37,7 @@ class MachineSettings:
     :param max_deletions_per_minute: how many deletions by schedule may begin in a minute; None for no limit.
     :param shortest_grace: the minimum grace period. It does not apply to the kill switch or to manual deletions.
     :param activations: limits on creations.
+    :param ready_timeout: the default of ``spec.readyTimeout``.
     """
 
     capi_version: str | None = None
@@ -42,3 +45,4 @@ class MachineSettings:
     max_deletions_per_minute: int | None = None
     shortest_grace: timedelta = timedelta()
     activations: ActivationLimits = field(default_factory=ActivationLimits)
+    ready_timeout: timedelta = READY_TIMEOUT

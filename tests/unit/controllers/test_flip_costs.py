@@ -17,5 +17,5 @@ def test_a_flip_takes_no_more_runs_and_calls_than_it_needs() -> None:
     on, off = json.loads(subprocess.run(command, cwd=ROOT, env=environ, capture_output=True, check=True).stdout)["rows"]
     # Off: one run deletes the Machine, and one the leftovers.
     assert (on["runs"], off["runs"]) == (1, 2)
-    assert on["calls"] < 1200
-    assert off["calls"] < 2100
+    assert on["calls"] < 1260
+    assert off["calls"] < 2200

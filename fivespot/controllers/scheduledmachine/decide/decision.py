@@ -25,6 +25,7 @@ from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
 from .common_plans import unprepared, unreadable, waiting, waking
 from .down import decide_down
+from .handback import goes_early, hand_back_from
 from .plan import CreateChildren, DeleteMachine, DropFinalizer, PatchMachine, Plan, Want
 from .up import decide_up
 
@@ -44,6 +45,10 @@ def decide(s: Snapshot) -> Plan:
     plan = _await_due_change(s, plan)
     plan = _bridge_recreation(s, plan)
     plan = _retry_preparation(s, plan)
+    if want is Want.RECLAIMED:
+        plan = waking(plan, s.reclaim and s.reclaim.until)
+    elif s.spec.handback is not None:
+        plan = _await_hand_back(s, plan)
     if plan.recheck or not isinstance(s.world.resolution, Unresolved | Unreadable):
         return plan
     return replace(plan, recheck=True)
@@ -86,9 +91,21 @@ def _want(s: Snapshot, verdict: EffectiveVerdict) -> Want:
         return Want.KILLED
     if s.world.cluster.deleting:
         return Want.CLUSTER_DELETING
+    if s.reclaim is not None:
+        return Want.RECLAIMED
     if not s.spec.enabled:
         return Want.DISABLED
-    return Want.ACTIVE if verdict.active else Want.INACTIVE
+    if not verdict.active:
+        return Want.INACTIVE
+    return Want.HANDING_BACK if goes_early(s) else Want.ACTIVE
+
+
+def _await_hand_back(s: Snapshot, plan: Plan) -> Plan:
+    """B11.2, B11.5: wake when the hand-back begins, and at the close that it was for."""
+    if plan.want is Want.ACTIVE:
+        return waking(plan, hand_back_from(s))
+    close = s.stored.handback_close
+    return waking(plan, close) if plan.want is Want.HANDING_BACK and close is not None and s.now < close else plan
 
 
 def _hold_when_unreadable(s: Snapshot, plan: Plan) -> Plan:
@@ -99,8 +116,7 @@ def _hold_when_unreadable(s: Snapshot, plan: Plan) -> Plan:
     if not lasting:
         due = s.now + timedelta(seconds=s.timings.unreadable_limit - s.unreadable_for)
         plan = waking(plan, due)
-    decided_without_schedule = plan.want not in (Want.ACTIVE, Want.INACTIVE)
-    if plan.verdict.known or decided_without_schedule or plan.steps:
+    if plan.verdict.known or not plan.want.by_schedule or plan.steps:
         return plan
     if not lasting:
         return replace(plan, quiet=True, why_waiting=s.world.resolution.why)

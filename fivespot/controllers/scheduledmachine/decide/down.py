@@ -14,11 +14,22 @@ from ..observe.instants import read_instant, whole_second
 from ..observe.snapshot import Question, Slot, Snapshot
 from .common_plans import ask, child_in, error, invalid, known_refusal, search_needed, unreadable, waiting, waking
 from .drain import drain_message, drain_patch
+from .handback import close_of, cut_off, early_message
 from .plan import DeleteChildren, DeleteMachine, DropFinalizer, Plan, Want
 from .release import name_bootstrap_data, releasing, with_release
 from .stalls import while_removing
 
-__all__ = ["FINALIZER_TIMEOUT", "decide_down", "deletion_limit", "grace_period", "overdue", "reference_changed"]
+__all__ = [
+    "FINALIZER_TIMEOUT",
+    "allowance",
+    "decide_down",
+    "deletion_limit",
+    "grace_end",
+    "grace_period",
+    "is_limited",
+    "overdue",
+    "reference_changed",
+]
 
 FINALIZER_TIMEOUT = "FinalizerCleanupTimeout"
 
@@ -65,13 +76,9 @@ def _take_away(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     refused = known_refusal(s, verdict, want)
     if refused is not None:
         return refused
-    if _without_grace(s, want):
+    if s.head.deleting or not want.graceful:
         return _delete(s, verdict, want, machine, s.shutdown_begun or whole_second(s.now))
     return _grace(s, verdict, want, machine)
-
-
-def _without_grace(s: Snapshot, want: Want) -> bool:
-    return s.head.deleting or want in (Want.KILLED, Want.CLUSTER_DELETING)
 
 
 def _must_not_begin(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> bool:
@@ -87,7 +94,7 @@ def _not_read_yet(s: Snapshot, want: Want) -> bool:
     """
     resolution = s.world.resolution
     soon = isinstance(resolution, Unreadable) and s.unreadable_for < s.timings.unreadable_limit
-    return want is Want.INACTIVE and soon
+    return want.by_schedule and soon
 
 
 def _grace(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView) -> Plan:
@@ -97,21 +104,20 @@ def _grace(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineV
     begun = s.shutdown_begun or whole_second(s.now)
     events: tuple[EventNote, ...] = ()
     never_resolved = want is Want.INACTIVE and not verdict.known
-    grace, what = grace_period(s)
-    due = begun + grace
-    if never_resolved:
-        # B1.22: grace that began for another cause does not shorten the time since the reference was changed.
-        due = max(due, (reference_changed(s) or begun) + timedelta(seconds=s.timings.reference_grace))
+    due = grace_end(s, verdict, want, begun)
     if due <= begun or due <= s.now:
         if _not_read_yet(s, want):
             return replace(unreadable(s, _base(s, verdict, want, machine)), shutdown_requested=begun)
-        if want is Want.INACTIVE and s.schedule_relisting:
+        if want.by_schedule and s.schedule_relisting:
             # After a restore of etcd the caches list again one by one, and this verdict may be from the lost history.
             plan = waiting(s, verdict, want, "the schedules are being listed again")
             return replace(plan, wake=s.now + timedelta(seconds=1))
         return (_rate_limited if s.deletion_wait > 0 else _delete)(s, verdict, want, machine, begun)
     if never_resolved:
         events = (_unresolved_event(s, machine, due),)
+    grace, what = grace_period(s)
+    if due != begun + grace and not never_resolved:
+        what = "the manager's --shortest-grace" if due == begun + s.shortest_grace else "spec.handback"
     return replace(
         _base(s, verdict, want, machine),
         reason=Reason.GRACE_PERIOD_ACTIVE,
@@ -121,6 +127,22 @@ def _grace(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineV
         events=events,
         wake=due,
     )
+
+
+def grace_end(s: Snapshot, verdict: EffectiveVerdict, want: Want, begun: datetime) -> datetime:
+    """Return when the Machine is to be deleted, for a shutdown that began at ``begun``."""
+    reclaim, handback = s.reclaim, s.spec.handback
+    if s.head.deleting or not want.graceful or (reclaim is not None and reclaim.now):
+        return begun
+    grace = grace_period(s)[0]
+    if want is Want.INACTIVE and not verdict.known:
+        # B1.22: grace that began for another cause does not shorten the time since the reference was changed.
+        return max(begun + grace, (reference_changed(s) or begun) + timedelta(seconds=s.timings.reference_grace))
+    if handback is None or (close := close_of(s, verdict)) is None:
+        return begun + grace
+    # B11.3: grace gives way first, but never the administrator's.
+    usual = (max(begun, close) if want is Want.HANDING_BACK else begun) + grace
+    return max(min(usual, handback.latest_start(close, s.spec.drain_timeout)), begun + s.shortest_grace)
 
 
 def grace_period(s: Snapshot) -> tuple[timedelta, str]:
@@ -153,8 +175,14 @@ def _disowned(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan | None
     return error(s, verdict, want, Reason.MACHINE_DELETION_FAILED, message, stalled=True)
 
 
+def is_limited(s: Snapshot, want: Want) -> bool:
+    """B8.3: whether the administrator's limit applies. It does not to what a person asks of one machine."""
+    if s.head.deleting or s.machine is None or want is Want.ACTIVE or not want.graceful:
+        return False
+    return s.reclaim is None or s.reclaim.limited
+
+
 def _rate_limited(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView, begun: datetime) -> Plan:
-    """B8.3: the limit applies neither to the kill switch nor to deletions by people."""
     turn = _expected_turn(s)
     message = (
         f"the deletion is expected to begin at {rfc3339(turn)}: the manager limits deletions per minute "
@@ -191,13 +219,15 @@ def _delete(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: Machine
 
     What could not be set before the deletion is set during it: Cluster API rereads it at each step of the drain.
     """
-    patch = drain_patch(s, want, machine)
+    ends = cut_off(s, verdict, machine) if s.spec.handback is not None and not s.stopped else None
+    patch = drain_patch(s, want, machine, ends)
     deletion = () if machine.deleting else (DeleteMachine(machine),)
     return replace(
         _base(s, verdict, want, machine),
         message=drain_message(s, want, machine, patch),
         steps=(*patch, *name_bootstrap_data(s, machine), *deletion),
         shutdown_requested=begun,
+        wake=ends if ends is not None and s.now < ends else None,
     )
 
 
@@ -246,6 +276,10 @@ def _settled(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     phase, message = _SETTLED.get(want, (Phase.SHUTTING_DOWN, "all objects of the machine are gone"))
     if want is Want.INACTIVE and not verdict.known:
         message = _without_verdict(s)
+    elif want is Want.HANDING_BACK:
+        phase, message = Phase.INACTIVE, early_message(s, verdict)
+    elif want is Want.RECLAIMED:
+        phase, message = Phase.INACTIVE if s.spec.enabled else Phase.DISABLED, str(s.reclaim)
     return Plan(
         want,
         verdict,
@@ -283,10 +317,11 @@ def _base(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineVi
 
 def deletion_limit(s: Snapshot) -> datetime:
     """B3.3: return the time from which the deletion of the ScheduledMachine is overdue."""
-    return (read_instant(s.head.deletion_timestamp) or s.now) + _allowance(s)
+    return (read_instant(s.head.deletion_timestamp) or s.now) + allowance(s)
 
 
-def _allowance(s: Snapshot) -> timedelta:
+def allowance(s: Snapshot) -> timedelta:
+    """Return the time that drain, volumes and the provider together may take before somebody is told."""
     return timedelta(seconds=s.timings.deletion_limit) + 2 * s.spec.drain_timeout
 
 
@@ -295,7 +330,7 @@ def overdue(s: Snapshot, plan: Plan) -> Plan:
     due = deletion_limit(s)
     if s.now < due:
         return waking(plan, due)
-    minutes = round(_allowance(s).total_seconds() / 60)
+    minutes = round(allowance(s).total_seconds() / 60)
     what = plan.message or plan.why_waiting
     message = f"deletion has taken more than {minutes} min and still waits: {what}"
     event = EventNote(reason=FINALIZER_TIMEOUT, message=message, warning=True, once=s.head.uid)

@@ -1,14 +1,18 @@
-"""Decides the drain settings of a Machine that is deleted, and says what they are (contract B2.5, B2.6). Pure."""
+"""Decides the drain settings of a Machine that is deleted, and describes them (contract B2.5, B2.6, B11.4). Pure."""
 
 from __future__ import annotations
 
+import math
+from datetime import datetime
 from typing import Final
 
 from fivespot.api import names
 
 from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, MachineView
+from ..observe.instants import read_instant
 from ..observe.snapshot import Snapshot
 from .common_plans import unprepared
+from .handback import SLACK
 from .plan import PatchMachine, Want
 
 __all__ = ["DRAIN_AGAIN", "drain_message", "drain_patch"]
@@ -20,10 +24,23 @@ _NO_DRAIN_BY_KILL: Final = (
 )
 DRAIN_AGAIN: Final = ((EXCLUDE_DRAIN, None), (EXCLUDE_VOLUMES, None), (names.ANNOTATION_DRAIN_EXCLUDED_BY, None))
 """Annotations that undo those of the kill switch, for a machine that outlives it."""
+_PAST_THE_DRAIN: Final = frozenset(
+    {
+        "WaitingForPreTerminateHook",
+        "WaitingForInfrastructureDeletion",
+        "WaitingForBootstrapDeletion",
+        "DeletingNode",
+        "DeletionCompleted",
+    }
+)
+"""Reasons of a Machine's condition Deleting once Cluster API waits for neither Pods nor volumes."""
 
 
-def drain_patch(s: Snapshot, want: Want, machine: MachineView) -> tuple[PatchMachine, ...]:
-    """Return the patch that gives a Machine the drain that is wanted now, if it has another."""
+def drain_patch(s: Snapshot, want: Want, machine: MachineView, ends: datetime | None) -> tuple[PatchMachine, ...]:
+    """Return the patch that gives a Machine the drain that is wanted now, if it has another.
+
+    :param ends: when a deadline ends the drain and the wait for volumes.
+    """
     if unprepared(s) is not None:
         return ()
     if want is Want.KILLED:
@@ -32,11 +49,28 @@ def drain_patch(s: Snapshot, want: Want, machine: MachineView) -> tuple[PatchMac
     if killed and machine.deleting:
         # A drain that was excluded is not resumed half way.
         return ()
-    wanted, given = s.spec.drain_seconds, _given(s, machine)
+    given = _given(s, machine)
+    wanted = s.spec.drain_seconds if ends is None else _within_deadline(s, machine, ends, given)
     if wanted == given and not killed:
         return ()
     annotations = DRAIN_AGAIN if killed or given == 0 else ()
     return (PatchMachine(machine, annotations, drain_seconds=wanted, optional=True),)
+
+
+def _within_deadline(s: Snapshot, machine: MachineView, ends: datetime, given: int | None) -> int:
+    """Return the drain timeout of a Machine whose drain has to end at ``ends``.
+
+    Cluster API adds its timeout for volumes to that of the drain, so timeouts alone would either miss the deadline or
+    take the time for volumes from every drain. Both are ended at ``ends`` instead; the shorter timeout serves while no
+    manager runs.
+    """
+    if given is not None and machine.deleting_reason in _PAST_THE_DRAIN:
+        return given
+    if ends <= s.now:
+        return 0
+    started = read_instant(machine.head.deletion_timestamp) or s.now
+    seconds = min(max(math.ceil((ends - started).total_seconds()), 1), s.spec.drain_seconds)
+    return given if given and seconds and abs(given - seconds) <= SLACK.total_seconds() else seconds
 
 
 def _given(s: Snapshot, machine: MachineView) -> int | None:
@@ -62,6 +96,8 @@ def drain_message(s: Snapshot, want: Want, machine: MachineView, patch: tuple[Pa
         text = "the kill switch is on: the machine is deleted without drain"
     elif seconds == 0 if patch else EXCLUDE_DRAIN in machine.head.annotations:
         text = "the machine is deleted without drain" + ("" if s.spec.drains else " (nodeDrainTimeout is 0s)")
+        if s.spec.drains and s.spec.handback is not None:
+            text = "the machine is deleted; spec.handback leaves no more time for draining"
     elif seconds:
         text = f"the machine is drained and deleted; draining may take {seconds} s"
     else:

@@ -13,7 +13,8 @@ from fivespot.runtime.errors import ServerError, ServerTimeoutError
 from fivespot.runtime.objects import replace
 
 from ..decide.decision import decide
-from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, Plan, StepResults, Want
+from ..decide.down import is_limited
+from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, Plan, StepResults
 from ..observe.informers import MachineInformers
 from ..observe.instants import read_instant
 from ..observe.live_lookup import LiveLookup
@@ -79,8 +80,7 @@ class MachineLimits:
             hold = self._activations.hold(key, s.now, s.monotonic)
         if hold is not None:
             return decide(replace(s, creation_hold=hold))
-        limited = plan.want in (Want.INACTIVE, Want.DISABLED) and not s.head.deleting and s.machine is not None
-        if not limited or not any(isinstance(step, DeleteMachine) for step in plan.steps):
+        if not is_limited(s, plan.want) or not any(isinstance(step, DeleteMachine) for step in plan.steps):
             self._limiter.release(key, s.monotonic)
             return plan
         wait = self._limiter.wait(key, s.monotonic)

@@ -54,6 +54,7 @@ class Record:
     :ivar unresolved: the kind of a schedule that gives no verdict, and the reason.
     :ivar unlaunchable: the reason why the next opening would not work.
     :ivar counted: the history that the counters include, while a write of a later one may have taken effect unseen.
+    :ivar late: the reason for which the machine is late.
     """
 
     # observe
@@ -76,5 +77,6 @@ class Record:
     overdue: bool = False
     unresolved: tuple[str, str] | None = None
     unlaunchable: str = ""
+    late: str = ""
     transition: Transition | None = None
     counted: object = None

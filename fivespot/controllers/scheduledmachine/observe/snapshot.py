@@ -11,6 +11,8 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.contract import Resolution
+from fivespot.contract.late import READY_TIMEOUT
+from fivespot.contract.reclaim import Reclaim, reclaim_in_force
 from fivespot.runtime import GroupKind, Head, Resource
 
 from ..timings import Timings
@@ -198,6 +200,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     :param force_finalizer: remove the finalizer of an overdue deletion instead of waiting longer.
     :param deletion_wait: seconds for which the administrator's limit holds a deletion by schedule back.
     :param shortest_grace: the administrator's shortest grace for shutdowns by schedule.
+    :param ready_timeout: the administrator's default of ``spec.readyTimeout``.
     :param stopped: the administrator's stop of everything, with its reason; "" where there is none.
     :param creation_hold: the reason for which nothing is created for this machine yet.
     :param cancelled_uid: the Machine whose shutdown this process cancelled a moment ago: a deletion that another
@@ -225,6 +228,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     force_finalizer: bool = False
     deletion_wait: float = 0.0
     shortest_grace: timedelta = timedelta()
+    ready_timeout: timedelta = READY_TIMEOUT
     stopped: str = ""
     creation_hold: CreationHold | None = None
     cancelled_uid: str = ""
@@ -281,9 +285,17 @@ class Snapshot(msgspec.Struct, frozen=True):
         return begun if begun is None or begun <= self.now + timedelta(seconds=1) else None
 
     @property
+    def reclaim(self) -> Reclaim | None:
+        """Return the reclaim that is in force."""
+        return reclaim_in_force(self.head.annotations, self.now) if self.head.annotations else None
+
+    @property
     def own_pause(self) -> Pause | None:
-        """Return the pause that the ScheduledMachine's own annotation asks for, unless it has expired."""
-        return pause_in_force(self.head.annotations, self.now)
+        """Return the pause that the ScheduledMachine's own annotation asks for, unless it has expired or a reclaim
+        outranks it.
+        """
+        pause = pause_in_force(self.head.annotations, self.now) if self.head.annotations else None
+        return pause if pause is None or self.reclaim is None else None
 
     @property
     def paused(self) -> bool:

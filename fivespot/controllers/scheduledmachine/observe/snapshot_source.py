@@ -66,7 +66,7 @@ class SnapshotSource:
         record.due_since, waited = lasting(record.due_since, due_wait(resolution, now, running=0.0) > 0)
         running = monotonic - self.leading_since
         cancelled_uid, cancelled_at = record.cancelled or ("", 0.0)
-        ending = world.machine is not None and isinstance(resolution, Resolved) and not resolution.active
+        ending = isinstance(resolution, Resolved) and (not resolution.active or spec.handback is not None)
         return Snapshot(
             now=now,
             monotonic=monotonic,
@@ -80,10 +80,13 @@ class SnapshotSource:
             fresh=fresh,
             force_finalizer=self._settings.force_finalizer_on_timeout,
             shortest_grace=self._settings.shortest_grace,
+            ready_timeout=self._settings.ready_timeout,
             cancelled_uid=cancelled_uid if monotonic - cancelled_at <= self._timings.late_deletion else "",
             creation_in_doubt=record.attempt is not None and not record.attempt.machine_uid,
             machines_outage=self._informers.outage(MACHINE_KIND, namespace),
-            schedule_relisting=ending and self._informers.relisting(spec.schedule.kind, namespace),
+            schedule_relisting=(
+                ending and world.machine is not None and self._informers.relisting(spec.schedule.kind, namespace)
+            ),
             launch_check=record.launch_check,
             due_wait=0.0 if record.due_since is None else due_wait(resolution, now, waited=waited, running=running),
         )

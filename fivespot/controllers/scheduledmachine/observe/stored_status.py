@@ -60,6 +60,9 @@ class StoredStatus(msgspec.Struct, frozen=True):
     shutdown_requested: datetime | None = None
     replaced: ReplacementCount = msgspec.field(default_factory=ReplacementCount)
     history: object = None
+    start_requested: datetime | None = None
+    handback_close: datetime | None = None
+    handback_start: datetime | None = None
 
     @property
     def launch_check(self) -> LaunchCheck | None:
@@ -105,6 +108,7 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
     status = _mapping(body.get("status"))
     if not status:
         return StoredStatus()
+    deadline = "handbackClose" in status
     return StoredStatus(
         raw=status,
         phase=_text(status.get("phase")),
@@ -116,6 +120,9 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
         shutdown_requested=read_instant(status.get("shutdownRequestedTime")),
         replaced=_replaced(status.get("replacements")),
         history=status.get("history"),
+        start_requested=read_instant(status["startRequestedTime"]) if "startRequestedTime" in status else None,
+        handback_close=read_instant(status["handbackClose"]) if deadline else None,
+        handback_start=read_instant(status.get("handbackStart")) if deadline else None,
     )
 
 

@@ -10,7 +10,7 @@ from fivespot.contract import Resolved, Unreadable
 from fivespot.runtime import Condition, find_condition
 from fivespot.runtime.telemetry import EventNote
 
-from ..decide.plan import Plan, Want
+from ..decide.plan import Plan
 from ..observe.snapshot import Snapshot
 
 __all__ = ["calendar_events", "calendar_warning"]
@@ -19,7 +19,7 @@ __all__ = ["calendar_events", "calendar_warning"]
 def calendar_warning(s: Snapshot, plan: Plan) -> Condition | None:
     """Return the condition; None if the calendar does not end, or the machine does not follow its schedule."""
     resolution = s.world.resolution
-    if plan.want not in (Want.ACTIVE, Want.INACTIVE):
+    if not plan.want.by_schedule:
         return None
     if isinstance(resolution, Unreadable):
         kept = find_condition(s.stored.raw.get("conditions"), ConditionType.CALENDAR_ENDING)

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from fivespot.api import ConditionType
 from fivespot.contract import PROVIDER_CRD_NOT_INSTALLED, Resolved, Unreadable
+from fivespot.contract.late import late_reason
 from fivespot.runtime import Key, Metrics, Records, find_condition
 
 from ..decide.plan import Plan, Want
@@ -24,7 +25,7 @@ _SECONDS: Final = (0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.
 class MachineMetrics:
     """Counts what the controller does; the gauges of state are computed at scrape, by the leader only.
 
-    Names of objects are not labels, since their number is unbounded.
+    Names of objects are not labels, since their number is unbounded; a machine is named only while it is late.
     """
 
     def __init__(self, metrics: Metrics, records: Records[Record], phases: Callable[[], Iterable[str]]) -> None:
@@ -69,6 +70,13 @@ class MachineMetrics:
             leader_only=True,
         )
         metrics.reading(
+            "fivespot_machine_late",
+            "1 for each ScheduledMachine that is late, while it is.",
+            ("namespace", "name", "reason"),
+            lambda: [((key.namespace, key.name, r.late), 1.0) for key, r in records.items() if r.late],
+            leader_only=True,
+        )
+        metrics.reading(
             "fivespot_machines_by_phase",
             "ScheduledMachines by phase.",
             ("phase",),
@@ -107,9 +115,10 @@ class MachineMetrics:
         record.unresolved = (kind, resolution.reason)
 
     def judged(self, record: Record, plan: Plan, status: Mapping[str, Any]) -> None:
-        """Note condition Launchable of a machine that follows its schedule."""
+        """Note condition Late, and condition Launchable of a machine that follows its schedule."""
+        record.late = late_reason(status)
         launch = find_condition(status["conditions"], ConditionType.LAUNCHABLE) or {}
-        unlaunchable = launch.get("status") == "False" and plan.want in (Want.ACTIVE, Want.INACTIVE)
+        unlaunchable = launch.get("status") == "False" and plan.want.by_schedule
         record.unlaunchable = str(launch.get("reason")) if unlaunchable else ""
 
     def status_written(self, s: Snapshot, plan: Plan) -> None:

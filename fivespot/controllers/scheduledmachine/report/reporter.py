@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from datetime import timedelta
+from datetime import datetime
 from typing import Any, Final, TypedDict
 
 import msgspec
 import structlog
 
 from fivespot.api import Reason
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.runtime import (
     ConflictError,
     FivespotError,
@@ -25,10 +26,12 @@ from fivespot.runtime import (
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.errors import StaleReadError
 from fivespot.runtime.objects import field_writer, replace
+from fivespot.runtime.objects.managed_fields import FieldWriter
 from fivespot.runtime.status_writer import StatusRules, StatusWriter
 from fivespot.runtime.telemetry import EventNote
 
 from ..decide.common_plans import is_our_status
+from ..decide.late import timeliness
 from ..decide.plan import Plan, Want
 from ..decide.run import Ending, Run, error_words, plan_to_report
 from ..observe.record import Record
@@ -44,7 +47,6 @@ __all__ = ["Reporter", "sooner"]
 
 _RECORDED: Final = ("machineRef", "shutdownRequestedTime", "replacements")
 """The fields by which a later run recognises a deletion as this controller's own."""
-_SWITCHES: Final = ((Want.KILLED, "killSwitch", "on", "off"), (Want.DISABLED, "enabled", "false", "true"))
 
 _log = structlog.get_logger("fivespot.scheduledmachine")
 
@@ -130,6 +132,7 @@ class Reporter:
         """
         s, plan = run.decided
         new = build_status(s, plan)
+        self.metrics.judged(run.record, plan, new)
         self._record(s, [event for event in plan.events if event.once])
         written = None if _is_retry(s, plan, new) else await self._write(run, plan, new, None)
         if written is None:
@@ -159,11 +162,12 @@ class Reporter:
         # Before the status write: a run that is interrupted in between repeats it, and its token prevents a second
         # event.
         self._record(s, [event for event in plan.events if event.once])
-        waits, new = [self._seconds_to(s, plan)], None
+        times = timeliness(s, plan)
+        waits, new = [self._seconds_to(s, plan), times.due and _seconds_until(times.due, s)], None
         if plan.quiet:
             _log.debug("waiting", why=plan.why_waiting)
         elif plan is not run.announced:
-            status = new = build_status(s, plan)
+            status = new = build_status(s, plan, times)
             self.metrics.judged(record, plan, status)
             try:
                 await self._write(run, plan, status, lambda: self._interval(s, plan, status))
@@ -225,8 +229,7 @@ class Reporter:
     def _seconds_to(self, s: Snapshot, plan: Plan) -> float | None:
         waits = []
         if plan.wake is not None:
-            # A wall clock that reads slightly before the boundary must not make the key run twice.
-            waits.append(max((plan.wake - s.now + timedelta(milliseconds=1)).total_seconds(), 0.0))
+            waits.append(_seconds_until(plan.wake, s))
         if plan.recheck:
             jitter = self._timings.unresolved_jitter
             waits.append(self._timings.unresolved_recheck * (1 + self._rng.uniform(-jitter, jitter)))
@@ -234,7 +237,7 @@ class Reporter:
             # B8.5: what it waits for may happen without an event, or the event may be lost.
             waits.append(self._timings.next_look * (1 + self._rng.uniform(0, self._timings.unresolved_jitter)))
         if plan.paused and (pause := s.own_pause) is not None and pause.until is not None:
-            waits.append((pause.until - s.now + timedelta(milliseconds=1)).total_seconds())
+            waits.append(_seconds_until(pause.until, s))
         return min(waits) if waits else None
 
     def _record(self, s: Snapshot, events: list[EventNote]) -> None:
@@ -262,6 +265,11 @@ def sooner(result: Result, seconds: float | None) -> Result:
     return replace(result, requeue_after=seconds)
 
 
+def _seconds_until(instant: datetime, s: Snapshot) -> float:
+    # A wall clock that reads slightly before the boundary must not make the key run twice.
+    return max((instant - s.now).total_seconds() + 0.001, 0.0)
+
+
 def _cancels_shutdown(s: Snapshot, plan: Plan) -> bool:
     machine = plan.machine
     stays = machine is not None and machine.head.uid == s.stored.machine_uid and not machine.deleting
@@ -279,16 +287,25 @@ def _is_retry(s: Snapshot, plan: Plan, new: dict[str, Any]) -> bool:
 
 
 def _switches(s: Snapshot, plan: Plan, written: Object) -> Iterator[EventNote]:
-    """B8.4: yield an event for each switch that began or ceased to decide, with who set it.
+    """B8.4: yield an event for each switch or reclaim that began or ceased to decide, with who set it.
 
     :param written: the server's answer to the status write; caches do not keep who wrote a field.
     """
     before = s.stored.scheduled_reason
     if plan.want == before:
         return
-    for want, field, on, off in _SWITCHES:
-        if want is plan.want or want == before:
-            writer = field_writer(written.decode_as(_metadata_decoder, truncate=True), "spec", field)
-            if writer is not None:
-                message = f"spec.{field} is {on if want is plan.want else off}, {writer}"
-                yield EventNote(reason=Reason.SWITCHED, message=message, warning=False)
+
+    def writer(*path: str) -> FieldWriter | None:
+        return field_writer(written.decode_as(_metadata_decoder, truncate=True), *path)
+
+    for want, field, value, is_set in (
+        (Want.KILLED, "killSwitch", "on" if s.spec.kill_switch else "off", s.spec.kill_switch),
+        (Want.DISABLED, "enabled", "true" if s.spec.enabled else "false", not s.spec.enabled),
+    ):
+        if (want is plan.want or (want == before and not is_set)) and (who := writer("spec", field)) is not None:
+            yield EventNote(reason=Reason.SWITCHED, message=f"spec.{field} is {value}, {who}", warning=False)
+    if plan.want is Want.RECLAIMED:
+        who = writer("metadata", "annotations", ANNOTATION_RECLAIM)
+        yield EventNote(reason=Reason.RECLAIMED, message=f"{s.reclaim}" + (f" ({who})" if who else ""), warning=False)
+    elif before == Want.RECLAIMED and s.reclaim is None:
+        yield EventNote(reason=Reason.RECLAIM_ENDED, message="the reclaim has ended", warning=False)

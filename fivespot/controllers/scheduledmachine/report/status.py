@@ -20,6 +20,8 @@ from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
 from fivespot.runtime.telemetry import EventNote
 
 from ..decide.down import reference_changed
+from ..decide.handback import early_message
+from ..decide.late import Timeliness, timeliness
 from ..decide.launchable import launchable, status_inputs
 from ..decide.plan import Plan, Want
 from ..observe.cluster_api import Known, MachineView
@@ -46,6 +48,7 @@ _AWAITED: Final = ("ready", "nodeRef", "providerID")
 _DECIDED_BY: Final = {
     Want.KILLED: "spec.killSwitch is on",
     Want.CLUSTER_DELETING: "Cluster {spec.cluster} is being deleted",
+    Want.RECLAIMED: "{s.reclaim}",
     Want.DISABLED: "spec.enabled is false",
     Want.INACTIVE: "{spec.schedule} says that the machine is not wanted",
     Want.ACTIVE: "{spec.schedule} says that the machine is wanted",
@@ -53,8 +56,12 @@ _DECIDED_BY: Final = {
 _TELLING: Final = (ConditionType.READY, ConditionType.RECONCILING)
 
 
-def build_status(s: Snapshot, plan: Plan) -> dict[str, Any]:
-    """Return the whole ``status`` that is true once the plan is carried out."""
+def build_status(s: Snapshot, plan: Plan, times: Timeliness | None = None) -> dict[str, Any]:
+    """Return the whole ``status`` that is true once the plan is carried out.
+
+    :param times: the timeliness of the plan, for a caller that has it already.
+    """
+    times = times or timeliness(s, plan)
     machine, unreadable = plan.machine, _machine_unreadable(s, plan)
     status: dict[str, Any] = {
         "phase": plan.phase.value,
@@ -92,17 +99,23 @@ def build_status(s: Snapshot, plan: Plan) -> dict[str, Any]:
             status[field] = _reference(s, child)
         elif going or plan.undecided or (s.world.children_known is Known.UNKNOWN and not plan.nothing_left):
             status[field] = s.stored.raw.get(field)
-    if plan.shutdown_requested is not None:
-        status["shutdownRequestedTime"] = rfc3339(plan.shutdown_requested)
-    if plan.next_cleanup is not None:
-        status["nextCleanup"] = rfc3339(plan.next_cleanup)
+    for field, instant in (
+        ("startRequestedTime", times.start_requested),
+        ("shutdownRequestedTime", plan.shutdown_requested),
+        ("nextCleanup", plan.next_cleanup),
+        ("handbackClose", times.close),
+        ("handbackStart", times.drain_start),
+        ("handbackDeadline", times.deadline),
+    ):
+        if instant is not None:
+            status[field] = rfc3339(instant)
     if plan.replaced.count and plan.replaced.last is not None:
         status["replacements"] = {
             "count": plan.replaced.count,
             "lastTime": rfc3339(plan.replaced.last),
             "uid": plan.replaced.uid,
         }
-    status["conditions"] = _conditions(s, plan, unreadable)
+    status["conditions"] = _conditions(s, plan, unreadable, times.condition)
     return with_history(s, plan, {name: value for name, value in status.items() if value is not None})
 
 
@@ -173,10 +186,22 @@ def status_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[Event
     known = find_condition(s.stored.raw.get("conditions"), ConditionType.LAUNCHABLE) or {}
     if launch.get("status") == "False" and launch["reason"] != known.get("reason") and plan.phase is not Phase.ERROR:
         events.append(EventNote(reason=Reason.NOT_LAUNCHABLE, message=launch["message"], warning=True))
+    events += _late_events(s, plan, new)
     old_fields = find_condition(s.stored.raw.get("conditions"), ConditionType.UNSUPPORTED_FIELDS)
     if s.spec.unsupported and old_fields is None:
         events.append(EventNote(reason="UnsupportedFields", message=_unsupported(s), warning=True))
     return events
+
+
+def _late_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
+    """B12.1: return one Warning for each new reason of condition Late."""
+    late = find_condition(new.get("conditions"), ConditionType.LATE)
+    if late is None or late["reason"] == (find_condition(s.stored.raw.get("conditions"), late["type"]) or {}).get(
+        "reason"
+    ):
+        return []
+    message = f"{late['message']}; now: {plan.message}" if late["status"] == "True" else late["message"]
+    return [EventNote(reason=late["reason"], message=message[:_MESSAGE_LIMIT], warning=True)]
 
 
 def _reference(s: Snapshot, child: Child) -> dict[str, Any]:
@@ -233,7 +258,7 @@ def _resolution_reason(s: Snapshot) -> str:
     return resolution.reason if isinstance(resolution, Unresolved) else PROVIDER_UNREADABLE
 
 
-def _conditions(s: Snapshot, plan: Plan, unreadable: str) -> list[dict[str, Any]]:
+def _conditions(s: Snapshot, plan: Plan, unreadable: str, late: Condition | None) -> list[dict[str, Any]]:
     existing = s.stored.raw.get("conditions")
     wanted = [_ready(s, plan), _machine_ready(plan)]
     if unreadable:
@@ -249,6 +274,7 @@ def _conditions(s: Snapshot, plan: Plan, unreadable: str) -> list[dict[str, Any]
         ConditionType.STALLED: Condition("Stalled", "True", plan.reason, plan.message) if plan.stalled else None,
         ConditionType.UP_TO_DATE: _up_to_date(s, plan.machine),
         ConditionType.PAUSED: _paused(s, plan),
+        ConditionType.LATE: late,
         ConditionType.CALENDAR_ENDING: calendar_warning(s, plan),
         ConditionType.UNSUPPORTED_FIELDS: (
             Condition("UnsupportedFields", "True", "NotActedOn", _unsupported(s)) if s.spec.unsupported else None
@@ -265,7 +291,6 @@ def _conditions(s: Snapshot, plan: Plan, unreadable: str) -> list[dict[str, Any]
 
 def _schedule_conditions(s: Snapshot, plan: Plan) -> list[Condition]:
     resolution = s.world.resolution
-    decided = plan.want is not Want.ACTIVE and plan.want is not Want.INACTIVE
     existing = s.stored.raw.get("conditions")
     conditions = []
     if isinstance(resolution, Resolved):
@@ -280,9 +305,12 @@ def _schedule_conditions(s: Snapshot, plan: Plan) -> list[Condition]:
         )
     else:
         conditions += _kept(existing, ConditionType.SPOT_SCHEDULE_RESOLVED)
-    who = _DECIDED_BY[plan.want].format(spec=s.spec)
-    if not isinstance(resolution, Resolved) and not decided:
+    if plan.want is Want.HANDING_BACK:
+        who = early_message(s, plan.verdict)
+    elif not isinstance(resolution, Resolved) and plan.want.by_schedule:
         who = "the last known verdict is held" if plan.verdict.known else f"{s.spec.schedule} has never given a verdict"
+    else:
+        who = _DECIDED_BY[plan.want].format(spec=s.spec, s=s)
     status: ConditionStatus = "False" if plan.want.down else "True"
     scheduled = Condition(ConditionType.SCHEDULED, status, plan.want.value, who)
     # A15: while the schedule cannot be read, the last message stays.

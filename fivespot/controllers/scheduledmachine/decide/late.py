@@ -1,0 +1,168 @@
+"""Decides whether a machine is late, and states the times of its hand-back (contract B11, B12). Pure."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Final
+
+import msgspec
+
+from fivespot.api import ConditionType, Reason
+from fivespot.contract.handback import Handback
+from fivespot.contract.late import (
+    HANDBACK_AT_RISK,
+    HANDBACK_OVERDUE,
+    HELD_PAST_CLOSE,
+    LATE,
+    NODE_LOST,
+    NOT_READY_IN_TIME,
+    late_reason,
+)
+from fivespot.runtime import Condition, find_condition
+from fivespot.runtime.objects import replace, rfc3339
+
+from ..observe.cluster_api import Known
+from ..observe.instants import read_instant, whole_second
+from ..observe.snapshot import Snapshot
+from .down import allowance, grace_end, grace_period
+from .handback import SLACK, close_of, went_early
+from .plan import DeleteMachine, Plan, Want
+
+__all__ = ["Timeliness", "timeliness"]
+
+
+class Timeliness(msgspec.Struct, frozen=True):
+    """What status says about being on time.
+
+    :param condition: ``Late``; None while there is nothing to say.
+    :param due: the instant at which the machine becomes late if nothing happens.
+    :param start_requested: since when it has been wanted and not ready.
+    :param close: the close of the schedule that ``deadline`` counts from.
+    :param drain_start: when the Machine is, or was, deleted for that close.
+    """
+
+    condition: Condition | None = None
+    due: datetime | None = None
+    start_requested: datetime | None = None
+    close: datetime | None = None
+    drain_start: datetime | None = None
+    deadline: datetime | None = None
+
+
+_ON_TIME: Final = Timeliness()
+
+
+def timeliness(s: Snapshot, plan: Plan) -> Timeliness:
+    """Return what is true once the plan is carried out."""
+    wanted = plan.want is Want.ACTIVE and not s.head.deleting
+    found = _starting(s, plan) if wanted else _ON_TIME
+    handback = s.spec.handback
+    left = wanted or _something_left(s, plan)
+    if handback is not None and (left or went_early(s)) and (close := close_of(s, plan.verdict)) is not None:
+        start = _drain_start(s, plan, handback, close)
+        found = replace(found, close=close, drain_start=start, deadline=handback.gone_by(close))
+        if found.condition is None and left:
+            found = replace(found, condition=_at_risk(s, plan, handback, close, start))
+    return _going(s, plan, found) if left and not wanted else found
+
+
+def _starting(s: Snapshot, plan: Plan) -> Timeliness:
+    machine, before = plan.machine, s.stored.raw
+    if s.machines_outage or s.world.machine_known is Known.UNKNOWN:
+        # Nothing is known of the node, so what was last said of it stands.
+        kept = find_condition(before.get("conditions"), LATE) or {}
+        reason, words = late_reason(before), str(kept.get("message", ""))
+        said = Condition(LATE, "True", reason, words) if reason in (NODE_LOST, NOT_READY_IN_TIME) else None
+        return Timeliness(said, start_requested=s.stored.start_requested)
+    if (machine is not None and machine.ready) or (machine is None and (plan.paused or plan.stopped)):
+        return _ON_TIME
+    since = min(s.stored.start_requested or whole_second(s.now), whole_second(s.now))
+    same = machine is not None and machine.node and not machine.deleting and machine.head.uid == s.stored.machine_uid
+    if (same and before.get("ready") is True) or late_reason(before) == NODE_LOST:
+        message = f"the machine was ready, and has not been since {rfc3339(since)}"
+        return Timeliness(Condition(LATE, "True", NODE_LOST, message), start_requested=since)
+    due = since + (s.spec.ready_timeout or s.ready_timeout)
+    if s.now < due:
+        return Timeliness(due=due, start_requested=since)
+    message = f"the machine has been wanted since {rfc3339(since)}, and was to be ready by {rfc3339(due)}"
+    return Timeliness(Condition(LATE, "True", NOT_READY_IN_TIME, message), start_requested=since)
+
+
+def _something_left(s: Snapshot, plan: Plan) -> bool:
+    if plan.nothing_left:
+        return False
+    if s.machine is not None or s.ours:
+        return True
+    if s.world.machine_known is Known.UNKNOWN and s.stored.machine_uid:
+        return True
+    return s.world.children_known is Known.UNKNOWN and s.stored.infrastructure is not None
+
+
+def _going(s: Snapshot, plan: Plan, found: Timeliness) -> Timeliness:
+    """Add whether a machine that is not wanted should be gone by now."""
+    held = (plan.paused or plan.stopped) and plan.want is not Want.KILLED
+    due = found.deadline
+    if due is None or not plan.want.by_schedule or s.head.deleting:
+        begun = plan.shutdown_requested or _unwanted_since(s)
+        usual = grace_end(s, plan.verdict, plan.want, begun)
+        if not held or plan.machine is None or plan.machine.deleting:
+            usual += allowance(s)
+        due = min(usual, due or usual)
+    if s.now < due:
+        return replace(found, due=due)
+    if held:
+        condition = Condition(LATE, "True", HELD_PAST_CLOSE, f"the machine is kept past {rfc3339(due)} by {_holder(s)}")
+    else:
+        condition = Condition(LATE, "True", HANDBACK_OVERDUE, f"the machine was to be gone by {rfc3339(due)}")
+    return replace(found, condition=condition)
+
+
+def _unwanted_since(s: Snapshot) -> datetime:
+    """Return the start of a shutdown that could not even begin, such as one whose Machine cannot be read."""
+    scheduled = find_condition(s.stored.raw.get("conditions"), ConditionType.SCHEDULED) or {}
+    since = scheduled.get("lastTransitionTime") if scheduled.get("status") == "False" else None
+    return read_instant(s.head.deletion_timestamp or since) or s.now.replace(microsecond=0)
+
+
+def _drain_start(s: Snapshot, plan: Plan, handback: Handback, close: datetime) -> datetime | None:
+    shown, machine = s.stored.handback_start, s.machine
+    if plan.want is Want.ACTIVE and not s.head.deleting:
+        start = handback.drain_start(close, grace_period(s)[0], s.spec.drain_timeout)
+    elif machine is None:
+        return shown
+    elif machine.deleting or any(isinstance(step, DeleteMachine) for step in plan.steps):
+        start = read_instant(machine.head.deletion_timestamp) or whole_second(s.now)
+        return shown if shown is not None and abs(shown - start) <= SLACK else start
+    else:
+        begun = plan.shutdown_requested or whole_second(s.now)
+        start = plan.next_cleanup or grace_end(s, plan.verdict, plan.want, begun)
+    if not (plan.paused or plan.stopped):
+        return start
+    ends = s.own_pause.until if s.own_pause is not None and not plan.stopped and not s.world.cluster.paused else None
+    return ends and max(start, ends)
+
+
+def _at_risk(s: Snapshot, plan: Plan, handback: Handback, close: datetime, start: datetime | None) -> Condition | None:
+    """Say ahead that the drain cannot end before the reserve begins, and why."""
+    if plan.machine is None or plan.want in (Want.KILLED, Want.CLUSTER_DELETING):
+        return None
+    whole = not s.spec.enabled or s.head.deleting
+    drain = s.spec.drain_timeout if whole else min(handback.min_drain, s.spec.drain_timeout)
+    if start is not None and start <= handback.latest_start(close, drain) + min(SLACK, handback.reserve / 4):
+        return None
+    if (plan.paused or plan.stopped) and not plan.machine.deleting:
+        cause = f"it is kept by {_holder(s)}"
+    elif plan.reason == Reason.DELETION_RATE_LIMITED:
+        cause = "its deletion waits for the manager's --max-deletions-per-minute"
+    elif plan.reason == Reason.GRACE_PERIOD_ACTIVE and s.shortest_grace > timedelta():
+        cause = "the manager's --shortest-grace comes first"
+    else:
+        cause = f"its drain may take {'the whole nodeDrainTimeout' if whole else 'spec.handback.minDrain'}"
+    message = f"the machine may not be gone by {rfc3339(handback.gone_by(close))}: {cause}"
+    return Condition(LATE, "False", HANDBACK_AT_RISK, message)
+
+
+def _holder(s: Snapshot) -> str:
+    if s.stopped:
+        return "the administrator's stop"
+    return "a hold" if s.own_pause is not None else "a pause of its Cluster or Machine"
