@@ -9,7 +9,7 @@ import pytest
 
 from fivespot.contract import Resolution
 from fivespot.controllers.scheduledmachine.observe.cluster_api import MachineView
-from fivespot.controllers.scheduledmachine.report.status import machine_progress_only
+from fivespot.controllers.scheduledmachine.report.differences import machine_progress_only
 from fivespot.runtime import merge_diff
 from unit.controllers.build import (
     BOOTSTRAP,

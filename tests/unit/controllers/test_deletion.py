@@ -15,7 +15,8 @@ from fivespot.controllers.scheduledmachine.decide.down import FINALIZER_TIMEOUT
 from fivespot.controllers.scheduledmachine.decide.plan import DeleteChildren, DeleteMachine, DropFinalizer, PatchMachine
 from fivespot.controllers.scheduledmachine.observe.cluster_api import EXCLUDE_DRAIN, Known
 from fivespot.controllers.scheduledmachine.observe.snapshot import Question, Slot, Snapshot
-from fivespot.controllers.scheduledmachine.report.status import build_status, status_events
+from fivespot.controllers.scheduledmachine.report.events import status_events
+from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.runtime import merge_diff
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (

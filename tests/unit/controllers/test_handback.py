@@ -9,7 +9,7 @@ import pytest
 from fivespot.contract import Display, Resolved, Unresolved
 from fivespot.contract.handback import Handback
 from fivespot.controllers.scheduledmachine import CreateChildren, DeleteMachine, PatchMachine, Want, read_handback
-from fivespot.controllers.scheduledmachine.report.status import status_events
+from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.runtime.objects import replace, rfc3339
 
 from .build import BLIND, DOWN, NOW, OTHER, UP, after, condition, head, judged, ready_machine, snapshot, spec, steps

@@ -26,7 +26,8 @@ from fivespot.controllers.scheduledmachine.limits.refusals import fingerprint
 from fivespot.controllers.scheduledmachine.observe.cluster_api import EXCLUDE_DRAIN, MACHINE, Known
 from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, Snapshot
 from fivespot.controllers.scheduledmachine.observe.spec import read_spec
-from fivespot.controllers.scheduledmachine.report.status import build_status, status_events
+from fivespot.controllers.scheduledmachine.report.events import status_events
+from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.runtime import find_condition, merge_diff
 from fivespot.runtime.objects import replace, rfc3339
 from support.machines import bootstrap, infrastructure

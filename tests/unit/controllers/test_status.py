@@ -14,12 +14,9 @@ from fivespot.controllers.scheduledmachine.decide.run import after_failure, afte
 from fivespot.controllers.scheduledmachine.decide.step_errors import RefusedStep
 from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
 from fivespot.controllers.scheduledmachine.observe.snapshot import Slot
-from fivespot.controllers.scheduledmachine.report.status import (
-    build_status,
-    provider_text_only,
-    schedule_edited,
-    status_events,
-)
+from fivespot.controllers.scheduledmachine.report.differences import provider_text_only, schedule_edited
+from fivespot.controllers.scheduledmachine.report.events import status_events
+from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.runtime import find_condition, merge_diff
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (

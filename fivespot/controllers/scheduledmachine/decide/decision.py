@@ -45,8 +45,8 @@ def decide(s: Snapshot) -> Plan:
     plan = _await_due_change(s, plan)
     plan = _bridge_recreation(s, plan)
     plan = _retry_preparation(s, plan)
-    if want is Want.RECLAIMED:
-        plan = waking(plan, s.reclaim and s.reclaim.until)
+    if want is Want.RECLAIMED and (reclaim := s.reclaim) is not None:
+        plan = waking(plan, reclaim.until)
     elif s.spec.handback is not None:
         plan = _await_hand_back(s, plan)
     if plan.recheck or not isinstance(s.world.resolution, Unresolved | Unreadable):

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from datetime import datetime
-from typing import Any, Final, TypedDict
+from typing import Any, Final
 
-import msgspec
 import structlog
 
 from fivespot.api import Reason
-from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.runtime import (
     ConflictError,
     FivespotError,
@@ -25,14 +23,13 @@ from fivespot.runtime import (
 )
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.errors import StaleReadError
-from fivespot.runtime.objects import field_writer, replace
-from fivespot.runtime.objects.managed_fields import FieldWriter
+from fivespot.runtime.objects import replace
 from fivespot.runtime.status_writer import StatusRules, StatusWriter
 from fivespot.runtime.telemetry import EventNote
 
 from ..decide.common_plans import is_our_status
 from ..decide.late import timeliness
-from ..decide.plan import Plan, Want
+from ..decide.plan import Plan
 from ..decide.run import Ending, Run, error_words, plan_to_report
 from ..observe.record import Record
 from ..observe.snapshot import Snapshot
@@ -40,8 +37,10 @@ from ..observe.sources import CONTROLLER, phase_of
 from ..observe.spec import SCHEDULED_MACHINES
 from ..observe.stored_status import read_stored_status, stored_status_of
 from ..timings import Timings
+from .differences import machine_progress_only, provider_text_only, schedule_edited, text_only
+from .events import status_events, switch_events
 from .metrics import MachineMetrics
-from .status import build_status, machine_progress_only, provider_text_only, schedule_edited, status_events, text_only
+from .status import build_status
 
 __all__ = ["Reporter", "sooner"]
 
@@ -49,13 +48,6 @@ _RECORDED: Final = ("machineRef", "shutdownRequestedTime", "replacements")
 """The fields by which a later run recognises a deletion as this controller's own."""
 
 _log = structlog.get_logger("fivespot.scheduledmachine")
-
-
-class _Metadata(TypedDict, total=False):
-    metadata: Any
-
-
-_metadata_decoder: msgspec.json.Decoder[Mapping[str, Any]] = msgspec.json.Decoder(_Metadata)
 
 
 def _summary(status: Mapping[str, Any]) -> str:
@@ -163,7 +155,7 @@ class Reporter:
         # event.
         self._record(s, [event for event in plan.events if event.once])
         times = timeliness(s, plan)
-        waits, new = [self._seconds_to(s, plan), times.due and _seconds_until(times.due, s)], None
+        waits, new = [self._seconds_to(s, plan), None if times.due is None else _seconds_until(times.due, s)], None
         if plan.quiet:
             _log.debug("waiting", why=plan.why_waiting)
         elif plan is not run.announced:
@@ -203,7 +195,7 @@ class Reporter:
             return None
         self.metrics.status_written(s, plan)
         self._record(
-            s, [*_switches(s, plan, written), *(each for each in status_events(s, plan, new) if not each.once)]
+            s, [*switch_events(s, plan, written), *(each for each in status_events(s, plan, new) if not each.once)]
         )
         if plan.phase != s.stored.phase:
             _log.info(
@@ -284,28 +276,3 @@ def _is_retry(s: Snapshot, plan: Plan, new: dict[str, Any]) -> bool:
         return text_only(old, new)
     recorded = all(old.get(name) == new.get(name) for name in _RECORDED)
     return recorded and s.stored.problem_reason == Reason.MACHINE_DELETION_FAILED
-
-
-def _switches(s: Snapshot, plan: Plan, written: Object) -> Iterator[EventNote]:
-    """B8.4: yield an event for each switch or reclaim that began or ceased to decide, with who set it.
-
-    :param written: the server's answer to the status write; caches do not keep who wrote a field.
-    """
-    before = s.stored.scheduled_reason
-    if plan.want == before:
-        return
-
-    def writer(*path: str) -> FieldWriter | None:
-        return field_writer(written.decode_as(_metadata_decoder, truncate=True), *path)
-
-    for want, field, value, is_set in (
-        (Want.KILLED, "killSwitch", "on" if s.spec.kill_switch else "off", s.spec.kill_switch),
-        (Want.DISABLED, "enabled", "true" if s.spec.enabled else "false", not s.spec.enabled),
-    ):
-        if (want is plan.want or (want == before and not is_set)) and (who := writer("spec", field)) is not None:
-            yield EventNote(reason=Reason.SWITCHED, message=f"spec.{field} is {value}, {who}", warning=False)
-    if plan.want is Want.RECLAIMED:
-        who = writer("metadata", "annotations", ANNOTATION_RECLAIM)
-        yield EventNote(reason=Reason.RECLAIMED, message=f"{s.reclaim}" + (f" ({who})" if who else ""), warning=False)
-    elif before == Want.RECLAIMED and s.reclaim is None:
-        yield EventNote(reason=Reason.RECLAIM_ENDED, message="the reclaim has ended", warning=False)

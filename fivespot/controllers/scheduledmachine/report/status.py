@@ -1,13 +1,11 @@
-"""Turns a plan and the results of its steps into status, events and the next wake-up. Pure."""
+"""Turns a plan and the results of its steps into status. Pure."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Any, Final
 
-from fivespot.api import ConditionType, Phase, Reason, names
+from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import (
-    PROVIDER_NOT_READY,
     PROVIDER_UNREADABLE,
     RESOLVED,
     Display,
@@ -17,7 +15,6 @@ from fivespot.contract import (
 )
 from fivespot.runtime import Condition, find_condition, set_conditions
 from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
-from fivespot.runtime.telemetry import EventNote
 
 from ..decide.down import reference_changed
 from ..decide.handback import early_message
@@ -27,24 +24,12 @@ from ..decide.plan import Plan, Want
 from ..observe.cluster_api import Known, MachineView
 from ..observe.pause import Pause
 from ..observe.snapshot import Child, Snapshot
-from .calendar_end import calendar_events, calendar_warning
+from .calendar_end import calendar_warning
 from .history import with_history
 
-__all__ = [
-    "build_status",
-    "machine_progress_only",
-    "provider_text_only",
-    "schedule_edited",
-    "status_events",
-    "text_only",
-]
+__all__ = ["MESSAGE_LIMIT", "build_status"]
 
-_MESSAGE_LIMIT: Final = 1024
-_SHOWING: Final = (PROVIDER_NOT_READY, PROVIDER_UNREADABLE)
-_DISPLAY_FIELDS: Final = ("message", "providerGeneration", "lastTransitionTime")
-_MIRRORING: Final = (Phase.ACTIVE.value, Phase.SHUTTING_DOWN.value)
-_MIRRORED: Final = ("message", "nodeRef", "providerID", "ready")
-_AWAITED: Final = ("ready", "nodeRef", "providerID")
+MESSAGE_LIMIT: Final = 1024
 _DECIDED_BY: Final = {
     Want.KILLED: "spec.killSwitch is on",
     Want.CLUSTER_DELETING: "Cluster {spec.cluster} is being deleted",
@@ -53,7 +38,6 @@ _DECIDED_BY: Final = {
     Want.INACTIVE: "{spec.schedule} says that the machine is not wanted",
     Want.ACTIVE: "{spec.schedule} says that the machine is wanted",
 }
-_TELLING: Final = (ConditionType.READY, ConditionType.RECONCILING)
 
 
 def build_status(s: Snapshot, plan: Plan, times: Timeliness | None = None) -> dict[str, Any]:
@@ -130,78 +114,7 @@ def _machine_unreadable(s: Snapshot, plan: Plan) -> str:
 def _message(plan: Plan, unreadable: str) -> str:
     message = f"{unreadable}; as last seen: {plan.message}" if unreadable and plan.machine else plan.message
     # The suffix changes the status, so that the event of an overdue deletion is sent with it.
-    return message[:_MESSAGE_LIMIT] + ("; the deletion takes longer than it should" if plan.overdue else "")
-
-
-def provider_text_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
-    """A3: whether only displayed values of the provider differ, which are written at most every few minutes."""
-    # Compared first because most changes differ here; the rest is more expensive.
-    same = old.get("phase") == new.get("phase") and old.get("message") == new.get("message")
-    return same and _without_display(old) == _without_display(new)
-
-
-def schedule_edited(s: Snapshot, old: Mapping[str, Any]) -> bool:
-    """A3: whether the shown values are those of an edited schedule, whose controller has seen the edit."""
-    display = getattr(s.world.resolution, "display", None)
-    if not isinstance(display, Display) or display.observed_generation != display.generation:
-        return False
-    shown = old.get("spotSchedule")
-    return isinstance(shown, Mapping) and shown.get("providerGeneration") != display.generation
-
-
-def text_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
-    """Whether only messages differ: the server may describe the same problem differently each time."""
-    return _without_texts(old) == _without_texts(new)
-
-
-def machine_progress_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
-    """B5.2: whether only values mirrored from a Machine in transition differ, which Cluster API changes in quick
-    succession.
-
-    This excludes the fields that people and tools wait for: the phase, reasons, the status of conditions other than
-    MachineReady, MachineReady becoming true, and the addresses of a ready machine.
-    """
-    if new.get("phase") not in _MIRRORING or not new.get("machineRef"):
-        return False
-    if old.get("phase") != new.get("phase"):
-        return False
-    if new.get("ready") is True and any(old.get(name) != new.get(name) for name in _AWAITED):
-        return False
-    return _without_mirror(old) == _without_mirror(new)
-
-
-def status_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
-    """B4.7: return the events of this run: a change of phase, a resolution lost or regained, a new obstacle."""
-    events = [*plan.events, *calendar_events(s, new)]
-    if plan.phase != s.stored.phase:
-        warning = plan.phase is Phase.ERROR
-        events.append(EventNote(reason=plan.reason, message=plan.message[:_MESSAGE_LIMIT], warning=warning))
-    resolved = find_condition(new.get("conditions"), ConditionType.SPOT_SCHEDULE_RESOLVED)
-    before = find_condition(s.stored.raw.get("conditions"), ConditionType.SPOT_SCHEDULE_RESOLVED)
-    if resolved is not None and resolved["status"] != (before or {}).get("status", "True"):
-        lost = resolved["status"] != "True"
-        message = resolved["message"] or f"{s.spec.schedule} gives a verdict again"
-        events.append(EventNote(reason=resolved["reason"], message=message, warning=lost))
-    launch = find_condition(new.get("conditions"), ConditionType.LAUNCHABLE) or {}
-    known = find_condition(s.stored.raw.get("conditions"), ConditionType.LAUNCHABLE) or {}
-    if launch.get("status") == "False" and launch["reason"] != known.get("reason") and plan.phase is not Phase.ERROR:
-        events.append(EventNote(reason=Reason.NOT_LAUNCHABLE, message=launch["message"], warning=True))
-    events += _late_events(s, plan, new)
-    old_fields = find_condition(s.stored.raw.get("conditions"), ConditionType.UNSUPPORTED_FIELDS)
-    if s.spec.unsupported and old_fields is None:
-        events.append(EventNote(reason="UnsupportedFields", message=_unsupported(s), warning=True))
-    return events
-
-
-def _late_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
-    """B12.1: return one Warning for each new reason of condition Late."""
-    late = find_condition(new.get("conditions"), ConditionType.LATE)
-    if late is None or late["reason"] == (find_condition(s.stored.raw.get("conditions"), late["type"]) or {}).get(
-        "reason"
-    ):
-        return []
-    message = f"{late['message']}; now: {plan.message}" if late["status"] == "True" else late["message"]
-    return [EventNote(reason=late["reason"], message=message[:_MESSAGE_LIMIT], warning=True)]
+    return message[:MESSAGE_LIMIT] + ("; the deletion takes longer than it should" if plan.overdue else "")
 
 
 def _reference(s: Snapshot, child: Child) -> dict[str, Any]:
@@ -237,11 +150,11 @@ def _spot_schedule(s: Snapshot, plan: Plan) -> dict[str, Any] | None:
     elif (changed := reference_changed(s)) is not None:
         shown["referenceChangedTime"] = rfc3339(changed)
     if isinstance(resolution, Unreadable):
-        shown["message"] = resolution.why[:_MESSAGE_LIMIT]
+        shown["message"] = resolution.why[:MESSAGE_LIMIT]
         return shown
     display: Display = resolution.display
     if isinstance(resolution, Unresolved):
-        shown["message"] = resolution.message[:_MESSAGE_LIMIT]
+        shown["message"] = resolution.message[:MESSAGE_LIMIT]
     elif display.reason or display.message:
         shown["message"] = f"{display.reason}: {display.message}" if display.message else display.reason
     if display.observed_generation is not None:
@@ -285,7 +198,7 @@ def _conditions(s: Snapshot, plan: Plan, unreadable: str, late: Condition | None
             absent.append(type_)
         else:
             wanted.append(condition)
-    wanted = [c if len(c.message) <= _MESSAGE_LIMIT else replace(c, message=c.message[:_MESSAGE_LIMIT]) for c in wanted]
+    wanted = [c if len(c.message) <= MESSAGE_LIMIT else replace(c, message=c.message[:MESSAGE_LIMIT]) for c in wanted]
     return set_conditions(existing, wanted, absent=absent, generation=s.head.generation, now=s.now)
 
 
@@ -382,42 +295,3 @@ def _kept(existing: object, type_: str) -> list[Condition]:
     if found is None:
         return []
     return [Condition(type_, found.get("status", "Unknown"), found.get("reason", ""), found.get("message", ""))]
-
-
-def _without_texts(status: Mapping[str, Any]) -> dict[str, Any]:
-    bare = {name: value for name, value in status.items() if name not in ("message", "history")}
-    bare["conditions"] = [
-        {name: value for name, value in entry.items() if name != "message"}
-        for entry in bare.get("conditions") or ()
-        if isinstance(entry, Mapping)
-    ]
-    return bare
-
-
-def _without_display(status: Mapping[str, Any]) -> dict[str, Any]:
-    bare = {**status, "history": None}
-    spot = bare.get("spotSchedule")
-    if isinstance(spot, Mapping):
-        bare["spotSchedule"] = {name: value for name, value in spot.items() if name not in _DISPLAY_FIELDS}
-    conditions = bare.get("conditions")
-    if isinstance(conditions, list):
-        bare["conditions"] = [_without_words(entry) for entry in conditions if isinstance(entry, Mapping)]
-    return bare
-
-
-def _without_mirror(status: Mapping[str, Any]) -> dict[str, Any]:
-    bare = {name: value for name, value in _without_display(status).items() if name not in _MIRRORED}
-    bare["conditions"] = [
-        {name: value for name, value in entry.items() if name != "message" or entry.get("type") not in _TELLING}
-        for entry in bare.get("conditions") or ()
-        if isinstance(entry, Mapping) and entry.get("type") != ConditionType.MACHINE_READY
-    ]
-    return bare
-
-
-def _without_words(entry: Mapping[str, Any]) -> dict[str, Any]:
-    # Messages of the provider, or about failures to read it, only occur in these conditions.
-    shown = entry.get("type") in (ConditionType.SPOT_SCHEDULE_RESOLVED, ConditionType.CALENDAR_ENDING) or (
-        entry.get("type") == ConditionType.READY and entry.get("reason") in _SHOWING
-    )
-    return {name: value for name, value in entry.items() if not (shown and name == "message")}

@@ -1,0 +1,96 @@
+"""Tells changes of status that can wait from those that cannot (contract A3, B5.2). Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from fivespot.api import ConditionType, Phase
+from fivespot.contract import PROVIDER_NOT_READY, PROVIDER_UNREADABLE, Display
+
+from ..observe.snapshot import Snapshot
+
+__all__ = ["machine_progress_only", "provider_text_only", "schedule_edited", "text_only"]
+
+_SHOWING: Final = (PROVIDER_NOT_READY, PROVIDER_UNREADABLE)
+_DISPLAY_FIELDS: Final = ("message", "providerGeneration", "lastTransitionTime")
+_MIRRORING: Final = (Phase.ACTIVE.value, Phase.SHUTTING_DOWN.value)
+_MIRRORED: Final = ("message", "nodeRef", "providerID", "ready")
+_AWAITED: Final = ("ready", "nodeRef", "providerID")
+_TELLING: Final = (ConditionType.READY, ConditionType.RECONCILING)
+
+
+def provider_text_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+    """A3: whether only displayed values of the provider differ, which are written at most every few minutes."""
+    # Compared first because most changes differ here; the rest is more expensive.
+    same = old.get("phase") == new.get("phase") and old.get("message") == new.get("message")
+    return same and _without_display(old) == _without_display(new)
+
+
+def schedule_edited(s: Snapshot, old: Mapping[str, Any]) -> bool:
+    """A3: whether the shown values are those of an edited schedule, whose controller has seen the edit."""
+    display = getattr(s.world.resolution, "display", None)
+    if not isinstance(display, Display) or display.observed_generation != display.generation:
+        return False
+    shown = old.get("spotSchedule")
+    return isinstance(shown, Mapping) and shown.get("providerGeneration") != display.generation
+
+
+def text_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+    """Whether only messages differ: the server may describe the same problem differently each time."""
+    return _without_texts(old) == _without_texts(new)
+
+
+def machine_progress_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+    """B5.2: whether only values mirrored from a Machine in transition differ, which Cluster API changes in quick
+    succession.
+
+    This excludes the fields that people and tools wait for: the phase, reasons, the status of conditions other than
+    MachineReady, MachineReady becoming true, and the addresses of a ready machine.
+    """
+    if new.get("phase") not in _MIRRORING or not new.get("machineRef"):
+        return False
+    if old.get("phase") != new.get("phase"):
+        return False
+    if new.get("ready") is True and any(old.get(name) != new.get(name) for name in _AWAITED):
+        return False
+    return _without_mirror(old) == _without_mirror(new)
+
+
+def _without_texts(status: Mapping[str, Any]) -> dict[str, Any]:
+    bare = {name: value for name, value in status.items() if name not in ("message", "history")}
+    bare["conditions"] = [
+        {name: value for name, value in entry.items() if name != "message"}
+        for entry in bare.get("conditions") or ()
+        if isinstance(entry, Mapping)
+    ]
+    return bare
+
+
+def _without_display(status: Mapping[str, Any]) -> dict[str, Any]:
+    bare = {**status, "history": None}
+    spot = bare.get("spotSchedule")
+    if isinstance(spot, Mapping):
+        bare["spotSchedule"] = {name: value for name, value in spot.items() if name not in _DISPLAY_FIELDS}
+    conditions = bare.get("conditions")
+    if isinstance(conditions, list):
+        bare["conditions"] = [_without_words(entry) for entry in conditions if isinstance(entry, Mapping)]
+    return bare
+
+
+def _without_mirror(status: Mapping[str, Any]) -> dict[str, Any]:
+    bare = {name: value for name, value in _without_display(status).items() if name not in _MIRRORED}
+    bare["conditions"] = [
+        {name: value for name, value in entry.items() if name != "message" or entry.get("type") not in _TELLING}
+        for entry in bare.get("conditions") or ()
+        if isinstance(entry, Mapping) and entry.get("type") != ConditionType.MACHINE_READY
+    ]
+    return bare
+
+
+def _without_words(entry: Mapping[str, Any]) -> dict[str, Any]:
+    # Messages of the provider, or about failures to read it, only occur in these conditions.
+    shown = entry.get("type") in (ConditionType.SPOT_SCHEDULE_RESOLVED, ConditionType.CALENDAR_ENDING) or (
+        entry.get("type") == ConditionType.READY and entry.get("reason") in _SHOWING
+    )
+    return {name: value for name, value in entry.items() if not (shown and name == "message")}

@@ -1,0 +1,88 @@
+"""The events that go with a change of status (contract B4.7). Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, TypedDict
+
+import msgspec
+
+from fivespot.api import ConditionType, Phase, Reason
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM
+from fivespot.runtime import Object, find_condition
+from fivespot.runtime.objects import field_writer
+from fivespot.runtime.objects.managed_fields import FieldWriter
+from fivespot.runtime.telemetry import EventNote
+
+from ..decide.plan import Plan, Want
+from ..observe.snapshot import Snapshot
+from .calendar_end import calendar_events
+from .status import MESSAGE_LIMIT
+
+__all__ = ["status_events", "switch_events"]
+
+
+class _Metadata(TypedDict, total=False):
+    metadata: Any
+
+
+_metadata_decoder: msgspec.json.Decoder[Mapping[str, Any]] = msgspec.json.Decoder(_Metadata)
+
+
+def status_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
+    """B4.7: return the events of this run: a change of phase, a resolution lost or regained, a new obstacle."""
+    events = [*plan.events, *calendar_events(s, new)]
+    if plan.phase != s.stored.phase:
+        warning = plan.phase is Phase.ERROR
+        events.append(EventNote(reason=plan.reason, message=plan.message[:MESSAGE_LIMIT], warning=warning))
+    resolved = find_condition(new.get("conditions"), ConditionType.SPOT_SCHEDULE_RESOLVED)
+    before = find_condition(s.stored.raw.get("conditions"), ConditionType.SPOT_SCHEDULE_RESOLVED)
+    if resolved is not None and resolved["status"] != (before or {}).get("status", "True"):
+        lost = resolved["status"] != "True"
+        message = resolved["message"] or f"{s.spec.schedule} gives a verdict again"
+        events.append(EventNote(reason=resolved["reason"], message=message, warning=lost))
+    launch = find_condition(new.get("conditions"), ConditionType.LAUNCHABLE) or {}
+    known = find_condition(s.stored.raw.get("conditions"), ConditionType.LAUNCHABLE) or {}
+    if launch.get("status") == "False" and launch["reason"] != known.get("reason") and plan.phase is not Phase.ERROR:
+        events.append(EventNote(reason=Reason.NOT_LAUNCHABLE, message=launch["message"], warning=True))
+    events += _late_events(s, plan, new)
+    fields = find_condition(new.get("conditions"), ConditionType.UNSUPPORTED_FIELDS) if s.spec.unsupported else None
+    if fields is not None and find_condition(s.stored.raw.get("conditions"), fields["type"]) is None:
+        events.append(EventNote(reason="UnsupportedFields", message=fields["message"], warning=True))
+    return events
+
+
+def _late_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
+    """B12.1: return one Warning for each new reason of condition Late."""
+    late = find_condition(new.get("conditions"), ConditionType.LATE)
+    if late is None or late["reason"] == (find_condition(s.stored.raw.get("conditions"), late["type"]) or {}).get(
+        "reason"
+    ):
+        return []
+    message = f"{late['message']}; now: {plan.message}" if late["status"] == "True" else late["message"]
+    return [EventNote(reason=late["reason"], message=message[:MESSAGE_LIMIT], warning=True)]
+
+
+def switch_events(s: Snapshot, plan: Plan, written: Object) -> Iterator[EventNote]:
+    """B8.4: yield an event for each switch or reclaim that began or ceased to decide, with who set it.
+
+    :param written: the server's answer to the status write; caches do not keep who wrote a field.
+    """
+    before = s.stored.scheduled_reason
+    if plan.want == before:
+        return
+
+    def writer(*path: str) -> FieldWriter | None:
+        return field_writer(written.decode_as(_metadata_decoder, truncate=True), *path)
+
+    for want, field, value, is_set in (
+        (Want.KILLED, "killSwitch", "on" if s.spec.kill_switch else "off", s.spec.kill_switch),
+        (Want.DISABLED, "enabled", "true" if s.spec.enabled else "false", not s.spec.enabled),
+    ):
+        if (want is plan.want or (want == before and not is_set)) and (who := writer("spec", field)) is not None:
+            yield EventNote(reason=Reason.SWITCHED, message=f"spec.{field} is {value}, {who}", warning=False)
+    if plan.want is Want.RECLAIMED:
+        who = writer("metadata", "annotations", ANNOTATION_RECLAIM)
+        yield EventNote(reason=Reason.RECLAIMED, message=f"{s.reclaim}" + (f" ({who})" if who else ""), warning=False)
+    elif before == Want.RECLAIMED and s.reclaim is None:
+        yield EventNote(reason=Reason.RECLAIM_ENDED, message="the reclaim has ended", warning=False)
