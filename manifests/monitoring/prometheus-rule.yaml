@@ -28,22 +28,6 @@ spec:
         summary: Machines cannot be created or deleted.
         description: '{{ $value }} ScheduledMachines are in phase Error.'
         runbook: docs/runbooks.md#fivespotmachinesinerror
-    - alert: FivespotMachineStartStuck
-      expr: time() - min by (job, namespace) (fivespot_machine_transition_start_time_seconds{direction="up"}) > 1800
-      labels:
-        severity: warning
-      annotations:
-        summary: A machine does not become ready.
-        description: A Machine in {{ $labels.namespace }} was created {{ $value | humanizeDuration }} ago and is not ready.
-        runbook: docs/runbooks.md#fivespotmachinestartstuck
-    - alert: FivespotMachineRemovalStuck
-      expr: time() - min by (job, namespace) (fivespot_machine_transition_start_time_seconds{direction="down"}) > 1800
-      labels:
-        severity: warning
-      annotations:
-        summary: A machine is not given back.
-        description: A Machine in {{ $labels.namespace }} was deleted {{ $value | humanizeDuration }} ago and still exists.
-        runbook: docs/runbooks.md#fivespotmachineremovalstuck
     - alert: FivespotMachinesReplacedOften
       expr: sum by (job, namespace, reason) (increase(fivespot_machine_replacements_total[1h])) > 4
       labels:
@@ -87,6 +71,43 @@ spec:
         summary: An admission policy is not in force.
         description: The ValidatingAdmissionPolicy {{ $labels.policy }} is missing, not bound or does not deny.
         runbook: docs/runbooks.md#fivespotadmissionpolicymissing
+    - alert: FivespotMachineStartStuck
+      expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="NotReadyInTime"}[2m]),
+        "namespace", "$1", "exported_namespace", "(.+)"))
+      labels:
+        severity: warning
+      annotations:
+        summary: A machine does not become ready.
+        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is wanted and was not ready in time.
+        runbook: docs/runbooks.md#fivespotmachinestartstuck
+    - alert: FivespotMachineNodeLost
+      expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="NodeLost"}[2m]), "namespace",
+        "$1", "exported_namespace", "(.+)"))
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: A machine has lost its node.
+        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} was ready and is not any more.
+        runbook: docs/runbooks.md#fivespotmachinenodelost
+    - alert: FivespotMachineRemovalStuck
+      expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="HandbackOverdue"}[2m]),
+        "namespace", "$1", "exported_namespace", "(.+)"))
+      labels:
+        severity: warning
+      annotations:
+        summary: A machine is not given back.
+        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} should be gone and is not.
+        runbook: docs/runbooks.md#fivespotmachineremovalstuck
+    - alert: FivespotMachineHeldPastClose
+      expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="HeldPastClose"}[2m]),
+        "namespace", "$1", "exported_namespace", "(.+)"))
+      labels:
+        severity: warning
+      annotations:
+        summary: A machine is held past the close of its schedule.
+        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is kept by a hold, a pause or a stop.
+        runbook: docs/runbooks.md#fivespotmachineheldpastclose
     - alert: FivespotScheduleUnresolved
       expr: max by (job, namespace, kind, reason) (fivespot_scheduled_machines_unresolved) > 0
       for: 10m

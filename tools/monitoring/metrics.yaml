@@ -5,6 +5,7 @@
 # In queries:
 #   $metric   the name of the row's metric
 #   $ours     keeps the series of fivespot's processes, for names that other controllers export too
+#   $own_namespace  the arguments of a label_replace that undoes the renaming of `namespace` by a scrape
 #   $window   the range of a rate: Grafana's rate interval in a panel, five minutes in an alert
 
 Fleet:
@@ -14,12 +15,6 @@ Fleet:
     meaning: ScheduledMachines in phase Active.
     panels:
       - {title: Active machines, style: number, queries: {active: sum($metric)}}
-
-  - name: fivespot_machine_late
-    type: gauge
-    labels: [namespace, name, reason]
-    leader: true
-    meaning: 1 for each ScheduledMachine with `Late=True`; the series exists only while it is late.
 
   - name: fivespot_machines_not_launchable
     type: gauge
@@ -80,17 +75,6 @@ Fleet:
       - title: Longest unfinished start and removal
         unit: s
         queries: {"{{direction}}": time() - min by (direction) ($metric)}
-    alerts:
-      - name: FivespotMachineStartStuck
-        expr: time() - min by (job, namespace) ($metric{direction="up"}) > 1800
-        severity: warning
-        summary: A machine does not become ready.
-        description: A Machine in {{ $labels.namespace }} was created {{ $value | humanizeDuration }} ago and is not ready.
-      - name: FivespotMachineRemovalStuck
-        expr: time() - min by (job, namespace) ($metric{direction="down"}) > 1800
-        severity: warning
-        summary: A machine is not given back.
-        description: A Machine in {{ $labels.namespace }} was deleted {{ $value | humanizeDuration }} ago and still exists.
 
   - name: fivespot_machine_replacements_total
     type: counter
@@ -174,6 +158,38 @@ Fleet:
     meaning: Duration of reconciles of ScheduledMachines.
 
 Lending:
+  - name: fivespot_machine_late
+    type: gauge
+    labels: [namespace, name, reason]
+    leader: true
+    meaning: 1 for each ScheduledMachine with `Late=True`; the series exists only while it is late.
+    panels:
+      - {title: Late machines, style: problem, queries: {late: sum($metric)}}
+      - {title: Late machines by name, style: stack, queries: {"{{namespace}}/{{name}}: {{reason}}": $metric}}
+    alerts:
+      # The range bridges a change of leader, which would otherwise resolve the alert and page again.
+      - name: FivespotMachineStartStuck
+        expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason="NotReadyInTime"}[2m]), $own_namespace))
+        severity: warning
+        summary: A machine does not become ready.
+        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is wanted and was not ready in time.
+      - name: FivespotMachineNodeLost
+        expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason="NodeLost"}[2m]), $own_namespace))
+        for: 5m
+        severity: warning
+        summary: A machine has lost its node.
+        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} was ready and is not any more.
+      - name: FivespotMachineRemovalStuck
+        expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason="HandbackOverdue"}[2m]), $own_namespace))
+        severity: warning
+        summary: A machine is not given back.
+        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} should be gone and is not.
+      - name: FivespotMachineHeldPastClose
+        expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason="HeldPastClose"}[2m]), $own_namespace))
+        severity: warning
+        summary: A machine is held past the close of its schedule.
+        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is kept by a hold, a pause or a stop.
+
   - name: fivespot_machine_ready_seconds_total
     type: counter
     labels: [namespace]

@@ -16,6 +16,7 @@ __all__ = ["Alert", "Metric", "Panel", "all_metrics", "sections"]
 
 # A join, because the job label depends on how Prometheus finds the manager.
 _OURS = "and on (job, instance) fivespot_controller_info"
+_OWN_NAMESPACE = '"namespace", "$1", "exported_namespace", "(.+)"'
 
 
 class Panel(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -61,7 +62,7 @@ class Metric(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     def query(self, text: str, *, window: str) -> str:
         """Fill in the placeholders of a query. Raises KeyError for an unknown one."""
-        return Template(text).substitute(metric=self.name, ours=_OURS, window=window)
+        return Template(text).substitute(metric=self.name, ours=_OURS, own_namespace=_OWN_NAMESPACE, window=window)
 
     def text(self, text: str) -> str:
         """Fill in the kind in a legend or a description."""

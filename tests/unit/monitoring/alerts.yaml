@@ -44,19 +44,35 @@
   labels: {job: fivespot}
 
 - alert: FivespotMachineStartStuck
-  series: &transitions
-    fivespot_machine_transition_start_time_seconds{namespace="slow",direction="up"}: 0x35 stale
-    fivespot_machine_transition_start_time_seconds{namespace="held",direction="down"}: _x5 300x35 stale
-    fivespot_machine_transition_start_time_seconds{namespace="busy",direction="up"}: 0+60x45
-  quiet: [30, 37]
-  fires: {31: A Machine in slow was created 31m 0s ago and is not ready.}
-  labels: {job: fivespot, namespace: slow}
+  series: &late
+    fivespot_machine_late{namespace="team",name="slow",reason="NotReadyInTime"}: _x5 1x4 stale
+    fivespot_machine_late{namespace="team",name="slow",reason="NotReadyInTime",instance="b"}: _x11 1x4 stale
+    fivespot_machine_late{namespace="team",name="lost",reason="NodeLost"}: _x5 1x10 stale
+    fivespot_machine_late{namespace="team",name="blip",reason="NodeLost"}: _x5 1x1 stale
+    fivespot_machine_late{namespace="team",name="stuck",reason="HandbackOverdue"}: _x5 1x10 stale
+    # Scraped without honor_labels.
+    fivespot_machine_late{namespace="ours",exported_namespace="team",name="held",reason="HeldPastClose"}: _x5 1x10 stale
+  quiet: [4, 19]
+  fires: {10: "ScheduledMachine team/slow is wanted and was not ready in time."}
+  labels: {job: fivespot, namespace: team, name: slow}
+
+- alert: FivespotMachineNodeLost
+  series: *late
+  quiet: [9, 19]
+  fires: {10: "ScheduledMachine team/lost was ready and is not any more."}
+  labels: {job: fivespot, namespace: team, name: lost}
 
 - alert: FivespotMachineRemovalStuck
-  series: *transitions
-  quiet: [35, 42]
-  fires: {36: A Machine in held was deleted 31m 0s ago and still exists.}
-  labels: {job: fivespot, namespace: held}
+  series: *late
+  quiet: [4, 19]
+  fires: {5: "ScheduledMachine team/stuck should be gone and is not."}
+  labels: {job: fivespot, namespace: team, name: stuck}
+
+- alert: FivespotMachineHeldPastClose
+  series: *late
+  quiet: [4, 19]
+  fires: {5: "ScheduledMachine team/held is kept by a hold, a pause or a stop."}
+  labels: {job: fivespot, namespace: team, name: held}
 
 - alert: FivespotMachinesReplacedOften
   series:
