@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from fivespot.contract.reclaim import Reclaim
 from fivespot.explanation.explain import Explanation, Said
 from fivespot.explanation.remedies import right_to_read
 from fivespot.explanation.wording import stable_word
@@ -39,6 +40,10 @@ def to_json(e: Explanation) -> dict[str, Any]:
             "nextTransition": e.schedule.next_change and rfc3339(e.schedule.next_change),
         },
         "state": {"phase": e.phase, "reason": e.reason, "message": e.message, "node": e.node},
+        "late": _statement_json(e.late) if e.late is not None else None,
+        "reclaim": e.reclaim and _reclaim_json(e.reclaim),
+        "handback": e.gone_by
+        and {"drainStart": e.drain_start and rfc3339(e.drain_start), "goneBy": rfc3339(e.gone_by)},
         "due": list(e.due),
         "next": [{"at": entry.at and rfc3339(entry.at), "what": entry.what} for entry in e.next],
         "reported": _statement_json(e.reported) if e.reported is not None else None,
@@ -57,6 +62,10 @@ def to_json(e: Explanation) -> dict[str, Any]:
             for unread in e.unread
         ],
     }
+
+
+def _reclaim_json(reclaim: Reclaim) -> dict[str, Any]:
+    return {"by": reclaim.by, "until": reclaim.until and rfc3339(reclaim.until), "reason": reclaim.reason}
 
 
 def _statement_json(said: Said) -> dict[str, Any]:

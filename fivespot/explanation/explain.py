@@ -8,9 +8,9 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any, Final
 
-from fivespot.api import ConditionType, Phase, Reason
-from fivespot.api.names import ProviderReason
+from fivespot.api import ConditionType, Reason
 from fivespot.contract import PROVIDER_UNREADABLE, Unreadable, Unresolved, clean
+from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import (
     CreateChildren,
     CreateReleasingMachine,
@@ -23,17 +23,16 @@ from fivespot.controllers.scheduledmachine import (
     Snapshot,
     Step,
     Want,
-    deletion_limit,
-    grace_period,
     read_instant,
 )
+from fivespot.explanation.coming import Next, coming
 from fivespot.explanation.judge import Evaluated
 from fivespot.explanation.live import Unread
 from fivespot.explanation.remedies import Remedy, remedies
 from fivespot.explanation.wording import verdict_word
 from fivespot.runtime import find_condition
 
-__all__ = ["Explanation", "Next", "Rung", "Said", "ScheduleFacts", "Settled", "explain"]
+__all__ = ["Explanation", "Rung", "Said", "ScheduleFacts", "Settled", "explain"]
 
 _TEXT: Final = 2048
 """Bytes of the longest text that is shown; a status message may have half of it."""
@@ -75,14 +74,6 @@ class ScheduleFacts:
 
 
 @dataclass(frozen=True, slots=True)
-class Next:
-    """A coming event; ``at`` is None if its time is unknown."""
-
-    at: datetime | None
-    what: str
-
-
-@dataclass(frozen=True, slots=True)
 class Said:
     """A condition, or another statement of status."""
 
@@ -103,6 +94,8 @@ class Explanation:
     :param reported: its last report, if that differs from the evaluation of the current objects, or if that is
         unknown.
     :param also: other relevant conditions.
+    :param late: condition Late as the controller reported it, which alone knows the manager's default timeout.
+    :param drain_start: with a deadline, when the drain begins or began; ``gone_by`` is the deadline.
     """
 
     machine: str
@@ -125,6 +118,10 @@ class Explanation:
     remedies: tuple[Remedy, ...]
     unread: tuple[Unread, ...]
     at: datetime
+    late: Said | None = None
+    reclaim: Reclaim | None = None
+    drain_start: datetime | None = None
+    gone_by: datetime | None = None
 
 
 def explain(j: Evaluated) -> Explanation:
@@ -136,13 +133,14 @@ def explain(j: Evaluated) -> Explanation:
     doubt = settled is Settled.CANNOT_TELL
     reported = not plan.quiet and not j.unanswered
     message = plan.message if reported else (j.unanswered or _unreadable(s) or plan.why_waiting)
-    machine = s.machine
+    machine, late = s.machine, _late(j, settled)
+    headline = clean(_headline(j, settled, message, late), _TEXT)
     return Explanation(
         machine=f"{s.head.namespace}/{s.head.name}",
         settled=settled,
-        headline=clean(_headline(j, settled, message), _TEXT),
+        headline=headline,
         up=None
-        if doubt and _by_schedule(plan.want) and isinstance(s.world.resolution, Unreadable)
+        if doubt and plan.want.by_schedule and isinstance(s.world.resolution, Unreadable)
         else not plan.want.down,
         decided_by="Deletion" if s.head.deleting else plan.want.value,
         because="the ScheduledMachine is being deleted" if s.head.deleting else scheduled.message,
@@ -154,18 +152,28 @@ def explain(j: Evaluated) -> Explanation:
         message=clean(message, _TEXT),
         node=clean(machine.node, _TEXT) if machine is not None else "",
         due=tuple(_step(s, step) for step in plan.steps),
-        next=tuple(_next(j, schedule)),
+        next=tuple(coming(j)),
         reported=_reported(j, ready, settled),
-        also=tuple(_also(j.status)),
+        also=(*([late] if late is not None and late.message not in headline else []), *_also(j.status)),
         remedies=tuple(Remedy(clean(each.problem, _TEXT), each.command) for each in remedies(j)),
         unread=j.unread,
         at=s.now,
+        late=late,
+        reclaim=s.reclaim,
+        drain_start=read_instant(j.status.get("handbackStart")),
+        gone_by=read_instant(j.status.get("handbackDeadline")),
     )
+
+
+def _late(j: Evaluated, settled: Settled) -> Said | None:
+    """Return the stored condition, unless the machine has since become what is wanted."""
+    late = _said(j.snapshot.stored.raw, ConditionType.LATE)
+    return late if late.status == "False" or (late.status == "True" and settled is not Settled.AS_WANTED) else None
 
 
 def _settled(j: Evaluated, ready: Said) -> Settled:
     s, plan = j.snapshot, j.plan
-    unsure = isinstance(s.world.resolution, Unreadable) and _by_schedule(plan.want) and not s.head.deleting
+    unsure = isinstance(s.world.resolution, Unreadable) and plan.want.by_schedule and not s.head.deleting
     if j.unanswered or plan.quiet or unsure:
         return Settled.CANNOT_TELL
     if s.head.deleting:
@@ -173,11 +181,7 @@ def _settled(j: Evaluated, ready: Said) -> Settled:
     return Settled.AS_WANTED if ready.status == "True" else Settled.NOT_AS_WANTED
 
 
-def _by_schedule(want: Want) -> bool:
-    return want in (Want.ACTIVE, Want.INACTIVE)
-
-
-def _headline(j: Evaluated, settled: Settled, message: str) -> str:
+def _headline(j: Evaluated, settled: Settled, message: str, late: Said | None) -> str:
     s, plan = j.snapshot, j.plan
     name = f"{s.head.namespace}/{s.head.name}"
     wanted = "down" if plan.want.down else "up"
@@ -190,12 +194,18 @@ def _headline(j: Evaluated, settled: Settled, message: str) -> str:
         launch = _said(j.status, ConditionType.LAUNCHABLE)
         if launch.status == "False":
             return f"{name} is not launchable: {launch.message} (it is {state})"
+        if late is not None:
+            return f"{name} will be late: {late.message} (it is {state})"
         return f"{name} is as wanted: {state}"
     if s.head.deleting:
         return f"{name} is being deleted: {message}"
+    if late is not None and late.status == "True":
+        return f"{name} is late ({late.reason}): {late.message}; now: {message}"
+    if plan.want is Want.RECLAIMED:
+        wanted = f"{wanted} ({s.reclaim})"
     if plan.stalled:
         return f"{name} is stuck on the way {wanted}: {message}"
-    if isinstance(resolution, Unresolved) and _by_schedule(plan.want):
+    if isinstance(resolution, Unresolved) and plan.want.by_schedule:
         held = f"the last verdict is held ({wanted})" if plan.verdict.known else "there has never been a verdict"
         return f"{name} is {_where(s)}, and its schedule gives no verdict; {held}: {resolution.message}"
     if isinstance(resolution, Unresolved):
@@ -244,7 +254,12 @@ def _precedence(j: Evaluated, schedule: ScheduleFacts) -> Iterator[Rung]:
     state = {Known.NO: "does not exist", Known.UNKNOWN: "not read", Known.YES: "exists"}[cluster.exists]
     state = "is being deleted" if cluster.deleting else "is paused" if cluster.paused else state
     yield Rung(f"Cluster {s.spec.cluster}", state, not deleting and want is Want.CLUSTER_DELETING)
+    if s.reclaim is not None:
+        yield Rung("a reclaim", str(s.reclaim).removeprefix("reclaimed "), not deleting and want is Want.RECLAIMED)
     yield Rung("spec.enabled", "true" if s.spec.enabled else "false", not deleting and want is Want.DISABLED)
+    early = want is Want.HANDING_BACK
+    if early:
+        yield Rung("spec.handback", "no more time before the close", not deleting)
     if schedule.resolved:
         state = verdict_word(schedule.active, schedule.reason, "not active")
     elif schedule.resolved is None:
@@ -253,7 +268,7 @@ def _precedence(j: Evaluated, schedule: ScheduleFacts) -> Iterator[Rung]:
         state = f"no verdict; held: {'active' if j.plan.verdict.active else 'not active'}"
     else:
         state = "no verdict, and never was one: not active"
-    yield Rung(schedule.name, state, not deleting and _by_schedule(want))
+    yield Rung(schedule.name, state, not deleting and want.by_schedule and not early)
 
 
 def _step(s: Snapshot, step: Step) -> str:
@@ -273,51 +288,6 @@ def _step(s: Snapshot, step: Step) -> str:
             return f"delete {', '.join(str(child) for child in step.children)}"
         case DropFinalizer():
             return f"remove the finalizer of ScheduledMachine {s.head.name}"
-
-
-def _next(j: Evaluated, schedule: ScheduleFacts) -> Iterator[Next]:
-    s, plan = j.snapshot, j.plan
-    if s.own_pause is not None and s.own_pause.until is not None:
-        yield Next(s.own_pause.until, "the hold ends")
-    if plan.paused and plan.want is not Want.KILLED:
-        # Nothing of what follows happens during a pause.
-        return
-    if plan.reason == Reason.DELETION_RATE_LIMITED:
-        yield Next(plan.next_cleanup, "the rate limit on deletions allows this one to begin")
-    elif plan.next_cleanup is not None:
-        yield Next(plan.next_cleanup, "the grace period ends: the machine is drained and deleted")
-    elif s.creation_hold is not None:
-        yield Next(None, "created as soon as the administrator's limits allow it")
-    elif plan.reason == "ReplacementDelayed" and plan.wake is not None:
-        yield Next(plan.wake, f"replacement {plan.replaced.count} is created")
-    elif j.remembered and plan.phase is Phase.ERROR:
-        yield Next(None, "will be retried within 5 min, and at once when something changes that could help")
-    elif s.head.deleting and not plan.overdue:
-        yield Next(deletion_limit(s), "the deletion has taken too long: a Warning is sent")
-    elif plan.settled and plan.want is Want.ACTIVE and plan.replaced.count and plan.wake is not None:
-        yield Next(plan.wake, "it has been ready for long enough: the replacement back-off is reset")
-    if _by_schedule(plan.want) and not s.head.deleting:
-        yield from _by_the_schedule(j, schedule)
-
-
-def _by_the_schedule(j: Evaluated, schedule: ScheduleFacts) -> Iterator[Next]:
-    s, plan = j.snapshot, j.plan
-    if schedule.resolved is False:
-        yield Next(None, "reconciled on every change, and every minute")
-    at = schedule.next_change
-    if not schedule.resolved or at is None or at <= s.now:
-        return
-    # A freeze that begins closes the schedule, so its name must not be what begins or ends.
-    freeze = schedule.reason == (ProviderReason.NOT_FROZEN if schedule.active else ProviderReason.FROZEN)
-    begins, ends = ("opens", "closes") if freeze else ("begins", "ends")
-    if schedule.active:
-        grace, source = grace_period(s)
-        kept = f"kept for {int(grace.total_seconds())} s ({source}), then " if grace else ""
-        yield Next(at, f"{schedule.name} {ends}: the machine is {kept}drained and deleted")
-    elif plan.next_cleanup is not None and at < plan.next_cleanup:
-        yield Next(at, f"{schedule.name} {begins} again before the grace period ends: the machine then stays as it is")
-    else:
-        yield Next(at, f"{schedule.name} {begins}: the machine is created")
 
 
 def _reported(j: Evaluated, ready: Said, settled: Settled) -> Said | None:

@@ -27,11 +27,11 @@ from fivespot.controllers.scheduledmachine import (
     SpecView,
     StoredStatus,
     Timings,
-    Want,
     abridged,
     build_status,
     decide_machine,
     evaluate,
+    is_limited,
     launch_inputs,
     observe_machine,
     read_instant,
@@ -173,7 +173,7 @@ def _as_remembered(s: Snapshot, plan: Plan) -> tuple[Plan, bool]:
         return plan, False
     reason, message, stalled = problem
     deletes = any(isinstance(step, DeleteMachine) for step in plan.steps)
-    if reason == Reason.DELETION_RATE_LIMITED and deletes and plan.want in (Want.INACTIVE, Want.DISABLED):
+    if reason == Reason.DELETION_RATE_LIMITED and deletes and is_limited(s, plan.want):
         turn = read_instant(s.stored.raw.get("nextCleanup")) or s.now
         return decide_machine(replace(s, deletion_wait=max(1.0, (turn - s.now).total_seconds()))), True
     current = s.stored.raw.get("observedGeneration") == s.head.generation

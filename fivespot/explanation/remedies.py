@@ -17,6 +17,7 @@ from fivespot.contract import (
     Resolved,
     Unresolved,
 )
+from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME, late_reason
 from fivespot.controllers.scheduledmachine import Known, Want
 from fivespot.explanation.judge import REQUEST, Evaluated
 from fivespot.explanation.live import Unread
@@ -52,9 +53,10 @@ def remedies(j: Evaluated) -> Iterator[Remedy]:
     yield from _decisions(j)
     yield from _pauses(j)
     yield from _stop(j)
-    if not j.snapshot.head.deleting and j.plan.want in (Want.ACTIVE, Want.INACTIVE):
+    if not j.snapshot.head.deleting and j.plan.want.by_schedule:
         yield from _schedule(j)
     yield from _machine(j)
+    yield from _lateness(j)
     yield from _launch(j)
     yield from _manager(j)
 
@@ -78,7 +80,9 @@ def _decisions(j: Evaluated) -> Iterator[Remedy]:
         return
     if j.plan.want is Want.KILLED:
         yield Remedy("the kill switch is on; to let the schedule decide", _patch(j, '{"spec":{"killSwitch":false}}'))
-    if j.plan.want is Want.DISABLED:
+    if j.plan.want is Want.RECLAIMED:
+        yield Remedy("it is reclaimed; to end that", f"fivespot reclaim {s.head.namespace}/{s.head.name} --end")
+    if j.plan.want in (Want.DISABLED, Want.RECLAIMED) and not s.spec.enabled:
         yield Remedy("it is disabled; to let the schedule decide", _patch(j, '{"spec":{"enabled":true}}'))
 
 
@@ -183,6 +187,21 @@ def _machine(j: Evaluated) -> Iterator[Remedy]:
         )
     if s.machine is not None and not plan.quiet and not plan.settled and not plan.steps and plan.next_cleanup is None:
         yield Remedy("to see what Cluster API is doing", show)
+
+
+def _lateness(j: Evaluated) -> Iterator[Remedy]:
+    s, reason = j.snapshot, late_reason(j.snapshot.stored.raw)
+    if s.machine is None or j.plan.settled or j.plan.paused or j.plan.stopped:
+        return
+    if reason in (NOT_READY_IN_TIME, NODE_LOST) and not s.machine.deleting and not j.plan.want.down:
+        yield Remedy(
+            "to start over with a new Machine", f"kubectl -n {s.head.namespace} delete {_MACHINES} {s.head.name}"
+        )
+    elif reason == HANDBACK_OVERDUE and j.plan.want.down and not s.spec.kill_switch:
+        yield Remedy(
+            "if you need the server more than its Pods, the kill switch ends a drain (it cannot hurry a provider)",
+            _patch(j, '{"spec":{"killSwitch":true}}'),
+        )
 
 
 def _launch(j: Evaluated) -> Iterator[Remedy]:

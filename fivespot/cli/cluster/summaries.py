@@ -199,9 +199,11 @@ class MachineSummary:
 
     @property
     def headline(self) -> str:
-        """What is late, else the message, or the obstacle where nothing else is amiss."""
+        """What is late, else the message with any reclaim, or the obstacle where nothing else is amiss."""
         if self.lateness and not self.failed:
             return f"{'late' if self.late else 'will be late'}: {self.lateness}"
+        if self.taken_back not in self.message:
+            return f"{self.taken_back}; {self.message}"
         return f"not launchable: {self.obstacle}" if self.obstacle and self.as_wanted else self.message
 
     def reclaimed(self, now: datetime) -> Reclaim | None:

@@ -114,4 +114,5 @@ def _essence(answer: Answer) -> object:
     """The parts of an answer whose change is news; the passing of time is not."""
     if isinstance(answer, ScheduleExplanation):
         return answer.headline, answer.overrides, tuple(machine.phase for machine in answer.machines or ())
-    return answer.headline, answer.precedence, answer.schedule, tuple(said.message for said in answer.also)
+    also = tuple(said.message for said in answer.also)
+    return answer.headline, answer.precedence, answer.schedule, also, answer.drain_start, answer.gone_by

@@ -12,8 +12,9 @@ from typing import Any, Final
 import click
 
 from fivespot.cli.console import WIDEST, count
+from fivespot.explanation.coming import Next
 from fivespot.explanation.document import to_json
-from fivespot.explanation.explain import Explanation, Next, Said, ScheduleFacts, Settled
+from fivespot.explanation.explain import Explanation, Said, ScheduleFacts, Settled
 from fivespot.explanation.remedies import right_to_read
 from fivespot.explanation.wording import verdict_word
 from fivespot.runtime.objects import rfc3339

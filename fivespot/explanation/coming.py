@@ -1,0 +1,106 @@
+"""What happens next to a machine, as far as its plan, its status and the announcement of its schedule tell."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import datetime
+
+from fivespot.api import Phase, Reason
+from fivespot.api.names import ProviderReason
+from fivespot.contract import Resolved, Unresolved
+from fivespot.controllers.scheduledmachine import Snapshot, Want, deletion_limit, grace_period, read_instant
+from fivespot.explanation.judge import Evaluated
+
+__all__ = ["Next", "coming"]
+
+
+@dataclass(frozen=True, slots=True)
+class Next:
+    """A coming event; ``at`` is None if its time is unknown."""
+
+    at: datetime | None
+    what: str
+
+
+def coming(j: Evaluated) -> list[Next]:
+    """Return the coming events."""
+    s, plan = j.snapshot, j.plan
+    found = []
+    if s.own_pause is not None and s.own_pause.until is not None:
+        found.append(Next(s.own_pause.until, "the hold ends"))
+    # Nothing is created or deleted during a pause.
+    if not plan.paused or plan.want is Want.KILLED:
+        found += _by_the_plan(j)
+        if plan.want.by_schedule and not s.head.deleting:
+            found += _by_the_schedule(j)
+    if more := [*_by_the_deadline(j), *_by_the_reclaim(j)]:
+        return sorted([*found, *more], key=lambda each: each.at or s.now)
+    return found
+
+
+def _by_the_plan(j: Evaluated) -> Iterator[Next]:
+    s, plan = j.snapshot, j.plan
+    if plan.reason == Reason.DELETION_RATE_LIMITED:
+        yield Next(plan.next_cleanup, "the rate limit on deletions allows this one to begin")
+    elif plan.next_cleanup is not None:
+        yield Next(plan.next_cleanup, "the grace period ends: the machine is drained and deleted")
+    elif s.creation_hold is not None:
+        yield Next(None, "created as soon as the administrator's limits allow it")
+    elif plan.reason == "ReplacementDelayed" and plan.wake is not None:
+        yield Next(plan.wake, f"replacement {plan.replaced.count} is created")
+    elif j.remembered and plan.phase is Phase.ERROR:
+        yield Next(None, "will be retried within 5 min, and at once when something changes that could help")
+    elif s.head.deleting and not plan.overdue:
+        yield Next(deletion_limit(s), "the deletion has taken too long: a Warning is sent")
+    elif plan.settled and plan.want is Want.ACTIVE and plan.replaced.count and plan.wake is not None:
+        yield Next(plan.wake, "it has been ready for long enough: the replacement back-off is reset")
+
+
+def _by_the_schedule(j: Evaluated) -> Iterator[Next]:
+    s, plan, resolution = j.snapshot, j.plan, j.snapshot.world.resolution
+    if isinstance(resolution, Unresolved):
+        yield Next(None, "reconciled on every change, and every minute")
+    at, name = j.announced, s.spec.schedule
+    if not isinstance(resolution, Resolved) or at is None or at <= s.now:
+        return
+    # A freeze that begins closes the schedule, so its name must not be what begins or ends.
+    freeze = resolution.display.reason == (ProviderReason.NOT_FROZEN if resolution.active else ProviderReason.FROZEN)
+    begins, ends = ("opens", "closes") if freeze else ("begins", "ends")
+    if resolution.active and s.spec.handback is not None:
+        yield Next(at, f"{name} {ends}")
+    elif resolution.active:
+        grace, source = grace_period(s)
+        kept = f"kept for {int(grace.total_seconds())} s ({source}), then " if grace else ""
+        yield Next(at, f"{name} {ends}: the machine is {kept}drained and deleted")
+    elif plan.next_cleanup is not None and at < plan.next_cleanup:
+        yield Next(at, f"{name} {begins} again before the grace period ends: the machine then stays as it is")
+    else:
+        yield Next(at, f"{name} {begins}: the machine is created{_unless_too_short(s, at)}")
+
+
+def _unless_too_short(s: Snapshot, opens: datetime) -> str:
+    """A status announces one change, so the length of the coming window is not known."""
+    if s.spec.handback is None:
+        return ""
+    needed = opens - s.spec.handback.unwanted_from(opens, s.spec.drain_timeout, s.shortest_grace)
+    return f", if the window is longer than the {int(needed.total_seconds())} s of its hand-back" if needed else ""
+
+
+def _by_the_deadline(j: Evaluated) -> Iterator[Next]:
+    s, plan = j.snapshot, j.plan
+    start, deadline = (read_instant(j.status.get(name)) for name in ("handbackStart", "handbackDeadline"))
+    if start is not None and start > s.now and start != plan.next_cleanup and not plan.nothing_left:
+        yield Next(start, "the drain begins: the node takes no new Pods")
+    if deadline is not None and deadline > s.now and not plan.nothing_left:
+        yield Next(deadline, "the machine must be gone (spec.handback.deadline)")
+
+
+def _by_the_reclaim(j: Evaluated) -> Iterator[Next]:
+    reclaim, cleanup = j.snapshot.reclaim, j.plan.next_cleanup
+    if reclaim is None or reclaim.until is None or j.snapshot.head.deleting:
+        return
+    if cleanup is not None and reclaim.until <= cleanup:
+        yield Next(reclaim.until, "the reclaim ends before the drain begins: a machine that is wanted then never goes")
+    else:
+        yield Next(reclaim.until, "the reclaim ends")

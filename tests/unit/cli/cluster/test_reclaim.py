@@ -1,0 +1,110 @@
+"""``fivespot reclaim``, and how the other commands show a reclaim."""
+
+from __future__ import annotations
+
+import pytest
+
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim, read_reclaim
+from simulation.fleet import SCHEDULED_MACHINES
+from unit.cli.cluster.terminal import Terminal
+
+
+def stored(terminal: Terminal, name: str = "web") -> Reclaim | None:
+    return read_reclaim(terminal.machine(name)["metadata"].get("annotations", {}))
+
+
+def phase(terminal: Terminal, name: str = "web") -> str:
+    return terminal.machine(name)["status"]["phase"]
+
+
+def test_it_says_when_the_machine_goes_and_comes_back_and_so_it_does(terminal: Terminal) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={"gracefulShutdownTimeout": "1m"})
+    [result] = terminal.json("reclaim web --for 3m --reason 'new disk'")
+    assert (result["reclaim"]["by"], result["reclaim"]["reason"]) == ("embedded", "new disk")
+    terminal.wait(50)
+    drain, end = (each["at"] for each in result["next"])
+    assert (drain, end) == (terminal.machine()["status"]["nextCleanup"], result["reclaim"]["until"])
+    terminal.wait(60)
+    assert phase(terminal) == "Inactive"
+    why = terminal.json("why web")
+    assert (why["verdict"], why["wanted"]["decidedBy"], why["reclaim"]) == ("AsWanted", "Reclaimed", result["reclaim"])
+    assert [rung["name"] for rung in why["wanted"]["precedence"] if rung["decides"]] == ["a reclaim"]
+    for command in ("tree web", "why --all", "timeline web", f"doctor -n {terminal.namespace} --check machines"):
+        assert f"by embedded until {end}: new disk" in " ".join(terminal.run(command).output.split()), command
+    terminal.wait(100)
+    assert phase(terminal) == "Active"
+
+
+def test_a_node_is_found_again_after_it_is_gone(terminal: Terminal) -> None:
+    node = terminal.machine()["status"]["nodeRef"]["name"]
+    terminal.run(f"reclaim --node {node} --until forever")
+    terminal.wait(30)
+    assert "nodeRef" not in terminal.machine()["status"]
+    [check] = terminal.json(f"doctor -n {terminal.namespace} --check machines")["checks"]
+    assert [each["code"] for each in check["findings"]] == ["ReclaimedForever"]
+    assert terminal.run(f"reclaim --node {node} --end").exit_code == 0
+    terminal.wait(10)
+    assert (stored(terminal), phase(terminal)) == (None, "Active")
+
+
+def test_release_ends_the_hold_and_leaves_the_reclaim(terminal: Terminal) -> None:
+    terminal.run("hold web --for 1h")
+    terminal.run("reclaim web --for 1h")
+    terminal.wait(30)
+    for _ in range(2):
+        assert "reclaim --end" in terminal.run("release web --force").output
+    assert stored(terminal) is not None
+    assert phase(terminal) == "Inactive"
+
+
+def test_now_alone_ends_the_grace_of_a_reclaim_and_keeps_its_terms(terminal: Terminal) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={"gracefulShutdownTimeout": "1h"})
+    assert "say for how long" in terminal.refusal("reclaim web --now")
+    bobs = Reclaim("bob", reason="new disk", limited=True)
+    terminal.patch(SCHEDULED_MACHINES, "web", metadata={"annotations": {ANNOTATION_RECLAIM: bobs.encode()}})
+    terminal.wait(5)
+    assert phase(terminal) == "ShuttingDown"
+    terminal.run("reclaim web --now")
+    terminal.wait(30)
+    assert (stored(terminal), phase(terminal)) == (Reclaim("bob", reason="new disk", now=True), "Inactive")
+
+
+def test_a_reclaim_that_ends_within_the_grace_period_says_that_nothing_goes(terminal: Terminal) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={"gracefulShutdownTimeout": "5m"})
+    [result] = terminal.json("reclaim web --for 1m --dry-run")
+    end, drain = result["next"]
+    assert "never goes" in end["what"]
+    assert result["reclaim"]["until"] == end["at"] < drain["at"]
+    assert stored(terminal) is None
+
+
+@pytest.mark.parametrize(
+    ("choice", "limited"),
+    [("web", False), ("manualschedule/hours web", False), ("manualschedule/hours", True), ("-l '!a'", True)],
+)
+def test_the_deletion_limit_applies_to_groups(terminal: Terminal, choice: str, limited: bool) -> None:
+    terminal.run(f"reclaim {choice} --for 1h")
+    assert stored(terminal).limited is limited
+
+
+@pytest.mark.parametrize("command", ["reclaim web --for 1m", "reclaim web --end"])
+def test_the_reclaim_of_somebody_else_changes_only_by_force(terminal: Terminal, command: str) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", metadata={"annotations": {ANNOTATION_RECLAIM: Reclaim("bob").encode()}})
+    assert (terminal.run(command).exit_code, stored(terminal)) == (1, Reclaim("bob"))
+    assert terminal.run(f"{command} --force").exit_code == 0
+    assert stored(terminal) != Reclaim("bob")
+
+
+def test_nothing_is_written_after_a_mistake(terminal: Terminal) -> None:
+    assert "--for or --until" in terminal.refusal("reclaim web")
+    assert "--for or --until" in terminal.refusal("reclaim web --for 1h --until 20:00")
+    assert "--end takes none" in terminal.refusal("reclaim web --end --now")
+    assert "did you mean web?" in terminal.refusal("reclaim web wep --for 1h")
+    assert stored(terminal) is None
+
+
+def test_the_outcome_is_reported_although_the_future_cannot_be_read(terminal: Terminal) -> None:
+    with terminal.unanswered("GET", "/machines/web"):
+        [result] = terminal.json("reclaim web --for 1h")
+    assert result["ok"]
+    assert "fivespot why" in result["next"][0]["what"]
