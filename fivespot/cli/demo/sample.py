@@ -75,7 +75,7 @@ class OperatorAction:
 
 
 def bodies() -> list[tuple[Resource, Json]]:
-    """Build three schedules, and six machines that refer to them."""
+    """Build three schedules, and six machines that refer to them; two must be gone when New York closes."""
     return [
         _body(
             HOURS,
@@ -92,8 +92,8 @@ def bodies() -> list[tuple[Resource, Json]]:
         ),
         _body(MANUAL, "build-farm", {"enabled": False}),
         _machine("ci-1", MANUAL, "build-farm", grace="2m", seconds=60),
-        _machine("pricing-1", MARKET, "new-york", grace="10m", seconds=120),
-        _machine("pricing-2", MARKET, "new-york", grace="10m", seconds=150),
+        _machine("pricing-1", MARKET, "new-york", grace="10m", seconds=120, handback={"deadline": "0s"}),
+        _machine("pricing-2", MARKET, "new-york", grace="10m", seconds=150, handback={"deadline": "0s"}),
         _machine("web-1", HOURS, "office-hours", grace="5m", seconds=75),
         _machine("web-2", HOURS, "office-hours", grace="5m", seconds=90),
         _machine("web-3", HOURS, "office-hours", grace="5m", seconds=180),
@@ -142,7 +142,9 @@ def _at(hour: int, minute: int) -> timedelta:
     return timedelta(hours=hour, minutes=minute)
 
 
-def _machine(name: str, kind: Resource, schedule: str, *, grace: str, seconds: float) -> tuple[Resource, Json]:
+def _machine(
+    name: str, kind: Resource, schedule: str, *, grace: str, seconds: float, **more: Any
+) -> tuple[Resource, Json]:
     """Build a ScheduledMachine whose machine takes that long to be provisioned, and its Node a minute more."""
     node = {"createAfterSeconds": 30, "readyAfterSeconds": 20}
     script = {"createAfterSeconds": seconds, "deleteAfterSeconds": 40, "node": node}
@@ -155,6 +157,7 @@ def _machine(name: str, kind: Resource, schedule: str, *, grace: str, seconds: f
             "gracefulShutdownTimeout": grace,
             "bootstrapSpec": _embedded(SIMULATED.bootstrap, {"createAfterSeconds": 10}),
             "infrastructureSpec": _embedded(SIMULATED.machine, script),
+            **more,
         },
     )
 
