@@ -7,13 +7,18 @@ cleaned, and instants are seconds since the epoch.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime
+from functools import lru_cache
 from typing import Any, Final, Literal, TypeAlias
 
 import msgspec
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import Resolved, clean, cut_provider, read_provider
-from fivespot.controllers.scheduledmachine import read_duration, read_instant, read_shortest_grace
+from fivespot.contract.late import late_reason
+from fivespot.contract.reclaim import read_reclaim
+from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_instant, read_shortest_grace
+from fivespot.forecast.lending import ShutdownTerms
 from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import Key, Object, Projection, find_condition
 from fivespot.runtime.errors import ProtocolError
@@ -42,7 +47,9 @@ _PINNED: Final[Mapping[str, str]] = {
     Reason.KILL_SWITCH_ACTIVATED: "Kill switch",
     Reason.SCHEDULE_DISABLED: "Disabled",
     Reason.CLUSTER_DELETING: "Cluster deleting",
+    Reason.RECLAIMED: "Reclaimed",
 }
+_ANY_CLOSE: Final = datetime(2000, 1, 1, tzinfo=UTC)
 
 
 class _Row(msgspec.Struct, frozen=True, gc=False, omit_defaults=True):
@@ -64,6 +71,13 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param held: it stays as it is, because it is paused or its schedule gives no verdict.
     :param pinned: the reason why it does not follow its schedule.
     :param obstacle: why it is not launchable.
+    :param verdict: that of its schedule, as the controller last saw it.
+    :param late: the reason of condition Late, if that is True.
+    :param lateness: the message of that condition; without ``late`` it warns of a deadline that will be missed.
+    :param handback: with a deadline, the seconds from an announced close to the instants of a
+        :class:`~fivespot.forecast.lending.Shutdown`.
+    :param handback_close: the close for which status has ``handback_start`` and ``handback_deadline``.
+    :param reclaim: by whom, until when and why it is reclaimed; ``reclaim_end`` is None if that has no end.
     """
 
     namespace: str
@@ -81,6 +95,16 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     pinned: str = ""
     obstacle: str = ""
     message: str = ""
+    verdict: bool | None = None
+    late: str = ""
+    late_since: int | None = None
+    lateness: str = ""
+    handback: tuple[int, ...] = ()
+    handback_close: int | None = None
+    handback_start: int | None = None
+    handback_deadline: int | None = None
+    reclaim: str = ""
+    reclaim_end: int | None = None
     history: Sequence[int] = ()
 
 
@@ -135,6 +159,7 @@ class _Spec(msgspec.Struct, rename="camel"):
     cluster_name: Any = None
     graceful_shutdown_timeout: Any = None
     node_drain_timeout: Any = None
+    handback: Any = None
 
 
 class _Machine(msgspec.Struct):
@@ -167,16 +192,25 @@ def machine_row(obj: Object) -> MachineRow:
     reference = spec.schedule if isinstance(spec.schedule, dict) else {}
     state, since = _machine_state(status)
     paused = _condition(status, ConditionType.PAUSED)
+    wanted = text(_condition(status, ConditionType.SCHEDULED).get("reason"))
     if head.deleting:
         pinned = "Deleting"
     elif paused.get("status") == "True":
         pinned = "Paused"
     else:
-        pinned = _PINNED.get(text(_condition(status, ConditionType.SCHEDULED).get("reason")), "")
+        pinned = _PINNED.get(wanted, "")
     resolved = _condition(status, ConditionType.SPOT_SCHEDULE_RESOLVED)
     held = pinned == "Paused" or (not pinned and resolved.get("status", "True") != "True")
     message = (status if state == "error" or not held else paused if pinned else resolved).get("message")
-    launch = _condition(status, ConditionType.LAUNCHABLE)
+    launch, late = _condition(status, ConditionType.LAUNCHABLE), _condition(status, ConditionType.LATE)
+    reclaim = read_reclaim(head.annotations) if wanted == Reason.RECLAIMED else None
+    terms = ShutdownTerms(
+        read_duration(spec.graceful_shutdown_timeout),
+        read_duration(spec.node_drain_timeout),
+        read_shortest_grace(status),
+        read_handback({"handback": spec.handback}),
+    )
+    verdict = status.get("inSchedule")
     return MachineRow(
         id=str(obj.key),
         namespace=head.namespace,
@@ -185,8 +219,8 @@ def machine_row(obj: Object) -> MachineRow:
         schedule=share(f"{text(reference.get('kind'))}/{text(reference.get('name'))}"),
         phase="Unknown" if state == "unknown" else share(status["phase"]),
         state=state,
-        grace=int(max(read_duration(spec.graceful_shutdown_timeout), read_shortest_grace(status)).total_seconds()),
-        drain=int(read_duration(spec.node_drain_timeout).total_seconds()),
+        grace=int(max(terms.grace, terms.shortest_grace).total_seconds()),
+        drain=int(terms.drain.total_seconds()),
         since=seconds(head.creation_timestamp) if state == "unknown" else since,
         cleanup=seconds(status.get("nextCleanup")),
         ready=status.get("ready") is True,
@@ -194,7 +228,22 @@ def machine_row(obj: Object) -> MachineRow:
         pinned=pinned,
         obstacle=_cause(launch.get("message")) if launch.get("status") == "False" else "",
         message=_cause(message) if held or state not in ("up", "down") else "",
+        verdict=verdict if isinstance(verdict, bool) else None,
+        late=text(late_reason(status)),
+        late_since=seconds(late.get("lastTransitionTime")),
+        lateness=_cause(late.get("message")),
+        handback=_offsets(terms) if terms.handback is not None else (),
+        handback_close=seconds(status.get("handbackClose")),
+        handback_start=seconds(status.get("handbackStart")),
+        handback_deadline=seconds(status.get("handbackDeadline")),
+        reclaim=str(reclaim or ""),
+        reclaim_end=int(reclaim.until.timestamp()) if reclaim is not None and reclaim.until is not None else None,
     )
+
+
+@lru_cache(maxsize=128)
+def _offsets(terms: ShutdownTerms) -> tuple[int, ...]:
+    return tuple(int((at - _ANY_CLOSE).total_seconds()) for at in terms.shutdown(_ANY_CLOSE) if at is not None)
 
 
 def _machine_state(status: Mapping[str, Any]) -> tuple[State, int | None]:

@@ -2,12 +2,10 @@
 
 import { duration, MINUTE } from "./time.js";
 
-/** Time for a machine to become ready if its schedule has no lead time, and to disappear after its drain. */
-const ALLOWANCE = 15 * MINUTE;
 /** Time for a controller to report a change that is due. */
 const PATIENCE = MINUTE;
 
-export const PROBLEMS = ["error", "late", "unlaunchable", "held"];
+export const PROBLEMS = ["error", "late", "stale", "unlaunchable", "held"];
 export const LABELS = {
   unknown: "Unknown",
   down: "Down",
@@ -22,8 +20,10 @@ export const LABELS = {
   "forced-off": "Override: off",
   unresolved: "No verdict",
   late: "Late",
+  stale: "Out of date",
   unlaunchable: "Not launchable",
   held: "Held",
+  reclaimed: "Reclaimed",
   margin: "Lead or lag",
 };
 const PHASE_TONES = new Map([
@@ -39,12 +39,12 @@ const PHASE_TONES = new Map([
 export const compare = new Intl.Collator("en", { numeric: true }).compare;
 export const isActive = (schedule) => schedule.state === "active" || schedule.state === "forced-on";
 export const hasVerdict = (schedule) => schedule.state !== "unresolved" && schedule.state !== "unknown";
-export const allowance = (schedule) => schedule.outlook?.lead || ALLOWANCE;
 export const followsSchedule = (machine) => !machine.pinned && !machine.held && hasVerdict(machine.parent);
 
 export function status(row) {
   const tone = row.problem?.kind ?? row.state;
-  if (row.type === "schedule" && row.problem) return { tone, label: tone === "late" ? "Overdue" : "No verdict" };
+  if (row.type === "schedule" && row.problem) return { tone, label: tone === "stale" ? "Overdue" : "No verdict" };
+  if (tone === "late" && !row.late) return { tone, label: "Will be late" };
   if (tone === "inactive" && row.reason === "Frozen") return { tone, label: "Frozen" };
   return { tone, label: (tone === "down" && row.pinned) || LABELS[tone] };
 }
@@ -87,7 +87,7 @@ export function assess(schedules, now) {
 
 function scheduleProblem({ state, message, next }, now) {
   if (state === "unresolved") return { kind: "held", text: message };
-  if (next && now > next + PATIENCE) return { kind: "late", text: `its change is ${duration(now - next)} overdue` };
+  if (next && now > next + PATIENCE) return { kind: "stale", text: `its change is ${duration(now - next)} overdue` };
   return null;
 }
 
@@ -102,35 +102,64 @@ function scheduleChange(schedule, now) {
 const obstacle = (machine) => (machine.obstacle ? { kind: "unlaunchable", text: machine.obstacle } : null);
 
 function machineProblem(machine, schedule, now) {
-  const { state, since, message } = machine;
+  const { state, message, lateness } = machine;
   if (state === "error") return { kind: "error", text: message };
+  if (lateness) return { kind: "late", text: lateness };
   if (machine.held) return { kind: "held", text: message };
-  const late = (text) => ({ kind: "late", text });
-  if (state === "starting" && now > since + allowance(schedule)) {
-    return late(`not ready after ${duration(now - since)}: ${message ?? ""}`);
-  }
-  // Status does not say when a drain began, only when the grace period before it did.
-  const draining = state === "draining" ? now - Math.min(machine.history.at(-2), (since ?? now) + machine.grace) : 0;
-  if (draining > machine.drain + ALLOWANCE) {
-    return late(`still shutting down after ${duration(draining)}: ${message ?? ""}`);
-  }
-  if (state === "unknown" && now > since + PATIENCE) return late("no controller has reported on it");
-  if (state === "grace" && now > machine.cleanup + PATIENCE) return late("its grace period is over");
-  if (!followsSchedule(machine)) return null;
-  if (schedule.problem) return late(`schedule ${schedule.name} has not changed as announced`);
-  if (state === (isActive(schedule) ? "down" : "up") && now > schedule.since + PATIENCE) {
-    return late(`still ${state} ${duration(now - schedule.since)} after its schedule changed`);
-  }
-  return null;
+  const silence = unreported(machine, schedule, now);
+  return silence ? { kind: "stale", text: silence } : null;
 }
 
-function machineChange(machine, { change }, now) {
-  const scheduled = followsSchedule(machine) ? change : null;
+/** What a controller should have written by now. One that does not run cannot say that a machine is late. */
+function unreported(machine, schedule, now) {
+  const { state, since, cleanup, verdict } = machine;
+  if (state === "unknown" && now > since + PATIENCE) return "no controller has reported on it";
+  if (state === "grace" && now > cleanup + PATIENCE) return "no controller has reported the end of its grace period";
+  if (!followsSchedule(machine)) return "";
+  if (schedule.problem) return `schedule ${schedule.name} has not changed as announced`;
+  if (verdict === !isActive(schedule) && now > schedule.since + PATIENCE) {
+    return `no controller has reported on it for ${duration(now - schedule.since)} since its schedule changed`;
+  }
+  return "";
+}
+
+/** The way down for a close: when the machine is no longer wanted, when its drain begins, and when it is gone. */
+export function shutdown(machine, close) {
+  const [unwanted, drain, gone] = machine.handback ?? [0, machine.grace, machine.grace + machine.drain];
+  const planned = { unwanted: close + unwanted, drain: close + drain, gone: close + gone };
+  if (close !== machine.handback_close) return planned;
+  return { ...planned, drain: machine.handback_start ?? planned.drain, gone: machine.handback_deadline ?? planned.gone };
+}
+
+/** The coming windows of a machine's schedule, as far as a reclaim leaves them; `used` unless one is too short. */
+export function lendings(machine, windows, end, now) {
+  const earliest = machine.reclaim ? (machine.reclaim_end ?? Infinity) : -Infinity;
+  return windows
+    .filter(([, to]) => to > Math.max(now, earliest))
+    .map(([opens, close]) => {
+      const start = Math.max(opens, earliest);
+      const down = close < end || close === machine.parent.next ? shutdown(machine, close) : null;
+      return { start, close, down, used: !down || start < down.unwanted };
+    });
+}
+
+function machineChange(machine, schedule, now) {
   if (machine.state === "error" || machine.pinned === "Paused") return null;
+  const scheduled = scheduledChange(machine, schedule, now);
   if (machine.state === "grace" && machine.cleanup > now) {
     return scheduled?.at < machine.cleanup ? null : { at: machine.cleanup, up: false };
   }
   return scheduled;
+}
+
+function scheduledChange(machine, { change, outlook }, now) {
+  if (!followsSchedule(machine) && !(machine.pinned === "Reclaimed" && outlook)) return null;
+  if (!machine.handback && !machine.reclaim) return change;
+  const stops = !machine.reclaim && change && !change.up && shutdown(machine, change.at).unwanted;
+  if (stops > now) return { at: stops, up: false };
+  if (!outlook?.end) return change?.up ? change : null;
+  const next = lendings(machine, outlook.windows, outlook.end, now).find(({ start, used }) => used && start > now);
+  return next ? { at: next.start, up: true } : null;
 }
 
 /** The schedules and machines that pass the filters, as [{schedule, machines}]. */

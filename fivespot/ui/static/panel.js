@@ -12,7 +12,7 @@ const VERDICTS = {
   NotAsWanted: ["late", "Not as wanted"],
   CannotTell: ["off", "Cannot tell"],
 };
-const BESIDES = { unlaunchable: ", but not launchable", held: ", and held" };
+const BESIDES = { unlaunchable: ", but not launchable", held: ", and held", late: ", but will be late" };
 
 const seconds = (text) => text && Date.parse(text) / 1000;
 // Cluster API lists the causes of a condition with asterisks.
@@ -94,6 +94,8 @@ function machine(row, { why, tree, events, eventsNote, error }, view) {
         joined(state.phase, state.reason) || "Unknown",
         !why.headline.includes(state.message) && note(state.message),
       ),
+      fact("Drain begins", row.handback_start && moment(row.handback_start, view)),
+      fact("Gone by", row.handback_deadline && moment(row.handback_deadline, view)),
       reported && fact("Reported", joined(reported.type, reported.reason) || "Nothing", note(reported.message)),
       why.also.map((each) => fact(each.type, joined(each.status, each.reason), note(each.message))),
     ]),

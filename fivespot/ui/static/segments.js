@@ -1,12 +1,13 @@
 // Turns a row into the segments of its timeline: {start, end, look, label, planned}. Later ones lie on top. Pure.
 
-import { allowance, followsSchedule, hasVerdict, isActive, LABELS } from "./model.js";
+import { followsSchedule, hasVerdict, isActive, LABELS, lendings } from "./model.js";
 
 // The codes of history.py.
 const STATES = "unknown down starting up grace draining error active inactive forced-on forced-off unresolved".split(
   " ",
 );
 const HELD = 16;
+const HANDBACK = "Drain and removal, until the deadline";
 
 const segment = (start, end, look, label = LABELS[look]) => ({ start, end, look, label });
 
@@ -24,6 +25,7 @@ export function segments(row, now, gaps) {
   const planned = row.type === "machine" ? machineFuture(row, now) : scheduleFuture(row, now);
   return [
     ...past(row, now),
+    ...(row.late ? [segment(row.late_since, now, "late", `Late: ${row.late}`)] : []),
     ...gaps.map(([start, end]) => segment(start, end ?? now, "unknown", "Unknown: the API server was unreachable")),
     ...planned.map((each) => ({ ...each, start: Math.max(each.start, now), planned: true })),
   ].filter(({ start, end }) => end > start);
@@ -33,10 +35,6 @@ function past(row, now) {
   const found = [segment(-Infinity, row.history[0] ?? now, "unknown", "Unknown: before this server's records")];
   for (const each of recorded(row, now)) {
     found.push(each);
-    if (each.look === "starting") {
-      const begun = each.end === now ? Math.min(row.since, each.start) : each.start;
-      found.push(segment(Math.max(each.start, begun + allowance(row.parent)), each.end, "late", "Late: not ready"));
-    }
     if (each.held) found.push(segment(each.start, each.end, "held", `${each.label}, and held as it is`));
   }
   return found;
@@ -63,25 +61,35 @@ function scheduleFuture(schedule, now) {
 }
 
 function machineFuture(machine, now) {
-  const { state, grace, drain, cleanup } = machine;
+  const { state, drain, cleanup } = machine;
   const unknown = (from, why) => segment(from, Infinity, "unknown", `Unknown: ${why}`);
   if (state === "error") return [unknown(now, "the machine is in error")];
   if (machine.pinned === "Paused") return [unknown(now, "the machine is paused")];
   // A window that opens during the grace period cancels the shutdown.
-  const shutdown = (from, to, reopens = Infinity) => [
-    segment(from, Math.min(to, reopens), "grace", "Grace period"),
-    ...(reopens > to ? [segment(to, to + drain, "draining", "Drain, at the longest")] : []),
+  const wayDown = (down, reopens = Infinity, label = "Drain, at the longest") => [
+    segment(down.unwanted, Math.min(down.drain, reopens), "grace", "Grace period"),
+    ...(reopens > down.drain ? [segment(down.drain, down.gone, "draining", label)] : []),
   ];
-  const follows = followsSchedule(machine);
+  const reclaimed = machine.pinned === "Reclaimed";
+  const follows = followsSchedule(machine) || (reclaimed && hasVerdict(machine.parent));
   const { windows, end, beyond } = foresight(machine.parent, now);
-  const coming = follows ? windows.filter(([, to]) => to > now) : [];
-  const found = state === "grace" ? shutdown(now, cleanup, coming[0]?.[0]) : [];
-  if (machine.pinned) return found;
+  const all = follows ? lendings(machine, windows, end, now) : [];
+  const coming = all.filter(({ used }) => used);
+  const found = reclaimed ? [segment(now, machine.reclaim_end ?? Infinity, "down", LABELS.reclaimed)] : [];
+  const gone = machine.handback_deadline;
+  if (state === "grace") {
+    const reopens = coming.find(({ start }) => start > now)?.start;
+    found.push(...wayDown({ unwanted: now, drain: cleanup, gone: gone ?? cleanup + drain }, reopens, gone && HANDBACK));
+  } else if (state === "draining" && gone) found.push(segment(now, gone, "draining", HANDBACK));
+  if (machine.pinned && !follows) return found;
   if (!follows) return [unknown(now, machine.held ? "the last verdict is held" : beyond), ...found];
   found.unshift(unknown(end, beyond));
-  coming.forEach(([from, to], index) => {
-    found.push(segment(from, to, "up"));
-    if (to < end || to === machine.parent.next) found.push(...shutdown(to, to + grace, coming[index + 1]?.[0]));
+  for (const { start, close, used } of all) {
+    if (!used) found.push(segment(start, close, "down", "Not created: too short to hand it back"));
+  }
+  coming.forEach(({ start, close, down }, index) => {
+    found.push(segment(start, down?.unwanted ?? close, "up"));
+    if (down?.unwanted > now) found.push(...wayDown(down, coming[index + 1]?.start, machine.handback && HANDBACK));
   });
   return found;
 }

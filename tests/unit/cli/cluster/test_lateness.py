@@ -1,0 +1,95 @@
+"""What commands foresee of a deadline happens, and all of them agree on what is late."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Any
+
+import pytest
+
+from fivespot.cli.board.view import _FAILED, _mark
+from fivespot.cli.cluster.summaries import summarize_machine
+from fivespot.runtime import Key
+from fivespot.runtime.objects import rfc3339
+from fivespot.ui.rows import machine_row
+from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
+from unit.cli.cluster.terminal import Terminal
+
+DEADLINE = {"handback": {"deadline": "0s", "reserve": "1m"}, "nodeDrainTimeout": "2m"}
+
+
+def now(terminal: Terminal) -> datetime:
+    async def read() -> datetime:
+        return terminal.system.cluster.clock.now()
+
+    return terminal.do(read())
+
+
+def close_in(terminal: Terminal, minutes: int) -> datetime:
+    close = now(terminal).replace(microsecond=0) + timedelta(minutes=minutes)
+    override = {"name": "night", "active": True, "until": rfc3339(close)}
+    terminal.patch(SWITCHES, "hours", spec={"enabled": False, "overrides": [override]})
+    terminal.wait(15)
+    return close
+
+
+def opinions(terminal: Terminal, name: str) -> dict[str, Any]:
+    obj = terminal.do(terminal.system.cluster.client.get(SCHEDULED_MACHINES, Key(terminal.namespace, name)))
+    [check] = terminal.json(f"doctor -n {terminal.namespace} --check machines")["checks"]
+    return {
+        "why": (terminal.json(f"why {name}")["late"] or {}).get("reason"),
+        "doctor": [each["code"] for each in check["findings"]],
+        "board": _mark(summarize_machine(obj)) == _FAILED,
+        "ui": machine_row(obj).late,
+    }
+
+
+@pytest.mark.contract("C15")
+def test_why_timeline_and_the_page_foresee_the_drain_that_then_begins(terminal: Terminal) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec=DEADLINE)
+    close = close_in(terminal, 5)
+    drain = close - timedelta(minutes=3)
+    expected = {"drainStart": rfc3339(drain), "goneBy": rfc3339(close)}
+    why = terminal.json("why web")
+    assert why["handback"] == expected
+    assert [each["at"] for each in why["next"]] == [rfc3339(drain), rfc3339(close), rfc3339(close)]
+    [window] = terminal.json("timeline web")["machines"][0]["windows"]
+    assert window.items() >= expected.items()
+    obj = terminal.do(terminal.system.cluster.client.get(SCHEDULED_MACHINES, Key(terminal.namespace, "web")))
+    assert machine_row(obj).handback == (-180, -180, 0)
+
+    terminal.wait((drain - now(terminal)).total_seconds() - 1)
+    assert terminal.machine()["status"]["phase"] == "Active"
+    terminal.wait(2)
+    assert terminal.machine()["status"]["phase"] != "Active"
+    terminal.wait(60)
+    why = terminal.json("why web")
+    assert (why["verdict"], why["wanted"]["decidedBy"]) == ("AsWanted", "HandingBack")
+    assert [rung["name"] for rung in why["wanted"]["precedence"] if rung["decides"]] == ["spec.handback"]
+
+
+def test_a_hold_is_a_risk_before_the_deadline_and_late_after_it(terminal: Terminal) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec=DEADLINE)
+    terminal.run("hold web --for 1h")
+    close_in(terminal, 4)
+    assert opinions(terminal, "web") == {"why": "HandbackAtRisk", "doctor": ["HandbackAtRisk"], "board": True, "ui": ""}
+    terminal.wait(240)
+    late = {"why": "HeldPastClose", "doctor": ["HandbackLate"], "board": True, "ui": "HeldPastClose"}
+    assert opinions(terminal, "web") == late
+    terminal.run("release web")
+    terminal.wait(60)
+    assert opinions(terminal, "web") == {"why": None, "doctor": [], "board": False, "ui": ""}
+
+
+@pytest.mark.parametrize(("timeout", "reason"), [("1m", "NotReadyInTime"), ("2h", None)])
+def test_the_timeout_of_the_machine_decides_and_no_command_has_its_own(
+    terminal: Terminal, timeout: str, reason: str | None
+) -> None:
+    kind = terminal.system.family.machine
+    slow = {"apiVersion": kind.api_version, "kind": kind.kind, "spec": {"createAfterSeconds": 9000}}
+    terminal.add_machine("slow", infrastructureSpec=slow, readyTimeout=timeout)
+    terminal.wait(70 if reason else 1900)
+    codes = ["MachineStuck"] if reason else []
+    assert opinions(terminal, "slow") == {"why": reason, "doctor": codes, "board": bool(reason), "ui": reason or ""}
+    assert ("is late" in terminal.json("why slow")["headline"]) is bool(reason)
+    terminal.delete(SCHEDULED_MACHINES, "slow")
