@@ -398,9 +398,9 @@ COLUMNS: Final = (
     Column("AsWanted", "string", '.status.conditions[?(@.type=="Ready")].status', priority=1),
     Column("Reason", "string", '.status.conditions[?(@.type=="Ready")].reason', priority=1),
     Column("NextCleanup", "string", ".status.nextCleanup", priority=1),
-    Column("Message", "string", ".status.message", priority=1),
     Column("BackBy", "string", ".status.handbackDeadline", priority=1),
     Column("Late", "string", '.status.conditions[?(@.type=="Late")].reason', priority=1),
+    Column("Message", "string", ".status.message", priority=1),
 )
 
 

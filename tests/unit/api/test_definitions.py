@@ -68,7 +68,7 @@ def test_the_machine_kind_has_the_existing_names_and_columns() -> None:
         ("Age", "date", ".metadata.creationTimestamp"),
     ]
     wide = [name for name, _, _ in columns_of(definition, wide=True)]
-    assert wide == ["ScheduleName", "AsWanted", "Reason", "NextCleanup", "Message"]
+    assert wide == ["ScheduleName", "AsWanted", "Reason", "NextCleanup", "BackBy", "Late", "Message"]
 
 
 def test_the_machine_spec_has_the_existing_fields_and_defaults() -> None:
@@ -83,7 +83,7 @@ def test_the_machine_spec_has_the_existing_fields_and_defaults() -> None:
     }
     assert set(spec["properties"]) == {
         *("schedule", "enabled", "clusterName", "bootstrapSpec", "infrastructureSpec", "machineTemplate", "priority"),
-        *("gracefulShutdownTimeout", "nodeDrainTimeout", "killSwitch", "nodeTaints"),
+        *("gracefulShutdownTimeout", "nodeDrainTimeout", "killSwitch", "nodeTaints", "handback", "readyTimeout"),
         *("killIfCommands", "kubeconfigSecretRef", "kata"),
     }
     assert set(spec["properties"]["schedule"]["properties"]) == {"apiVersion", "kind", "name"}, "A2: no namespace"
@@ -104,6 +104,7 @@ def test_the_machine_status_holds_the_memory_of_a_reconcile() -> None:
         "launchCheckHash",
         *("bootstrapRef", "infrastructureRef", "observedGeneration", "lastScheduledTime", "nextCleanup"),
         *("shutdownRequestedTime", "spotSchedule", "replacements", "shortestGraceSeconds"),
+        *("startRequestedTime", "handbackClose", "handbackStart", "handbackDeadline", "history"),
     }
     assert "required" not in status
     assert members["conditions"]["x-kubernetes-list-map-keys"] == ["type"]

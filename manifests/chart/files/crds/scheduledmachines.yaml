@@ -864,10 +864,6 @@ spec:
       type: string
       jsonPath: .status.nextCleanup
       priority: 1
-    - name: Message
-      type: string
-      jsonPath: .status.message
-      priority: 1
     - name: BackBy
       type: string
       jsonPath: .status.handbackDeadline
@@ -875,4 +871,8 @@ spec:
     - name: Late
       type: string
       jsonPath: .status.conditions[?(@.type=="Late")].reason
+      priority: 1
+    - name: Message
+      type: string
+      jsonPath: .status.message
       priority: 1
