@@ -55,8 +55,8 @@ async def run_checks(
     names: Collection[str],
     account: str | None,
     stuck_after: timedelta,
-    up_within: timedelta | None,
     step: Callable[[str], None],
+    up_within: timedelta | None = None,
 ) -> list[CheckResult]:
     """Run the named checks; the findings of each are sorted by severity.
 

@@ -75,7 +75,7 @@ def doctor(
     names, up_within = checks or CHECK_NAMES, stuck_after if given else None
     with progress() as step:
         results = cluster.run(
-            lambda session: run_checks(session, names, service_account, stuck_after, up_within, step), limit=None
+            lambda session: run_checks(session, names, service_account, stuck_after, step, up_within), limit=None
         )
     worst = max(result.severity for result in results)
     if output == "json":
