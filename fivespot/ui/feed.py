@@ -13,8 +13,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from .history import record, tail
-from .rows import MachineRow, Removed, Row, ScheduleRow
+from .rows import Removed, Row
 
 __all__ = ["TOMBSTONES", "Feed", "FeedEntry", "Scope"]
 
@@ -35,11 +34,6 @@ class FeedEntry(msgspec.Struct, frozen=True, gc=False):
     revision: int
     scope: Scope
     row: Row
-    history: bytes
-
-    def with_history(self, since: int) -> Row:
-        """Return the row with its changes from an instant on."""
-        return msgspec.structs.replace(self.row, history=tail(self.history, since)) if self.history else self.row
 
 
 class Feed:
@@ -58,20 +52,16 @@ class Feed:
         self._entries: dict[str, FeedEntry] = {}
         self._tombstones: OrderedDict[str, None] = OrderedDict()
 
-    def put(self, scope: Scope, row: Row, now: int = 0) -> None:
-        """Add or replace a row, and record the state of a machine or schedule. An equal row changes nothing."""
+    def put(self, scope: Scope, row: Row) -> None:
+        """Add or replace a row. An equal row changes nothing."""
         old = self._entries.get(row.id)
         if old is not None and (old.scope, old.row) == (scope, row):
             return
-        history = b""
-        if isinstance(row, MachineRow | ScheduleRow):
-            held = isinstance(row, MachineRow) and row.held
-            history = record(old.history if old is not None else b"", now, row.state, held=held)
         self.scopes[scope] += 1
         if old is not None:
             self._drop(row.id)
         self.revision += 1
-        self._entries[row.id] = FeedEntry(self.revision, scope, row, history)
+        self._entries[row.id] = FeedEntry(self.revision, scope, row)
 
     def remove(self, row_id: str) -> None:
         """Replace a row, if there is one, by a tombstone."""

@@ -24,7 +24,7 @@ from fivespot.runtime import Key, Object, Projection, find_condition
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import share
 
-from .history import State
+from .past import NO_PAST, past
 
 __all__ = [
     "STATUS_ONLY",
@@ -41,6 +41,12 @@ __all__ = [
     "seconds",
     "text",
 ]
+
+State: TypeAlias = Literal[
+    "unknown", "down", "starting", "up", "grace", "draining", "error",
+    "active", "inactive", "forced-on", "forced-off", "unresolved",
+]  # fmt: skip
+"""The states of machines, then those of schedules."""
 
 _PHASES: Final = tuple(Phase)
 _PINNED: Final[Mapping[str, str]] = {
@@ -78,6 +84,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
         :class:`~fivespot.forecast.lending.Shutdown`.
     :param handback_close: the close for which status has ``handback_start`` and ``handback_deadline``.
     :param reclaim: by whom, until when and why it is reclaimed; ``reclaim_end`` is None if that has no end.
+    :param entered: the beginning of ``state``, for where ``past`` does not have it.
     """
 
     namespace: str
@@ -105,7 +112,9 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     handback_deadline: int | None = None
     reclaim: str = ""
     reclaim_end: int | None = None
-    history: Sequence[int] = ()
+    entered: int | None = None
+    held_since: int | None = None
+    past: msgspec.Raw = NO_PAST
 
 
 class ScheduleRow(_Row, frozen=True, tag="schedule"):
@@ -119,7 +128,6 @@ class ScheduleRow(_Row, frozen=True, tag="schedule"):
     message: str
     since: int | None = None
     next: int | None = None
-    history: Sequence[int] = ()
 
 
 class Mark(msgspec.Struct, frozen=True, gc=False):
@@ -238,6 +246,9 @@ def machine_row(obj: Object) -> MachineRow:
         handback_deadline=seconds(status.get("handbackDeadline")),
         reclaim=str(reclaim or ""),
         reclaim_end=int(reclaim.until.timestamp()) if reclaim is not None and reclaim.until is not None else None,
+        entered=since or _entered(status, state),
+        held_since=seconds((paused if pinned else resolved).get("lastTransitionTime")) if held else None,
+        past=past(status.get("history")),
     )
 
 
@@ -269,6 +280,13 @@ def _machine_state(status: Mapping[str, Any]) -> tuple[State, int | None]:
         return "down", None
     since = max(seconds(each.get("lastTransitionTime")) or 0 for each in (scheduled, machine))
     return "starting", since or None
+
+
+def _entered(status: Mapping[str, Any], state: State) -> int | None:
+    if state == "grace":
+        return seconds(status.get("shutdownRequestedTime"))
+    types = (ConditionType.STALLED, ConditionType.READY) if state == "error" else (ConditionType.MACHINE_READY,)
+    return next(filter(None, (seconds(_condition(status, each).get("lastTransitionTime")) for each in types)), None)
 
 
 def schedule_id(kind: str, key: Key) -> str:

@@ -36,17 +36,16 @@ _QUIET_TICKS: Final = 40
 """The same in ticks, for a simulated clock that is paused."""
 _BATCH: Final = 100
 """Rows of one line. Other tasks run between two lines."""
-_CURSOR: Final = re.compile(r"(\w{1,64})\.(\d{1,18})\.(\d{1,18})", re.ASCII)
+_CURSOR: Final = re.compile(r"(\w{1,64})\.(\d{1,18})", re.ASCII)
 
 
 class _Cursor(NamedTuple):
     view: str = ""
     """Stands for the feed and the viewer's rights. If either differs, the page's rows cannot be built on."""
     revision: int = 0
-    at: int = 0
 
     def __str__(self) -> str:
-        return f"{self.view}.{self.revision}.{self.at}"
+        return f"{self.view}.{self.revision}"
 
 
 class ViewerStream:
@@ -68,7 +67,7 @@ class ViewerStream:
         self._detail = detail
         self._clock = clock
         cursor = _CURSOR.fullmatch(request.query.get("cursor", ""))
-        self._cursor = _Cursor(cursor[1], int(cursor[2]), int(cursor[3])) if cursor else _Cursor()
+        self._cursor = _Cursor(cursor[1], int(cursor[2])) if cursor else _Cursor()
         namespace, _, name = request.query.get("machine", "").partition("/")
         self._machine = Key(namespace, name)
         self._gzip = accepts_gzip(request)
@@ -105,7 +104,7 @@ class ViewerStream:
         viewer, grants = await self.authorize()
         detail = await self._read_detail(viewer, grants)
         feed, before, now = self._feed, self._cursor, self._clock.now().timestamp()
-        self._cursor = _Cursor(f"{feed.epoch}{abs(hash(grants)):x}", feed.revision, int(now))
+        self._cursor = _Cursor(f"{feed.epoch}{abs(hash(grants)):x}", feed.revision)
         reset = before.view != self._cursor.view or not feed.floor <= before.revision <= feed.revision
         if reset:
             before = _Cursor()
@@ -130,7 +129,7 @@ class ViewerStream:
             "detail": detail if detail != self._shown else None,
         }
         for start in range(0, len(entries), _BATCH):
-            rows = [entry.with_history(before.at) for entry in entries[start : start + _BATCH]]
+            rows = [entry.row for entry in entries[start : start + _BATCH]]
             await send_line(msgspec.json.encode({"rows": rows}))
         await send_line(msgspec.json.encode(head))
         self._shown, self._quiet_ticks = detail, 0

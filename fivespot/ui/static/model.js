@@ -70,7 +70,7 @@ export function link(rows) {
 function placeholder(id) {
   const [namespace, kind, name] = id.split("/");
   const message = "the schedule does not exist, or you may not list its kind";
-  return { type: "schedule", id, namespace, kind, name, message, state: "unknown", history: [], machines: [] };
+  return { type: "schedule", id, namespace, kind, name, message, state: "unknown", machines: [] };
 }
 
 /** Set `problem` and `change` of every schedule and machine, as of `now`. */

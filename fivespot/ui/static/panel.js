@@ -2,8 +2,9 @@
 
 import { badge, count, dot, h, sentence } from "./dom.js";
 import { status } from "./model.js";
+import { recorded } from "./past.js";
 import { panelHref } from "./route.js";
-import { foresight, recorded } from "./segments.js";
+import { foresight } from "./segments.js";
 import { duration, relative } from "./time.js";
 
 const LISTED = 20;
@@ -156,15 +157,7 @@ function schedule(row, view) {
 }
 
 function changes(row, view) {
-  const entry = ({ start, end, look, label, held }) =>
-    dated(
-      start,
-      view,
-      dot(look),
-      " ",
-      label,
-      held && ", held",
-      h("span.muted", ` for ${duration(Math.max(0, end - start))}`),
-    );
-  return section("Changes seen", "ul.dated", recorded(row, view.now).slice(-LISTED).reverse().map(entry));
+  const entry = ({ start, end, look, label }) =>
+    dated(start, view, dot(look), " ", label, h("span.muted", ` for ${duration(end - start)}`));
+  return section("History", "ul.dated", recorded(row, view.now).slice(-LISTED).reverse().map(entry));
 }

@@ -1,25 +1,11 @@
 // Turns a row into the segments of its timeline: {start, end, look, label, planned}. Later ones lie on top. Pure.
 
 import { followsSchedule, hasVerdict, isActive, LABELS, lendings } from "./model.js";
+import { recorded } from "./past.js";
 
-// The codes of history.py.
-const STATES = "unknown down starting up grace draining error active inactive forced-on forced-off unresolved".split(
-  " ",
-);
-const HELD = 16;
 const HANDBACK = "Drain and removal, until the deadline";
 
 const segment = (start, end, look, label = LABELS[look]) => ({ start, end, look, label });
-
-/** The states that the server has seen, oldest first. */
-export function recorded({ history }, now) {
-  const found = [];
-  for (let i = 0; i < history.length; i += 2) {
-    const code = history[i + 1];
-    found.push({ ...segment(history[i], history[i + 2] ?? now, STATES[code % HELD]), held: code >= HELD });
-  }
-  return found;
-}
 
 export function segments(row, now, gaps) {
   const planned = row.type === "machine" ? machineFuture(row, now) : scheduleFuture(row, now);
@@ -32,12 +18,11 @@ export function segments(row, now, gaps) {
 }
 
 function past(row, now) {
-  const found = [segment(-Infinity, row.history[0] ?? now, "unknown", "Unknown: before this server's records")];
-  for (const each of recorded(row, now)) {
-    found.push(each);
-    if (each.held) found.push(segment(each.start, each.end, "held", `${each.label}, and held as it is`));
-  }
-  return found;
+  const found = recorded(row, now);
+  const held = found
+    .filter(({ end }) => end > row.held_since)
+    .map(({ start, end, label }) => segment(Math.max(start, row.held_since), end, "held", `${label}, and held as it is`));
+  return [segment(-Infinity, found[0]?.start ?? now, "unknown", "Unknown: before the record"), ...found, ...held];
 }
 
 /** The active times of a schedule and how far they are known: from its forecast, or else from its status. */

@@ -2,7 +2,6 @@
 
 const SILENCE_MS = 20_000;
 const LONGEST_RETRY_MS = 10_000;
-const HISTORY_LENGTH = 2 * 128;
 
 export class Stream {
   /** "connecting", "live", "reconnecting" or "refused". */
@@ -83,7 +82,6 @@ export class Stream {
   #commit(head, rows) {
     if (head.reset) this.rows.clear();
     for (const row of rows) {
-      if (row.history) row.history = joined(this.rows.get(row.id)?.history ?? [], row.history);
       if (row.type === "removed") this.rows.delete(row.id);
       else this.rows.set(row.id, row);
     }
@@ -92,13 +90,6 @@ export class Stream {
     this.state = "live";
     this.#onChange();
   }
-}
-
-/** An update carries only the end of a history: [instant, state, instant, state, ...]. */
-function joined(known, tail) {
-  let keep = known.length;
-  while (keep && known[keep - 2] >= tail[0]) keep -= 2;
-  return known.slice(0, keep).concat(tail).slice(-HISTORY_LENGTH);
 }
 
 async function* lines(body) {

@@ -1,17 +1,15 @@
-"""The feed and the histories stay bounded and in order, whatever objects hold."""
+"""The feed and its rows stay bounded and in order, whatever objects hold."""
 
 from __future__ import annotations
 
 import json
-import re
-from importlib.resources import files
-from typing import Any, get_args
+from typing import Any
 
+import msgspec
 import pytest
 
 from fivespot.runtime import Object
 from fivespot.ui.feed import TOMBSTONES, Feed, Scope
-from fivespot.ui.history import LENGTH, State, record, tail
 from fivespot.ui.rows import STATUS_ONLY, machine_row, schedule_row
 
 SCOPE = Scope("a", "things")
@@ -28,23 +26,17 @@ def test_a_long_message_keeps_its_cause() -> None:
     assert (message[:8], message[-20:], len(message)) == ("creating", "the quota is used up", 320)
 
 
-def test_a_history_keeps_the_latest_changes() -> None:
-    history = b""
-    for at in range(1, 1001):
-        history = record(history, at, "up" if at % 2 else "down")
-    assert tail(history, 0)[::2] == list(range(1001 - LENGTH, 1001))
-    assert tail(history, 999)[::2] == [999, 1000]
-    assert tail(history, 2000)[::2] == [1000]
-
-
-def test_a_history_stays_in_order_when_the_clock_is_set_back() -> None:
-    history = record(record(record(b"", 10, "down"), 50, "starting"), 30, "up")
-    assert tail(history, 0)[::2] == [10, 30]
-
-
-def test_the_page_knows_the_states_by_the_same_codes() -> None:
-    script = files("fivespot.ui").joinpath("static/segments.js").read_text()
-    assert re.findall(r'STATES =\s*"(.*?)"', script) == [" ".join(get_args(State))]
+@pytest.mark.parametrize(("activations", "since"), [(2, 0), (3, 3600)])
+def test_the_past_is_known_as_far_as_periods_are_kept(activations: int, since: int) -> None:
+    history = {
+        "since": "1970-01-01T00:00:00Z",
+        "updated": "1970-01-01T02:00:00Z",
+        "current": {"wanted": "1970-01-01T02:00:00Z"},
+        "periods": "1970-01-01T01:00:00Z - 60 90 late-handback\n",
+        "months": f"1970-01 0 {activations} 0 1 1 0 0\n",
+    }
+    past = json.loads(bytes(machine_row(stored(status={"history": history})).past))
+    assert past == {"since": since, "periods": [[3600, None, 3660, 3690, 0, 1], [7200, None, None, None, 0, 0]]}
 
 
 def test_a_reader_gets_each_changed_row_once() -> None:
@@ -72,6 +64,7 @@ def test_objects_that_come_and_go_leave_a_bounded_trace() -> None:
 def test_fields_of_any_type_give_a_small_row(junk: Any) -> None:
     fields = (
         "phase",
+        "history",
         "conditions",
         "message",
         "nextCleanup",
@@ -82,6 +75,6 @@ def test_fields_of_any_type_give_a_small_row(junk: Any) -> None:
     )
     for part in (junk, dict.fromkeys(fields, junk), dict.fromkeys(fields, junk) | {"phase": "ShuttingDown"}):
         obj = stored(spec=part, status=part)
-        assert len(repr(machine_row(obj))) < 400
+        assert len(msgspec.json.encode(machine_row(obj))) < 400
         assert len(STATUS_ONLY.project(obj.raw)) < 400
         assert schedule_row("Kind", obj).state == "unresolved"

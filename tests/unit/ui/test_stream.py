@@ -143,11 +143,12 @@ async def test_a_cursor_resumes_with_what_has_changed_and_any_other_starts_over(
         await edit(cluster.client, SCHEDULED_MACHINES, "ours/m", {"spec": {"enabled": False}})
         async with reading(page, cursor=cursor) as second:
             assert [(row["id"], row["state"]) for row in second.rows.values()] == [("ours/m", "grace")]
-            assert len(second.rows["ours/m"]["history"]) <= 4
     async with served(cluster, OWNER) as (restarted, _):
-        for stale in (cursor, "a.1." + "9" * 5000):
+        for stale in (cursor, "a." + "9" * 5000):
             async with reading(restarted, cursor=stale) as third:
                 assert third.rows.keys() == first.rows.keys()
+                assert third.rows["ours/m"]["past"] == second.rows["ours/m"]["past"]
+                assert len(third.rows["ours/m"]["past"]["periods"]) == 1
 
 
 async def test_a_paused_machine_is_neither_draining_nor_starting(cluster: EmbeddedCluster) -> None:

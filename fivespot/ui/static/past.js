@@ -1,0 +1,63 @@
+// The past of a row as segments, from what statuses record: see past.py. Pure.
+
+import { hasVerdict, isActive, LABELS } from "./model.js";
+
+const span = (start, end, state, label = LABELS[state], look = state) => ({ start, end, state, label, look });
+const derived = new WeakMap();
+
+/** The states of a machine or schedule up to now, oldest first. */
+export function recorded(row, now) {
+  const found = row.type === "machine" ? machinePast(row, now) : schedulePast(row, now);
+  return found.map((each) => ({ ...each, end: Math.min(each.end, now) })).filter(({ start, end }) => end > start);
+}
+
+/** Replace what follows the beginning of the present state by that state. */
+function untilNow(earlier, start, state) {
+  return [...earlier.map((each) => ({ ...each, end: Math.min(each.end, start) })), span(start, Infinity, state)];
+}
+
+function machinePast({ past, state, entered }, now) {
+  const found = [];
+  let down = past?.since;
+  past?.periods.forEach(([wanted, ready, unwanted, gone, lateStart, lateHandback], index) => {
+    const closed = unwanted ?? Infinity;
+    const up = Math.min(ready ?? Infinity, closed);
+    const end = gone ?? past.periods[index + 1]?.[0] ?? Infinity;
+    found.push(
+      span(down, wanted, "down"),
+      span(wanted, up, "starting", ...(lateStart ? ["Late start", "late"] : [])),
+      span(up, closed, "up"),
+      span(closed, end, "draining", ...(lateHandback ? ["Late hand-back", "late"] : ["Grace and drain"])),
+    );
+    down = end;
+  });
+  if (past) found.push(span(down, Infinity, "down"));
+  const lasting = found.filter(({ start, end }) => end > start);
+  // A history has no errors, no lost nodes and no end of grace; the rest of the status dates the present one.
+  return lasting.at(-1)?.state === state ? lasting : untilNow(lasting, entered ?? now, state);
+}
+
+function schedulePast(schedule, now) {
+  // Linking makes new objects, so an entry lasts until the next update.
+  if (!derived.has(schedule)) derived.set(schedule, wantedTimes(schedule.machines));
+  const { earlier, heldSince } = derived.get(schedule);
+  if (!hasVerdict(schedule)) return untilNow(earlier, Math.min(heldSince, now), schedule.state);
+  return untilNow(earlier, schedule.since ?? now, isActive(schedule) ? "active" : "inactive");
+}
+
+/** A schedule records only its last change. Before that, its machines tell when one of them was wanted. */
+function wantedTimes(machines) {
+  const periods = machines.flatMap(({ past }) => past?.periods ?? []).sort((a, b) => a[0] - b[0]);
+  const earliest = (of) => machines.reduce((least, machine) => Math.min(least, of(machine) ?? Infinity), Infinity);
+  const idle = (start, end) => span(start, end, "inactive", "No machine was wanted");
+  const earlier = [];
+  let reached = earliest(({ past }) => past?.since);
+  for (const [wanted, , unwanted] of periods) {
+    if (wanted > reached || !earlier.length) {
+      earlier.push(idle(reached, wanted), span(wanted, wanted, "active", "Machines were wanted"));
+    }
+    reached = earlier.at(-1).end = Math.max(reached, unwanted ?? Infinity);
+  }
+  earlier.push(idle(reached, Infinity));
+  return { earlier, heldSince: earliest(({ pinned, held_since }) => (pinned ? null : held_since)) };
+}
