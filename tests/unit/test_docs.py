@@ -95,7 +95,9 @@ def documents() -> Iterator[tuple[Block, dict[str, Any]]]:
     for page in PAGES:
         for block in blocks(page, "yaml"):
             for document in yaml.safe_load_all(block.text):
-                yield block, document
+                # Alertmanager's configuration is checked by Alertmanager.
+                if "receivers" not in document:
+                    yield block, document
 
 
 def _flags(command: click.Command) -> set[str]:
