@@ -11,7 +11,7 @@ export function segments(row, now, gaps) {
   const planned = row.type === "machine" ? machineFuture(row, now) : scheduleFuture(row, now);
   return [
     ...past(row, now),
-    ...(row.late ? [segment(row.late_since, now, "late", `Late: ${row.late}`)] : []),
+    ...(row.late && row.state !== "error" ? [segment(row.late_since, now, "late", `Late: ${row.late}`)] : []),
     ...gaps.map(([start, end]) => segment(start, end ?? now, "unknown", "Unknown: the API server was unreachable")),
     ...planned.map((each) => ({ ...each, start: Math.max(each.start, now), planned: true })),
   ].filter(({ start, end }) => end > start);
