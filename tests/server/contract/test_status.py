@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from controlplane import ControlPlane
+from fivespot.contract.history import read_history
 from support import eventually
 from support.machines import MACHINE
 from support.measurements import STATUS, assert_writes, written
@@ -138,3 +139,20 @@ def test_changes_that_come_together_are_never_more_writes_than_changes(
     # A write that lost the race against an edit is refused, and its key runs again.
     assert set(codes) <= {200, 409}
     assert 1 <= codes[200] <= edits
+
+
+@pytest.mark.contract("B14.1")
+def test_the_server_stores_a_period_whole(scenario: Scenario) -> None:
+    scenario.create()
+    scenario.active(True)
+    scenario.wait_made()
+    scenario.node_ready()
+    scenario.wait_condition("MachineReady", "True")
+    assert set(scenario.status["history"]["current"]) == {"wanted", "ready", "readySince"}
+    scenario.active(False)
+    scenario.wait_phase("Inactive")
+    history = read_history(scenario.status["history"])
+    [period] = history.past()
+    assert history.current is None
+    assert period.wanted <= period.ready <= period.unwanted <= period.gone
+    assert sum(month.handbacks for month in history.totals(period.gone).values()) == 1

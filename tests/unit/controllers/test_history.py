@@ -10,6 +10,7 @@ import pytest
 from fivespot.contract.history import Totals, read_history
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.testing.faults import Fail, Reset, Rule
+from simulation.fleet import add_machine
 from unit.controllers.one_machine import KEY, OfManager, one_machine
 
 STATUS = "scheduledmachines/status"
@@ -84,3 +85,27 @@ async def test_a_lost_history_causes_no_write_and_begins_with_the_next_change(fi
         assert (await one.status())["history"]["since"] > since
         assert (await recorded(one))[1:5] == (0, 0, 1, 0)
         assert counted(running)[1:5] == (1, 0, 1, 0)
+
+
+@pytest.mark.contract("B14.1", "B14.4")
+async def test_a_slow_provider_makes_a_late_start_and_a_late_hand_back(fivespot_cluster) -> None:
+    async with one_machine(fivespot_cluster, on=False, readyTimeout="1m", handback={"deadline": "4m"}) as (
+        one,
+        running,
+    ):
+        await one.edit(infrastructureSpec={"spec": {"createAfterSeconds": 200, "deleteAfterSeconds": 400}})
+        await cycle(one)
+        totals = await recorded(one)
+        assert totals[1:5] == counted(running)[1:5] == (1, 1, 1, 1)
+        assert totals[5:] == pytest.approx((200, 400), abs=45)
+
+
+@pytest.mark.contract("B14.4")
+async def test_the_last_hours_of_a_deleted_machine_are_counted(fivespot_cluster) -> None:
+    async with one_machine(fivespot_cluster) as (one, running):
+        # The series of a namespace go with its last machine.
+        await add_machine(one.system, "other", "missing")
+        await asyncio.sleep(3540)
+        await one.delete()
+        await asyncio.sleep(600)
+        assert counted(running)[:5] == (pytest.approx(3600, abs=60), 1, 0, 1, 0)
