@@ -236,7 +236,8 @@ def _follow(history: History, period: Period, facts: Facts, at: datetime, *, wan
         period.unwanted = None
     tearing_down = period.unwanted is not None and facts.leaving and not facts.draining
     period.teardown = (period.teardown or at) if tearing_down else None
-    if facts.late == NOT_READY_IN_TIME and not period.late_start:
+    # A start that waits for this period's hand-back is counted with the next period.
+    if facts.late == NOT_READY_IN_TIME and not period.late_start and period.unwanted is None:
         period.late_start = True
         _count(history, at, Totals(late_starts=1))
     elif facts.late in _LATE_HANDBACK and not period.late_handback:

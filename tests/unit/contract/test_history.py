@@ -76,6 +76,12 @@ def test_a_machine_that_is_wanted_again_while_it_leaves_begins_a_period_when_it_
     assert (history.past(), history.current) == ([Period(at(0), at(4), at(540), at(550))], Period(at(550)))
 
 
+def test_a_start_that_waits_for_a_hand_back_is_late_once() -> None:
+    late = {"wanted": True, "late": "NotReadyInTime"}
+    stored = lived(*NIGHT, facts(600, "leaving", **late), facts(610, "starting", renewed=True, **late))
+    assert totals(stored)["2027-02"].late_starts == 1
+
+
 def test_a_window_in_which_nothing_was_created_has_no_hand_back() -> None:
     stored = lived(facts(0, "down", wanted=True, late="NotReadyInTime"), facts(60, "down"))
     assert totals(stored) == {"2027-01": Totals(activations=1, late_starts=1)}
