@@ -89,10 +89,13 @@ def _unless_too_short(s: Snapshot, opens: datetime) -> str:
 
 def _by_the_deadline(j: Evaluated) -> Iterator[Next]:
     s, plan = j.snapshot, j.plan
+    if plan.nothing_left or (plan.verdict.active and not plan.want.by_schedule):
+        # Something else takes the machine away before the close.
+        return
     start, deadline = (read_instant(j.status.get(name)) for name in ("handbackStart", "handbackDeadline"))
-    if start is not None and start > s.now and start != plan.next_cleanup and not plan.nothing_left:
+    if start is not None and start > s.now and start != plan.next_cleanup:
         yield Next(start, "the drain begins: the node takes no new Pods")
-    if deadline is not None and deadline > s.now and not plan.nothing_left:
+    if deadline is not None and deadline > s.now:
         yield Next(deadline, "the machine must be gone (spec.handback.deadline)")
 
 

@@ -13,6 +13,7 @@ import pytest
 from fivespot.api import names
 from fivespot.cli.doctor.checks import CHECK_NAMES
 from harness import MANIFESTS, ManagerProcess
+from support import eventually
 from support.environment import Environment
 from support.machines import machine, reference, schedule
 from support.transcript import replay, shell, shell_environment
@@ -66,6 +67,27 @@ def populate(environment: Environment, who: Shell) -> None:
 def test_doctor_accepts_the_shipped_definitions_roles_and_policies(environment: Environment, tmp_path: Path) -> None:
     found = findings("-n default --check crds --check rights --check policies", user(environment, tmp_path))
     assert found == {"crds": [], "rights": [], "policies": []}
+
+
+def test_the_role_for_editors_allows_a_reclaim_under_the_users_name(environment: Environment, tmp_path: Path) -> None:
+    alice, carol = user(environment, tmp_path), user(environment, tmp_path, "carol", None)
+    namespace = environment.namespace("owner")
+    environment.api.create(machine("web", namespace))
+    reclaim = f"fivespot reclaim -n {namespace} --all --for 1h"
+    run(f"kubectl apply --server-side -f {MANIFESTS}/users/user-roles.yaml", alice)
+
+    def attempt(role: str) -> subprocess.CompletedProcess[str]:
+        run(f"kubectl -n {namespace} create rolebinding {role} --clusterrole=5spot-{role} --user=carol", alice)
+        verb = "patch" if role == "edit" else "list"
+        eventually(lambda: shell(f"kubectl -n {namespace} auth can-i {verb} sm", carol).returncode == 0)
+        return shell(reclaim, carol)
+
+    assert attempt("view").returncode == 1
+    done = attempt("edit")
+    assert (done.returncode, "reclaimed by carol" in done.stdout) == (0, True), done.stdout
+    # The role does not cover Machines, so the command waits for the controller's answer.
+    assert "  now: " in done.stdout
+    environment.delete_namespace(namespace)
 
 
 @pytest.mark.long

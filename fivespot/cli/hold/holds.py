@@ -10,6 +10,7 @@ from fivespot.cli.cluster.kinds import MACHINE
 from fivespot.cli.cluster.summaries import summarize_machine
 from fivespot.controllers.scheduledmachine import Pause, read_pause
 from fivespot.runtime import ApiError, Object, TransportError
+from fivespot.runtime.objects import rfc3339
 
 from .annotation import Annotator, Outcome, Terms
 
@@ -33,7 +34,7 @@ async def set_holds(run: Annotator, terms: Terms | None) -> list[Outcome]:
         await run.annotate(
             obj, names.ANNOTATION_PAUSED, pause.encode() if pause else None, field_manager=_FIELD_MANAGER
         )
-        message = f"{pause}{await _caveat(run, obj)}" if pause else f"released{_reclaimed(run, obj)}"
+        message = f"{pause}{await _caveat(run, obj, pause)}" if pause else f"released{_reclaimed(run, obj)}"
         return Outcome(obj.key, message, pause)
 
     return await run.each(write)
@@ -44,8 +45,8 @@ def _reclaimed(run: Annotator, obj: Object) -> str:
     return f"; it stays {reclaim} (release ends no reclaim; fivespot reclaim --end {obj.key} does)" if reclaim else ""
 
 
-async def _caveat(run: Annotator, obj: Object) -> str:
-    """Name what the hold does not prevent."""
+async def _caveat(run: Annotator, obj: Object, pause: Pause) -> str:
+    """Name what the hold does not prevent, or what it costs."""
     summary = summarize_machine(obj)
     if summary.kill_switch:
         return "; its kill switch is on, and acts all the same"
@@ -55,4 +56,7 @@ async def _caveat(run: Annotator, obj: Object) -> str:
         machine = await run.session.find(MACHINE, obj.key, metadata_only=True)
         if machine is not None and machine.head.deleting:
             return "; its Machine is already being deleted, which a hold cannot undo"
+    start = summary.drain_start
+    if start is not None and summary.node and not summary.paused and pause.in_force(start):
+        return f"; it may miss its deadline, for which the drain was to begin at {rfc3339(start)}"
     return ""

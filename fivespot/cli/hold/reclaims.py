@@ -2,26 +2,34 @@
 
 from __future__ import annotations
 
+import asyncio
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
 from fivespot.api import Reason
+from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.summaries import summarize_machine
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
 from fivespot.controllers.scheduledmachine import Answers
-from fivespot.explanation.explain import Settled, explain
+from fivespot.explanation.explain import Explanation, Settled, explain
 from fivespot.explanation.judge import judge_object
 from fivespot.explanation.live import LiveInputs
-from fivespot.runtime import ConfigError, FivespotError, Key, Object
+from fivespot.runtime import Clock, ConfigError, FivespotError, Key, Object
 
 from .annotation import Annotator, Outcome, Terms
 
 __all__ = ["end_reclaims", "set_reclaims"]
 
 _FIELD_MANAGER: Final = "fivespot-reclaim"
+_LOOK_AHEAD: Final = 20.0
+_CONTROLLER: Final = 3.0
+"""Seconds for saying what follows for all machines, and those of them that are spent waiting for the controller."""
+_DOWN: Final = "the machine is down"
+
+_Events = list[tuple[datetime | None, str]]
 
 
 async def set_reclaims(run: Annotator, terms: Terms | None, *, at_once: bool) -> list[Outcome]:
@@ -74,21 +82,37 @@ async def end_reclaims(run: Annotator) -> list[Outcome]:
 
 
 async def _with_consequences(run: Annotator, outcomes: list[Outcome], changed: dict[Key, Object]) -> list[Outcome]:
-    """Add the controller's decision about each changed object. It is made after all writes, which it must not delay."""
-    foreseen: dict[Key, list[tuple[datetime | None, str]]] = {}
-    with suppress(FivespotError):
-        client, clock = run.session.snapshot, await server_clock(run.session.connection)
-        for key, obj in changed.items():
-            run.step(f"looking ahead for {len(foreseen)} of {len(changed)} machines")
-            inputs = LiveInputs(client, None)
-            found = explain(await judge_object(client, clock, obj, inputs, capi_version=None, answers=Answers()))
-            if found.settled is not Settled.CANNOT_TELL:
-                # The message of a grace period says what its end does.
-                state = [] if found.reason == Reason.GRACE_PERIOD_ACTIVE else [(None, f"now: {found.message}")]
-                foreseen[key] = [*state, *((each.at, each.what) for each in found.next)]
-    return [
-        replace(each, next=foreseen.get(each.machine) or [(None, f"to see what follows: fivespot why {each.machine}")])
-        if each.machine in changed
-        else each
-        for each in outcomes
-    ]
+    """Add what follows for each changed object. This comes after all writes, and its failure does not hide them."""
+    foreseen: dict[Key, _Events] = {key: [(None, f"to see what follows: fivespot why {key}")] for key in changed}
+    with suppress(FivespotError, TimeoutError):
+        async with asyncio.timeout(_LOOK_AHEAD):
+            client, clock = run.session.snapshot, await server_clock(run.session.connection)
+            patience = clock.monotonic() + _CONTROLLER
+            for number, (key, obj) in enumerate(changed.items()):
+                run.step(f"looking ahead for {number} of {len(changed)} machines")
+                inputs = LiveInputs(client, None)
+                found = explain(await judge_object(client, clock, obj, inputs, capi_version=None, answers=Answers()))
+                if found.settled is not Settled.CANNOT_TELL:
+                    foreseen[key] = [*_state(found), *((each.at, each.what) for each in found.next)]
+                elif not run.dry_run and (message := await _reported(run, obj, clock, patience)):
+                    foreseen[key] = [(None, f"now: {message}")]
+    return [replace(each, next=foreseen.get(each.machine, ())) for each in outcomes]
+
+
+def _state(found: Explanation) -> _Events:
+    """Say what happens now, unless another line does."""
+    if found.reason == Reason.GRACE_PERIOD_ACTIVE:
+        return []
+    return [(None, f"now: {_DOWN if found.message == str(found.reclaim) else found.message}")]
+
+
+async def _reported(run: Annotator, written: Object, clock: Clock, patience: float) -> str:
+    """Return the controller's answer to a write, for a user who may not read Machines; "" if it gives none in time."""
+    while True:
+        obj = await run.session.client.get(SCHEDULED_MACHINE.resource, written.key)
+        if obj.head.version != written.head.version:
+            summary = summarize_machine(obj)
+            return _DOWN if summary.message == summary.taken_back != "" else summary.message
+        if clock.monotonic() >= patience:
+            return ""
+        await asyncio.sleep(_CONTROLLER / 10)

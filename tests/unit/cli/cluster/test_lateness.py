@@ -11,6 +11,7 @@ from fivespot.cli.board.view import _FAILED, _mark
 from fivespot.cli.cluster.summaries import summarize_machine
 from fivespot.runtime import Key
 from fivespot.runtime.objects import rfc3339
+from fivespot.testing.clusterapi.workload import set_node_ready
 from fivespot.ui.rows import machine_row
 from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
 from unit.cli.cluster.terminal import Terminal
@@ -70,8 +71,10 @@ def test_why_timeline_and_the_page_foresee_the_drain_that_then_begins(terminal: 
 
 def test_a_hold_is_a_risk_before_the_deadline_and_late_after_it(terminal: Terminal) -> None:
     terminal.patch(SCHEDULED_MACHINES, "web", spec=DEADLINE)
-    terminal.run("hold web --for 1h")
     close_in(terminal, 4)
+    assert "deadline" not in terminal.run("hold web --for 10s --dry-run").output
+    assert "deadline" in terminal.run("hold web --for 1h").output
+    terminal.wait(5)
     assert opinions(terminal, "web") == {"why": "HandbackAtRisk", "doctor": ["HandbackAtRisk"], "board": True, "ui": ""}
     terminal.wait(240)
     late = {"why": "HeldPastClose", "doctor": ["HandbackLate"], "board": True, "ui": "HeldPastClose"}
@@ -79,6 +82,14 @@ def test_a_hold_is_a_risk_before_the_deadline_and_late_after_it(terminal: Termin
     terminal.run("release web")
     terminal.wait(60)
     assert opinions(terminal, "web") == {"why": None, "doctor": [], "board": False, "ui": ""}
+
+
+def test_a_node_that_dies_is_late_everywhere(terminal: Terminal) -> None:
+    node = terminal.machine()["status"]["nodeRef"]["name"]
+    terminal.do(set_node_ready(terminal.system.cluster.client, node, ready=False, now=now(terminal)))
+    terminal.wait(30)
+    assert opinions(terminal, "web") == {"why": "NodeLost", "doctor": ["MachineStuck"], "board": True, "ui": "NodeLost"}
+    assert "on the way" not in terminal.json("why web")["headline"]
 
 
 @pytest.mark.parametrize(("timeout", "reason"), [("1m", "NotReadyInTime"), ("2h", None)])
