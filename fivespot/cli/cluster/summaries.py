@@ -176,6 +176,7 @@ class MachineSummary:
     :param node: the name of its node, or of the one that it had when it was reclaimed.
     :param late: the reason of condition Late, if that is True.
     :param lateness: the message of that condition; without ``late`` it warns of a deadline that will be missed.
+    :param drain_start: when the drain for its deadline begins.
     """
 
     key: Key
@@ -196,6 +197,7 @@ class MachineSummary:
     node: str = ""
     late: str = ""
     lateness: str = ""
+    drain_start: datetime | None = None
 
     @property
     def headline(self) -> str:
@@ -243,6 +245,7 @@ def summarize_machine(obj: Object) -> MachineSummary:
         node=text_at(status, "nodeRef", "name") or (reclaim.node if reclaim is not None else ""),
         late=text_at(late, "reason") if text_at(late, "status") == "True" else "",
         lateness=text_at(late, "message"),
+        drain_start=read_instant(value_at(status, "handbackStart")),
     )
 
 

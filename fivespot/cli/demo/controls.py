@@ -74,6 +74,8 @@ class Controls:
             *(instant for instant, _ in self._script),
             *(row.next for row in self._board.schedules.values()),
             *(row.next_cleanup for row in machines),
+            *(row.drain_start for row in machines),
+            *(row.reclaim.until for row in machines if row.reclaim),
             *(row.pause.until for row in machines if row.pause),
         ]
         ahead = [instant - lead - now for instant in due if instant is not None and instant > now + lead]

@@ -15,6 +15,7 @@ from fivespot.cli.board.keys import DOWN, ENTER, PAGE_DOWN, UP, split_keys
 from fivespot.cli.board.model import Board, in_one_zone
 from fivespot.cli.board.view import BoardView, Frame
 from fivespot.cli.demo.sample import HOURS, SCHEDULED_MACHINES
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.runtime import Change, ChangeType, Key, Object, Resource
 from fivespot.testing.clusterapi.core import MACHINES
 
@@ -209,3 +210,19 @@ def test_a_machine_that_is_not_launchable_says_so_although_it_is_as_wanted(told:
     [row] = told.board.machines.values()
     assert "no such Cluster" in row.headline
     assert "no such Cluster" in told.lines[-1]
+
+
+def test_lateness_and_a_reclaim_get_one_line_each_and_stay_in_the_row(told: Told) -> None:
+    annotations = {ANNOTATION_RECLAIM: '{"by":"ops","until":"2026-11-23T17:00:00Z","reason":"disk"}'}
+    reclaimed = {"type": "Scheduled", "status": "False", "reason": "Reclaimed"}
+    late = {"type": "Late", "status": "True", "reason": "HandbackOverdue", "message": "not gone"}
+    headlines = []
+    for reported in ([reclaimed], [reclaimed, late], [reclaimed, late]):
+        status = {"phase": "ShuttingDown", "message": "draining", "conditions": reported}
+        told.see(SCHEDULED_MACHINES, "web-1", metadata={"annotations": annotations}, status=status)
+        headlines.append(told.board.machines[WEB].headline)
+    assert [line.partition(" ")[2] for line in told.lines[1:]] == [
+        "reclaimed by ops until 17:00: disk",
+        "late (HandbackOverdue): not gone",
+    ]
+    assert headlines[:2] == ["reclaimed by ops until 2026-11-23T17:00:00Z: disk; draining", "late: not gone"]
