@@ -14,9 +14,11 @@ from playwright.sync_api import Error, expect
 from browser.pages import PHONE, Visit, expect_at, report, row, screenshot, violations
 from browser.site import Site, open_site
 from fivespot.api import names
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
 from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
 from fivespot.testing.clusterapi.core import MACHINES
 from support.ui_fleet import (
+    HOURS,
     MANUAL,
     MARKET,
     NOW,
@@ -28,6 +30,7 @@ from support.ui_fleet import (
     horizon_of,
     machine,
     november,
+    weekdays,
 )
 
 long = pytest.mark.long
@@ -107,6 +110,33 @@ def test_problems_are_told_whole_and_in_the_zone_of_the_viewer(visit: Visit) -> 
         assert "2026-11-28T" not in page.get_by_role("dialog").inner_text()
 
 
+def test_deadlines_short_windows_and_reclaims_are_drawn_ahead(visit: Visit) -> None:
+    hours = weekdays("UTC", "15:00", "18:00")
+    hours["windows"].append({"days": ["wed"], "start": "20:00", "end": "20:20"})
+    lent, taken = (
+        machine(f"default/{name}", HOURS, "hours", handback={"deadline": "0s"}) for name in ("lent", "taken")
+    )
+    reclaim = Reclaim("ops", november(25, 17), "new disk")
+    taken["metadata"]["annotations"] = {ANNOTATION_RECLAIM: reclaim.encode()}
+    with open_site(NOW) as site:
+        site.call(site.system.add_cluster, "default")
+        site.call(site.client.create, HOURS, body(HOURS, "default/hours", hours))
+        for each in (lent, taken):
+            site.call(site.client.create, SCHEDULED_MACHINES, each)
+        site.skip_to(november(25, 15, 40))
+        page = visit(site.address())
+        expect(row(page, "lent")).to_contain_text("Up until 17:38")
+        expect(row(page, "taken")).to_contain_text("Reclaimed until 17:00")
+        expect_at(page, "lent", november(25, 17, 50), "until the deadline (planned)\nWed 25 Nov 17:38 – 18:00")
+        expect_at(page, "lent", november(25, 20, 10), "too short")
+        expect_at(page, "taken", november(25, 16, 30), "Reclaimed")
+        expect_at(page, "taken", november(25, 17, 20), "Up (planned)\nWed 25 Nov 17:00 – 17:38")
+        row(page, "lent").click()
+        expect(page.get_by_role("dialog")).to_contain_text(re.compile(r"Drain begins\s*17:38.*Gone by\s*18:00"))
+        page = visit(site.address("machine=default/taken"))
+        expect(page.get_by_role("dialog")).to_contain_text("by ops until 17:00: new disk")
+
+
 @long
 def test_the_timeline_shows_every_state_at_its_time(bank: Site, visit: Visit) -> None:
     page = visit(bank.address())
@@ -135,7 +165,7 @@ def test_the_timeline_shows_every_state_at_its_time(bank: Site, visit: Visit) ->
 
 
 @long
-def test_a_paused_machine_is_held_and_slow_drains_and_overdue_schedules_are_late(visit: Visit) -> None:
+def test_long_pauses_and_slow_drains_are_late_and_silent_schedules_overdue(visit: Visit) -> None:
     announced = {"active": True, "nextTransitionTime": "2026-11-25T16:30:00Z"}
     with open_site(NOW) as site:
         site.call(site.system.add_cluster, "default")
@@ -157,17 +187,18 @@ def test_a_paused_machine_is_held_and_slow_drains_and_overdue_schedules_are_late
         site.call(edit, site.client, MANUAL, "default/switch", {"spec": {"enabled": False}})
         site.skip_to(november(25, 16, 20))
         page = visit(site.address())
-        for name, state in (("paused", "Held"), ("slow", "Draining"), ("tide", "Active"), ("tidal", "Up")):
+        for name, state in (("paused", "Late"), ("slow", "Draining"), ("tide", "Active"), ("tidal", "Up")):
             expect(row(page, name)).to_contain_text(state)
-        site.skip_to(november(25, 16, 50))
-        for name, state in (("paused", "Held"), ("slow", "Late"), ("tide", "Overdue"), ("tidal", "Late")):
+        site.skip_to(november(25, 17, 10))
+        for name, state in (("slow", "Late"), ("tide", "Overdue"), ("tidal", "Out of date")):
             expect(row(page, name)).to_contain_text(state)
-        expect(page.locator("#summary")).to_contain_text("Still shutting down after")
-        expect_at(page, "paused", november(25, 16, 15), "Up, and held")
+        expect(page.locator("#summary")).to_contain_text("The machine was to be gone by")
+        expect_at(page, "paused", november(25, 15, 55), "and held")
+        expect_at(page, "paused", november(25, 16, 40), "Late: HeldPastClose")
 
 
 @long
-def test_machines_become_late_when_the_controller_stops(visit: Visit) -> None:
+def test_machines_are_out_of_date_when_the_controller_stops(visit: Visit) -> None:
     with open_site(NOW, controllers=False) as site:
         site.call(site.system.add_cluster, "default")
         site.call(site.system.cluster.install, TIDE_DEFINITION)
@@ -182,8 +213,8 @@ def test_machines_become_late_when_the_controller_stops(visit: Visit) -> None:
         site.call(edit, site.client, TIDES, "default/tide", {"status": ebb})
         site.skip_to(november(25, 16, 20))
         summary = visit(site.address()).locator("#summary")
-        expect(summary).to_contain_text("Its grace period is over")
-        expect(summary).to_contain_text(re.compile("Still up .* after its schedule changed"))
+        expect(summary).to_contain_text("the end of its grace period")
+        expect(summary).to_contain_text(re.compile("for .* since its schedule changed"))
 
 
 @long
