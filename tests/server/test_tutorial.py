@@ -34,7 +34,11 @@ def demo(tmp_path: Path) -> Iterator[str]:
 
 def test_the_tutorial_works_from_top_to_bottom(demo: str, tmp_path: Path) -> None:
     kubectl = build(kubernetes_version()).kubectl
-    replay("tutorial.md", shell_environment(tmp_path, kubectl, tmp_path / "demo.kubeconfig"))
+    user = shell_environment(tmp_path, kubectl, tmp_path / "demo.kubeconfig")
+    replay("tutorial.md", user)
+    # The hours of its report differ from run to run.
+    report = shell("fivespot report -l rack=r1 --month all", user).stdout
+    assert re.search(r"worker-1 +\S+ +1 +0 +0 +100 %", report), report
 
 
 def test_the_example_of_the_readme_works(demo: str, tmp_path: Path) -> None:
