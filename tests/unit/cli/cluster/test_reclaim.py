@@ -2,9 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 
+from fivespot.cli.board.informers import BoardInformers
+from fivespot.cli.board.model import Board
+from fivespot.cli.cluster.session import Session
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim, read_reclaim
+from fivespot.runtime import Cache, Key
+from fivespot.runtime.clock import system_random
 from simulation.fleet import SCHEDULED_MACHINES
 from unit.cli.cluster.terminal import Terminal
 
@@ -33,6 +40,21 @@ def test_it_says_when_the_machine_goes_and_comes_back_and_so_it_does(terminal: T
         assert f"by embedded until {end}: new disk" in " ".join(terminal.run(command).output.split()), command
     terminal.wait(100)
     assert phase(terminal) == "Active"
+
+
+def test_the_live_board_sees_who_reclaimed(terminal: Terminal) -> None:
+    terminal.run("reclaim web --for 1h --reason 'new disk'")
+    board = Board(lambda *_: None, str)
+
+    async def watch() -> None:
+        async with terminal.system.cluster.connect("top") as connection:
+            client = connection.client
+            async with Cache(client, clock=client.clock, rng=system_random()) as cache:
+                await BoardInformers(board, cache, terminal.namespace).discover(Session(connection))
+                await asyncio.sleep(5)
+
+    terminal.do(watch())
+    assert board.machines[Key(terminal.namespace, "web")].taken_back == str(stored(terminal))
 
 
 def test_a_node_is_found_again_after_it_is_gone(terminal: Terminal) -> None:

@@ -125,7 +125,10 @@ def test_the_example_of_the_readme_and_every_kind_of_schedule_work_in_it(tmp_pat
         config = Path(read_until(running, r"export KUBECONFIG=(\S+)")[1])
         url = yaml.safe_load(config.read_text())["clusters"][0]["cluster"]["server"]
         others = [first_example(kind) for kind in SHIPPED]
-        for body in (*others, grant(others[0], "team-a"), *yaml.safe_load_all(example)):
+        nights, worker = yaml.safe_load_all(example)
+        # The demo starts in the morning.
+        nights["spec"]["overrides"] = [{"name": "today", "active": True, "until": "forever"}]
+        for body in (*others, grant(others[0], "team-a"), nights, worker):
             path = (
                 f"{url}/apis/{body['apiVersion']}/namespaces/default/{body['kind'].lower()}s/{body['metadata']['name']}"
             )
