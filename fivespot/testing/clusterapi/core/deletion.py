@@ -11,14 +11,32 @@ from typing import Any, Final
 
 import msgspec
 
-from fivespot.runtime import ApiError, Client, Informer, InvalidError, Key, NotFoundError, Object, merge_patch
+from fivespot.runtime import (
+    ApiError,
+    Client,
+    Informer,
+    InvalidError,
+    Key,
+    NotFoundError,
+    Object,
+    find_condition,
+    merge_patch,
+)
 from fivespot.runtime.errors import MethodNotAllowedError, NotServedError, ThrottledError
 from fivespot.runtime.objects import parse_rfc3339, rfc3339
 from fivespot.testing.clusterapi.workload import NODES, PODS
 
 from .machine_status import ExternalState, MachineSnapshot, NodeState
 
-__all__ = ["EXCLUDE_DRAIN", "EXCLUDE_VOLUMES", "DeletionAction", "DeletionStep", "drain", "next_deletion_step"]
+__all__ = [
+    "EXCLUDE_DRAIN",
+    "EXCLUDE_VOLUMES",
+    "DeletionAction",
+    "DeletionStep",
+    "drain",
+    "in_slow_step",
+    "next_deletion_step",
+]
 
 Json = dict[str, Any]
 
@@ -30,6 +48,8 @@ _DRAIN_LABEL: Final = "cluster.x-k8s.io/drain"
 _WAIT_COMPLETED: Final = "wait-completed"
 _MIRROR: Final = "kubernetes.io/config.mirror"
 _ENDED: Final = ("Succeeded", "Failed")
+_SLOW_STEPS: Final = {"DrainingNode": EXCLUDE_DRAIN, "WaitingForVolumeDetach": EXCLUDE_VOLUMES}
+"""Reasons of condition Deleting, each with the annotation that calls its step off."""
 
 
 class DeletionAction(enum.Enum):
@@ -100,6 +120,13 @@ def next_deletion_step(machine: MachineSnapshot, *, drained: bool, now: datetime
     if has_node and machine.node is not None:
         return DeletionStep(DeletionAction.DELETE_NODE, "DeletingNode", f"deleting Node {node}")
     return DeletionStep(DeletionAction.REMOVE_FINALIZER, "DeletionCompleted")
+
+
+def in_slow_step(machine: MachineSnapshot) -> bool:
+    """Whether the last check left a drain or a wait for volumes unfinished, and it has not been called off."""
+    condition = find_condition(machine.status.get("conditions"), "Deleting") or {}
+    exclusion = _SLOW_STEPS.get(condition.get("reason", ""))
+    return exclusion is not None and exclusion not in machine.head.annotations
 
 
 def _limited(machine: MachineSnapshot, what: str, now: datetime) -> Json | None:

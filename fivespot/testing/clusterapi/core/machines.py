@@ -30,7 +30,7 @@ from fivespot.testing.clusterapi.lifecycle import Waits
 from fivespot.testing.clusterapi.views import CLUSTER_KIND, CLUSTER_LABEL, PAUSED_ANNOTATION, machine_owner
 from fivespot.testing.clusterapi.workload import NODES, PODS, node_of
 
-from .deletion import DeletionAction, DeletionStep, drain, next_deletion_step
+from .deletion import DeletionAction, DeletionStep, drain, in_slow_step, next_deletion_step
 from .externals import ExternalObject, ExternalReference, ObjectTracker
 from .machine_status import (
     ExternalState,
@@ -198,16 +198,19 @@ class MachineCore:
         externals = _external(bootstrap, read_bootstrap), _external(infrastructure, read_infrastructure)
         machine = self._snapshot(obj.head, body, cluster, *externals)
         step = next_deletion_step(machine, drained=False, now=self._clock.now())
+        if (step.slow or in_slow_step(machine)) and (
+            left := self._waits.due(obj, _DRAIN, self._settings.drain_interval)
+        ):
+            # Between two checks no timeout and no detached volume is noticed.
+            return Result(requeue_after=left)
         if step.action is DeletionAction.DRAIN:
-            if left := self._waits.due(obj, _DRAIN, self._settings.drain_interval):
-                # Between two checks nothing is requested or reported, unless the drain is called off.
-                return Result(requeue_after=left)
             assert machine.node is not None
             remaining = await drain(self._client, machine.node, self._pods, _BY_NODE)
             if remaining:
                 step = replace(step, message=f"{step.message}:\n{remaining}")
             else:
-                step = next_deletion_step(machine, drained=True, now=self._clock.now())
+                following = next_deletion_step(machine, drained=True, now=self._clock.now())
+                step = replace(following, started={**step.started, **following.started})
         await self._execute(obj, machine, step, bootstrap, infrastructure)
         if step.slow:
             return Result(requeue_after=self._settings.drain_interval)

@@ -266,6 +266,23 @@ def test_a_drain_ends_at_its_timeout_and_is_skipped_by_annotation() -> None:
     run_virtual(main())
 
 
+def test_the_timeouts_of_drain_and_volumes_add_up_and_no_event_shortens_a_pause() -> None:
+    async def main() -> None:
+        async with bench() as b:
+            await b.make(deletion={"nodeDrainTimeoutSeconds": 21, "nodeVolumeDetachTimeoutSeconds": 1})
+            await b.until_ready()
+            await b.pod()
+            node = await b.client.get(NODES, Key("", await b.node()))
+            await b.client.patch_status(NODES, node, {"volumesAttached": [{"name": "data", "devicePath": ""}]})
+            begun = await b.delete()
+            for pause in (25, 20):
+                await asyncio.sleep(pause)
+                await b.patch(MACHINES, {"metadata": {"annotations": {"example.com/woken": str(pause)}}})
+            assert await b.until_gone() - begun == pytest.approx(60, abs=2)
+
+    run_virtual(main())
+
+
 def test_a_cluster_is_deleted_after_all_its_machines() -> None:
     async def main() -> None:
         async with bench() as b:
