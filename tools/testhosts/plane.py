@@ -21,6 +21,8 @@ _CONTROLLERS = (
     "pod-garbage-collector-controller",
     "deployment-controller",
     "replicaset-controller",
+    "job-controller",
+    "ttl-after-finished-controller",
 )
 _JOINING = ("--enable-bootstrap-token-auth", "--authorization-mode=Node", "--enable-admission-plugins=NodeRestriction")
 
