@@ -185,6 +185,26 @@ def test_a_provider_that_has_stopped_does_not_lend_the_machine_out_again():
 
 
 @pytest.mark.contract("B11.5")
+@pytest.mark.parametrize(("disabled_at", "returns"), [(10, True), (51, False)])
+def test_disabling_a_machine_for_a_moment_does_not_erase_that_it_went_early(disabled_at, returns):
+    s = lent(closing(60))
+    enabled = s.spec
+    s = later(s, disabled_at) if returns else later(later(s, 48), disabled_at, **GONE)
+    s = later(replace(s, spec=replace(s.spec, enabled=False, grace=timedelta())), disabled_at + 1, **GONE)
+    s = replace(later(s, disabled_at + 2, UP), spec=enabled)
+    assert bool(steps(judged(s)[0], CreateChildren)) is returns
+
+
+@pytest.mark.contract("B11.1")
+def test_an_announced_close_that_does_not_come_is_dropped_from_status():
+    s = lent(closing(60), deadline=30)
+    assert judged(s)[0].wake == minute(60)
+    due = later(s, 60)
+    assert judged(replace(due, due_wait=30.0))[0].wake == minute(60.5)
+    assert "handbackClose" not in judged(later(s, 60.5))[1]
+
+
+@pytest.mark.contract("B11.5")
 def test_no_machine_is_created_for_a_window_that_is_too_short_unless_it_grows():
     s = lent(closing(12), machine=None)
     plan, status = judged(s)

@@ -101,9 +101,10 @@ def _want(s: Snapshot, verdict: EffectiveVerdict) -> Want:
 
 
 def _await_hand_back(s: Snapshot, plan: Plan) -> Plan:
-    """B11.2, B11.5: wake when the hand-back begins, and at the close that it was for."""
+    """B11.2, B11.5: wake when the hand-back begins, at the close that it was for, and when that fails to come."""
     if plan.want is Want.ACTIVE:
-        return waking(plan, hand_back_from(s))
+        # A close that does not come leaves status, or the next one would be dated by it.
+        return waking(plan, s.now + timedelta(seconds=s.due_wait) if s.due_wait > 0 else hand_back_from(s))
     close = s.stored.handback_close
     return waking(plan, close) if plan.want is Want.HANDING_BACK and close is not None and s.now < close else plan
 

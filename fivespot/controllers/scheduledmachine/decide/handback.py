@@ -21,6 +21,7 @@ __all__ = ["SLACK", "close_of", "cut_off", "early_message", "goes_early", "hand_
 
 SLACK: Final = timedelta(seconds=30)
 """A difference that is not worth a request: Cluster API looks at a drain only every 20 seconds."""
+_OUTRANKING: Final = (Reason.SCHEDULE_DISABLED, Reason.RECLAIMED)
 
 
 def close_of(s: Snapshot, verdict: EffectiveVerdict) -> datetime | None:
@@ -63,7 +64,9 @@ def went_early(s: Snapshot) -> bool:
     server out again in the minute in which its owner needs it.
     """
     close = _stored_close(s)
-    if close is None or not _begun(s) or (s.machine is not None and not s.machine.deleting):
+    if close is None or (s.machine is not None and not s.machine.deleting):
+        return False
+    if not _begun(s) and not _outranked_since(s, close):
         return False
     return s.now < close or _no_news(s) or isinstance(s.world.resolution, Unresolved)
 
@@ -106,6 +109,14 @@ def _stored_close(s: Snapshot) -> datetime | None:
 def _begun(s: Snapshot) -> bool:
     held = s.stored.schedule
     return held is not None and held.reference == s.spec.schedule and s.stored.scheduled_reason == Reason.HANDING_BACK
+
+
+def _outranked_since(s: Snapshot, close: datetime) -> bool:
+    """Whether the drain began for the close, although status now gives ``enabled: false`` or a reclaim as the cause."""
+    start, handback = s.stored.handback_start, s.spec.handback
+    if start is None or handback is None or s.stored.scheduled_reason not in _OUTRANKING:
+        return False
+    return handback.unwanted_from(close, s.spec.drain_timeout, s.shortest_grace) <= start < close
 
 
 def _no_news(s: Snapshot) -> bool:
