@@ -43,7 +43,7 @@ def add_namespace(plane: ControlPlane, namespace: str) -> None:
     )
 
 
-def scheduled_machine(name: str, namespace: str, schedule: Json) -> Json:
+def scheduled_machine(name: str, namespace: str, schedule: Json, **spec: Any) -> Json:
     """Return a ScheduledMachine without a grace period."""
     return {
         "apiVersion": names.API_VERSION,
@@ -63,5 +63,6 @@ def scheduled_machine(name: str, namespace: str, schedule: Json) -> Json:
                 "kind": "StandInMachine",
                 "spec": {"size": "large"},
             },
+            **spec,
         },
     }

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any
 
 import msgspec
 
 from fivespot.api import names
+from fivespot.contract.history import Facts, advance
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded, build_machine
 
 from ._bodies import encoded_machine
@@ -18,6 +20,8 @@ __all__ = ["CREATED", "NAMESPACES", "SCENES", "Collection", "Make", "fleet"]
 
 CREATED = "2026-01-01T00:00:00Z"
 NAMESPACES = 50
+_NIGHT = ((-60, True, False, True), (-55, True, True, True), (600, False, False, True), (610, False, False, False))
+"""Minutes from now, and whether a machine is wanted, is ready and exists."""
 
 Json = dict[str, Any]
 Make = Callable[[int], bytes]
@@ -47,7 +51,7 @@ def _machines(count: int) -> dict[str, Collection]:
     return {"/apis/cluster.x-k8s.io/v1beta2/machines": Collection(count, make, _number)}
 
 
-def fleet(count: int) -> dict[str, Collection]:
+def fleet(count: int, history: Json | None = None) -> dict[str, Collection]:
     """Return a scene of ready ScheduledMachines with their children, schedules, Clusters and CRDs."""
     definitions = [
         _definition(names.GROUP, names.VERSION, names.PLURAL, names.KIND),
@@ -65,7 +69,7 @@ def fleet(count: int) -> dict[str, Collection]:
 
     return {
         "/apis/apiextensions.k8s.io/v1/customresourcedefinitions": crds,
-        f"/apis/{names.API_VERSION}/{names.PLURAL}": all_of(_scheduled_machine),
+        f"/apis/{names.API_VERSION}/{names.PLURAL}": all_of(partial(_scheduled_machine, history=history)),
         f"/apis/{names.PROVIDER_GROUP}/v1alpha1/playeds": all_of(_schedule, min(count, NAMESPACES)),
         "/apis/cluster.x-k8s.io/v1beta2/clusters": all_of(_cluster, min(count, NAMESPACES)),
         "/apis/cluster.x-k8s.io/v1beta2/machines": all_of(_machine),
@@ -74,7 +78,22 @@ def fleet(count: int) -> dict[str, Collection]:
     }
 
 
-SCENES: Mapping[str, Callable[[int], dict[str, Collection]]] = {"machines": _machines, "fleet": fleet}
+def _old_fleet(count: int) -> dict[str, Collection]:
+    """Return a fleet that has been lent every night for longer than its history reaches."""
+    now = datetime.now(UTC)
+    history = None
+    for night in range(-420, 1):
+        for minutes, wanted, ready, exists in _NIGHT if night else _NIGHT[:2]:
+            at = now + timedelta(days=night, minutes=minutes)
+            history = advance(history, Facts(now=at, wanted=wanted, ready=ready, exists=exists))
+    return fleet(count, history)
+
+
+SCENES: Mapping[str, Callable[[int], dict[str, Collection]]] = {
+    "machines": _machines,
+    "fleet": fleet,
+    "old fleet": _old_fleet,
+}
 
 
 def _number(name: str) -> int:
@@ -96,7 +115,7 @@ def _metadata(number: int, what: str, **more: Any) -> Json:
     } | more
 
 
-def _scheduled_machine(number: int) -> Json:
+def _scheduled_machine(number: int, history: Json | None = None) -> Json:
     metadata = _metadata(number, "5b07", finalizers=[names.FINALIZER])
     where = {"name": metadata["name"], "namespace": metadata["namespace"]}
     spec: Json = {
@@ -138,7 +157,7 @@ def _scheduled_machine(number: int) -> Json:
         "kind": names.KIND,
         "metadata": metadata,
         "spec": spec,
-        "status": status,
+        "status": status | {"history": history} if history else status,
     }
 
 

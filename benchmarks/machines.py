@@ -4,6 +4,7 @@ Each cycle starts a manager as in a pod, with leader election, and turns all mac
 checkouts take turns on the same server. Requests and wall times are read from the server's audit log.
 
 With --floor, a program that only repeats the manager's requests and reads its watches takes turns with them.
+With --deadline, all machines have to be gone at one announced close, and they go off because their drain is due.
 """
 
 from __future__ import annotations
@@ -12,13 +13,14 @@ import json
 import subprocess
 import time
 from collections import Counter
+from datetime import UTC, datetime
 from functools import partial
 from statistics import median
 from typing import Any
 
 from controlplane import ControlPlane
 from controlplane.audit import WRITES, select
-from fivespot.runtime.objects import parse_rfc3339
+from fivespot.runtime.objects import parse_rfc3339, rfc3339
 from harness import MANAGER_USER
 from harness.providers import ProviderKind
 from harness.wait import eventually
@@ -31,6 +33,13 @@ from ._report import Row, parser, progress, report
 _NAMESPACES = [f"bench-{number}" for number in range(10)]
 _SINGLE = "bench-single"
 _ARGUMENTS = ("--enable-leader-election", "--controllers=scheduledmachine")
+_DAY = 86_400
+_LEAD = 420
+"""Seconds before the deadline at which a drain is due: the defaults of nodeDrainTimeout and the reserve."""
+_LEAST = 180
+"""Seconds that a hand-back needs at least: the defaults of minDrain and the reserve."""
+_NOTICE = 0.02
+"""Seconds for each machine to write a moved close to its status."""
 
 Json = dict[str, Any]
 Figures = dict[str, float]
@@ -39,7 +48,8 @@ Figures = dict[str, float]
 class Machines:
     """Inactive machines in ten namespaces with a schedule each, and one machine with a schedule of its own."""
 
-    def __init__(self, plane: ControlPlane, account: Account, count: int) -> None:
+    def __init__(self, plane: ControlPlane, account: Account, count: int, *, deadline: bool = False) -> None:
+        self._deadline = deadline
         self._plane = plane
         self._account = account
         self._count = count
@@ -54,8 +64,9 @@ class Machines:
             self._provider.create(namespace, active=False)
         schedule = self._provider.reference()
         self._plane.api.create(scheduled_machine("single", _SINGLE, schedule))
+        terms = {"handback": {"deadline": "0s"}} if self._deadline else {}
         self._plane.api.create_many(
-            scheduled_machine(f"m{number}", _NAMESPACES[number % len(_NAMESPACES)], schedule)
+            scheduled_machine(f"m{number}", _NAMESPACES[number % len(_NAMESPACES)], schedule, **terms)
             for number in range(self._count)
         )
         with running(Build(), self._account, *_ARGUMENTS) as manager:
@@ -69,7 +80,8 @@ class Machines:
             found["start: CPU s"] = manager.settle("Inactive", self._count + 1)
             found["start: MiB"] = manager.memory()
             found["start: writes"] = len(select(self._requests(mark), verbs=WRITES))
-            found |= self._flip_all(manager, active=True) | self._flip_all(manager, active=False)
+            flip = self._hand_back if self._deadline else partial(self._flip_all, active=False)
+            found |= self._flip_all(manager, active=True) | flip(manager)
             found["peak MiB"] = manager.memory("VmHWM")
             if waits := [self._first_create() for _ in range(flips)]:
                 found |= {"first create: median ms": median(waits), "first create: longest ms": max(waits)}
@@ -93,16 +105,40 @@ class Machines:
 
     def _flip_all(self, manager: MeasuredManager, *, active: bool) -> Figures:
         mark, before = self._plane.audit_log.mark(), manager.cpu
-        for namespace in _NAMESPACES:
-            self._provider.status(namespace, active=active)
+        self._announce(active, time.time() + _DAY if active and self._deadline else None)
         after = manager.settle("Active", self._count) if active else manager.settle("Inactive", self._count + 1)
         requests = self._requests(mark)
         times = [_received(event) for event in requests if event["objectRef"]["resource"] != "events"]
-        counts = Counter(f"{event['verb']} {event['objectRef']['resource']}" for event in requests)
         found = {"CPU s per 1000": (after - before) * 1000 / self._count, "wall s": max(times) - min(times)}
-        found["requests"] = len(requests) / self._count
-        found |= {request: count / self._count for request, count in sorted(counts.items())}
+        found |= self._per_machine(requests)
         return {f"{'on' if active else 'off'}: {name}": value for name, value in found.items()}
+
+    def _hand_back(self, manager: MeasuredManager) -> Figures:
+        """Move the close so near that the drains are due in a moment, and close once the machines are gone."""
+        start = int(time.time() + 2 + _NOTICE * self._count)
+        self._announce(True, start + _LEAD)
+        manager.wait_idle()
+        if time.time() > start:
+            raise TimeoutError("the manager did not take note of the close before the drains were due")
+        mark = self._plane.audit_log.mark()
+        time.sleep(start - time.time())
+        manager.settle("Inactive", self._count + 1)
+        self._announce(False, None)
+        manager.settle("Inactive", self._count + 1)
+        requests = self._requests(mark)
+        delays = [_received(event) - start for event in select(requests, verbs="delete", resource="machines")]
+        found = {"first deletion s": min(delays), "last deletion s": max(delays)}
+        found["deletions in time"] = sum(0 <= delay < _LEAD - _LEAST for delay in delays)
+        return {f"deadline: {name}": value for name, value in (found | self._per_machine(requests)).items()}
+
+    def _announce(self, active: bool, change: float | None) -> None:
+        instant = change and rfc3339(datetime.fromtimestamp(change, UTC))
+        for namespace in _NAMESPACES:
+            self._provider.status(namespace, active=active, nextTransitionTime=instant)
+
+    def _per_machine(self, requests: list[Json]) -> Figures:
+        counts = Counter(f"{event['verb']} {event['objectRef']['resource']}" for event in requests)
+        return {name: count / self._count for name, count in [("requests", len(requests)), *sorted(counts.items())]}
 
     def _first_create(self) -> float:
         """Return the milliseconds from the server's receipt of a verdict to its receipt of the first child."""
@@ -142,12 +178,13 @@ def main() -> None:
     options.add_argument("--flips", type=int, default=20, metavar="N", help="single flips to time in each cycle")
     options.add_argument("--cycles", type=int, default=3, metavar="N")
     options.add_argument("--floor", action="store_true", help="also measure the requests and watches alone")
+    options.add_argument("--deadline", action="store_true", help="hand all machines back for one announced close")
     add_build_options(options)
     given = options.parse_args()
     measured = builds(given)
     with installed() as (plane, account):
         progress(f"creating {given.machines} machines")
-        machines = Machines(plane, account, given.machines)
+        machines = Machines(plane, account, given.machines, deadline=given.deadline)
         machines.create()
         programs = {str(build): partial(machines.cycle, build, given.flips) for build in measured}
         if given.floor:
@@ -157,9 +194,8 @@ def main() -> None:
         found: dict[str, list[Figures]] = {program: [] for program in programs}
         for number in range(given.cycles):
             for program in reversed(found) if number % 2 else found:
-                found[program].append(figures := programs[program]())
-                cpu = " / ".join(f"{figures[f'{flip}: CPU s per 1000']:.2f}" for flip in ("on", "off"))
-                progress(f"cycle {number + 1} of {given.cycles}: {program}: {cpu} CPU s per 1000")
+                progress(f"cycle {number + 1} of {given.cycles}: {program}")
+                found[program].append(programs[program]())
     names = dict.fromkeys(name for cycles in found.values() for cycle in cycles for name in cycle)
     rows: list[Row] = [
         {"what": name} | {program: _median(name, cycles) for program, cycles in found.items()} for name in names

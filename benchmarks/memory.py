@@ -30,10 +30,10 @@ RESOURCES = (
 )
 
 
-def managed(count: int) -> float:
+def managed(count: int, scene: str = "fleet") -> float:
     """Return the MiB of an idle manager that has evaluated ``count`` machines."""
     with (
-        serving_tls("fleet", count) as account,
+        serving_tls(scene, count) as account,
         running(Build(), account, "--controllers=scheduledmachine", "--disable-leader-election") as manager,
     ):
         manager.settle("Active", count)
@@ -79,12 +79,14 @@ def main() -> None:
     with serving("fleet", count) as url:
         command = [sys.executable, "-m", "benchmarks.memory", "--url", url]
         floor = float(subprocess.run(command, cwd=REPOSITORY, stdout=subprocess.PIPE, check=True, text=True).stdout)
-    empty, full = managed(0), managed(count)
+    empty, full, old = managed(0), managed(count), managed(count, "old fleet")
     rows: list[Row] = [
         _row("bytes in a dict", floor, count, floor),
         _row("manager, no machines", empty),
         _row(f"manager, {count} machines", full),
         _row("its growth", full - empty, count, floor),
+        _row("manager, with full histories", old),
+        _row("what they add to new ones", old - full),
     ]
     del given.url
     report(given, f"{count} ScheduledMachines and {3 * count} children of 2 to 3 kB", rows)
