@@ -20,6 +20,7 @@ from structlog.testing import capture_logs
 
 from simulation.answers import Case, cases, play
 from simulation.disaster_day import DisasterDay
+from simulation.handback_day import HandbackDay
 from simulation.mutants import MUTANTS
 from simulation.random_day import RandomDay
 from simulation.runner import TooLongError, cpu_limit, kind_of, run_day, start_worker
@@ -53,6 +54,13 @@ def simulation(budget: Budget) -> Result:
         ("Days with restores and clock steps", str(sum(kind_of(seed) is DisasterDay for seed in seeds))),
     ]
     return log.result(facts)
+
+
+def handback(budget: Budget) -> Result:
+    """Run days of hand-backs from the seed on."""
+    log = _run_cases("handback", budget, count(budget.seed), _handback_day)
+    days = sum(1 for _ in takewhile(lambda seed: str(seed) in log, count(budget.seed)))
+    return log.result([("Days", f"{days}, seeds {budget.seed} to {budget.seed + days - 1}")])
 
 
 def answers(budget: Budget) -> Result:
@@ -127,6 +135,13 @@ PROOFS = (
         600.0,
     ),
     Proof(
+        "handback",
+        "A deadline is missed only for a cause that the contract names, Late says so within a minute, nothing goes "
+        "early without a cause, and the totals of status.history agree with an independent count.",
+        handback,
+        600.0,
+    ),
+    Proof(
         "answers",
         "Whatever the API server answers to any request of any plan, the status shows it within a minute, nothing is "
         "done against the schedule, and the machine converges once the errors end.",
@@ -185,6 +200,11 @@ def _run_cases(name: str, budget: Budget, cases: Iterator[C], work: Callable[[C]
 def _day(seed: int) -> tuple[int, str]:
     failure = run_day(seed, _CPU_LIMIT).failure
     return seed, failure and f"{failure} (`./dev simulate --replay {seed}`)"
+
+
+def _handback_day(seed: int) -> tuple[int, str]:
+    failure = run_day(seed, _CPU_LIMIT, HandbackDay).failure
+    return seed, failure and f"{failure} (`./dev simulate --handbacks --replay {seed}`)"
 
 
 def _answer(case: Case) -> tuple[Case, str]:

@@ -12,6 +12,7 @@ from itertools import islice
 from multiprocessing import get_context
 from typing import Final
 
+from simulation.handback_day import HandbackDay
 from simulation.runner import DayResult, run_day, start_worker
 
 DESCRIPTION: Final = """\
@@ -23,6 +24,7 @@ A day follows from its seed and can be replayed. About a second of CPU time each
   ./dev simulate --seeds 1000 --from 1 --jobs 2   a thousand days on two cores
   ./dev simulate --for 600                        as many as fit in ten minutes
   ./dev simulate --replay 17                      one day, with its events and the managers' logs
+  ./dev simulate --handbacks                      days of machines with deadlines instead
 
 Progress goes to standard error; each failure is one line on standard output, with the command that replays it.
 Exit code: 0 all days passed, 1 some failed, 2 wrong arguments, 130 interrupted.
@@ -79,19 +81,19 @@ def run(seeds: Iterator[int], progress: Progress, arguments: argparse.Namespace)
         # Two per worker, so that no worker waits for the parent.
         waiting = deque(islice(seeds, 2 * arguments.jobs))
         while waiting or under_way:
-            under_way |= {pool.submit(run_day, seed, arguments.limit) for seed in waiting}
+            under_way |= {pool.submit(run_day, seed, arguments.limit, arguments.kind) for seed in waiting}
             waiting.clear()
             done, under_way = wait(under_way, return_when=FIRST_COMPLETED)
             for future in done:
                 day = future.result()
-                progress.add(day, f"./dev simulate --replay {day.seed}")
+                progress.add(day, f"./dev simulate{' --handbacks' if arguments.kind else ''} --replay {day.seed}")
             if time.monotonic() < end and len(progress.failed) < arguments.failures:
                 waiting.extend(islice(seeds, len(done)))
 
 
-def replay(seed: int, limit: float) -> int:
+def replay(seed: int, limit: float, kind: type[HandbackDay] | None) -> int:
     """Run one day and print its log."""
-    day = run_day(seed, limit)
+    day = run_day(seed, limit, kind)
     log = "\n".join(day.log)
     sys.stdout.write(f"{log}\nseed {seed}: {day.failure or 'passed'}\n")
     return 1 if day.failure else 0
@@ -110,6 +112,9 @@ def _parser() -> argparse.ArgumentParser:
         "--limit", type=float, default=120.0, metavar="SECONDS", help="limit of CPU time for a day (120)"
     )
     parser.add_argument("--replay", type=int, metavar="SEED", help="run one day and print its log")
+    parser.add_argument(
+        "--handbacks", dest="kind", action="store_const", const=HandbackDay, help="days of machines with deadlines"
+    )
     return parser
 
 
@@ -124,7 +129,7 @@ def main(argv: list[str] | None = None) -> int:
     """Run the command and return its exit code."""
     arguments = _parser().parse_args(argv)
     if arguments.replay is not None:
-        return replay(arguments.replay, arguments.limit)
+        return replay(arguments.replay, arguments.limit, arguments.kind)
     count = arguments.seeds or (None if arguments.duration is not None else 100)
     seeds = iter(range(arguments.first, arguments.first + count) if count is not None else _endless(arguments.first))
     progress = Progress(count)

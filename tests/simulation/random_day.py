@@ -37,7 +37,7 @@ from .fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES, add_machine, add_sch
 from .invariants import Invariant
 from .managers import Managers
 
-__all__ = ["LEASES", "RandomDay", "Step"]
+__all__ = ["LEASES", "RandomDay", "Step", "election"]
 
 Step = Callable[[str], Awaitable[None]]
 """One event of a day; it gets the name of a random machine."""
@@ -145,7 +145,7 @@ class RandomDay:
                 await self._managers.add("5spot-all", partial(self.system.manager, name="5spot-all", settings=alone))
             case 1:
                 for name in _PAIR:
-                    settings = replace(alone, election=_election(name))
+                    settings = replace(alone, election=election(name))
                     await self._managers.add(name, partial(self.system.manager, name=name, settings=settings))
             case _:
                 providers = [shipped_controller(kind) for kind in REQUIRED]
@@ -415,7 +415,7 @@ def _shift(hour: int) -> dict[str, Any]:
     return {"days": ["mon-sun"], "start": f"{hour:02}:05", "end": f"{hour:02}:25"}
 
 
-def _election(identity: str) -> ElectionSettings:
+def election(identity: str) -> ElectionSettings:
     # Slower than the default: renewals and heartbeats would otherwise be most of the work of a day.
     timings = ElectionTimings(lease_duration=60.0, renew_deadline=40.0, retry_period=15.0, pause_threshold=7.5)
     return ElectionSettings("default", names.LEADER_LEASE, identity, names.ANNOTATION_RECONCILERS, timings=timings)

@@ -14,6 +14,7 @@ from typing import Final, NoReturn
 import structlog
 
 from simulation.disaster_day import DisasterDay
+from simulation.handback_day import HandbackDay
 from simulation.hostile_day import HostileDay
 from simulation.random_day import RandomDay
 
@@ -54,7 +55,7 @@ def kind_of(seed: int) -> type[RandomDay]:
     return HostileDay if seed % 5 else DisasterDay
 
 
-def run_day(seed: int, limit: float, kind: type[RandomDay] | None = None) -> DayResult:
+def run_day(seed: int, limit: float, kind: type[RandomDay | HandbackDay] | None = None) -> DayResult:
     """Run one day.
 
     :param limit: seconds of CPU time.

@@ -1,0 +1,279 @@
+"""The contract of a deadline (B11 to B14), as rules about what a day of hand-backs noted.
+
+Nothing here comes from the controller: instants are computed from the day's plan, and compared with what the API
+server stored. Most rules name the time in which something *must* happen and the time in which it *may*.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from itertools import pairwise
+from math import inf
+
+from .handback_plan import Work
+from .histories import PROMPT, ROUNDING, History
+from .spans import Spans
+
+__all__ = ["Life", "Notes", "judge"]
+
+_MINUTE = 60
+_DUE = 30
+"""Seconds for which a change that a schedule announced is waited for (A3)."""
+_LOOK = 20
+"""Seconds between two of Cluster API's checks of a drain."""
+
+
+@dataclass
+class Life:
+    """One Machine.
+
+    :ivar released: when Cluster API stopped waiting for it, and deleted its infrastructure object.
+    """
+
+    work: Work
+    created: float
+    deleted: float = inf
+    released: float = inf
+    gone: float = inf
+    node: str = ""
+    ready: History[bool] = field(default_factory=History)
+
+
+@dataclass
+class Notes:
+    """The Machines of one ScheduledMachine, the reasons of its condition Late, and its last ``status.history``."""
+
+    lives: list[Life] = field(default_factory=list)
+    late: History[str] = field(default_factory=History)
+    history: dict | None = None
+
+
+def judge(plan, notes, attended, counts):
+    """Return the violations of a day, and add to ``counts`` what was judged."""
+    deletions = sorted(life.deleted for each in notes.values() for life in each.lives)
+    limited = Spans((at, at + _MINUTE + ROUNDING) for at in deletions if plan.limited)
+    found = [
+        f"limit: deletions began at {first:.1f} and {second:.1f}"
+        for first, second in pairwise(deletions)
+        if plan.limited and second - first < _MINUTE - ROUNDING
+    ]
+    for loan in plan.loans:
+        rules = _Rules(plan, loan, notes[loan.name], attended, limited, counts)
+        for check in (rules.deletions, rules.deadlines, rules.drains, rules.creations, rules.lateness, rules.totals):
+            found += (f"{check.__name__}: {loan.name} {violation}" for violation in check())
+    return found
+
+
+class _Rules:
+    def __init__(self, plan, loan, notes, attended, limited, counts):
+        self.loan, self.notes, self.lives, self.counts = loan, notes, notes.lives, counts
+        self.attended, self.limited, self.shortest = attended, limited, plan.shortest_grace
+        self.said = list(loan.schedule.spans())
+        self.floor = min(loan.min_drain, loan.drain)
+        self.exists = Spans((life.created, life.gone) for life in self.lives)
+        self.running = Spans((life.created, life.deleted) for life in self.lives)
+        self.closed = Spans((begin, end) for begin, end, said in self.said if not said.active)
+        self.unwanted = self.closed | loan.disabled | loan.reclaimed
+        self.blocked = plan.stopped | (loan.held - loan.reclaimed)
+        self.paused = plan.stopped | loan.held
+        stale = Spans((max(begin, said.announced or inf), end) for begin, end, said in self.said)
+        self.awaited = stale - (stale & attended).lasted(_DUE + ROUNDING)
+        self.free = attended - self.blocked - self.awaited
+        self.lead = lead = loan.reserve + loan.drain + self.shortest
+        self.handing_back = self.may_close(lead + ROUNDING)
+        # B11.5: it stays down until the close that it went for, and may until the schedule has reported since.
+        early = [life.deleted for life in self.lives if life.deleted not in self.unwanted]
+        away = Spans((at, min(self.announced(at) or at, self.closed.first(at))) for at in early)
+        resting = away | (stale if lead >= loan.deadline else Spans())
+        unready = Spans((begin, end) for begin, end, said in self.said if not said.ready)
+        self.wanted = ~(self.unwanted | self.handing_back | resting | unready)
+        self.may_be_wanted = ~(self.unwanted | self.closing(lead - ROUNDING) | away)
+
+    def closes(self):
+        """Yield each close that can be known, with the time in which it can."""
+        for begin, end, said in self.said[1:]:
+            if not said.active:
+                yield said.since, Spans([(begin, end)])
+            elif said.ready and said.announced is not None:
+                yield said.announced, Spans([(begin, min(end, said.announced))])
+
+    def closing(self, lead):
+        """The time in which a deadline is known and at most ``lead`` seconds away."""
+        ahead = self.loan.deadline - lead
+        return Spans(span for close, known in self.closes() for span in known & Spans([(close + ahead, inf)]))
+
+    def may_close(self, lead):
+        """The same for closes that a manager may go by, beside those.
+
+        They are the last one that it saw announced before an outage (B11.1), and a stale one for which the hand-back
+        had begun.
+        """
+        spans, seen = [], None
+        for begin, end, said in self.said:
+            if not said.active:
+                spans += [(max(begin, seen + self.loan.deadline - lead), end)] if seen else []
+            if watched := self.attended & Spans([(begin, end)]):
+                close = said.announced or inf
+                begun = watched & Spans([(close + self.loan.deadline - self.lead, close)])
+                expired = (watched & Spans([(close, inf)])).lasted(_DUE + PROMPT)
+                seen = None if expired and not begun else said.announced
+                spans += [(max(close, close + self.loan.deadline - lead), end)] if begun else []
+        return self.closing(lead) | Spans(spans)
+
+    def announced(self, at):
+        """The close that is announced at an instant, if one is."""
+        return next((close for close, known in self.closes() if at in known and close > at), None)
+
+    def noticed(self, spans):
+        """The time in which status may still show what was true in some spans."""
+        watching = self.attended.lasted(PROMPT)
+        return Spans((begin, watching.first(end + PROMPT)) for begin, end in spans)
+
+    def deletions(self):
+        """A deletion begins in time for the whole drain, and never without a cause."""
+        loan, grace = self.loan, max(self.loan.grace, self.shortest)
+        at_once = loan.reclaimed if loan.at_once else Spans()
+        closing = self.closing(loan.reserve + loan.drain)
+        going, sure = self.unwanted | self.handing_back, (self.unwanted | self.closing(self.lead)) & self.free
+        # Grace begins when a manager sees its cause.
+        must = (self.unwanted & self.free).lasted(grace) | at_once | closing & sure.lasted(self.shortest)
+        if overdue := (must & self.running & self.free - self.limited).lasted(PROMPT):
+            yield f"had to be deleted from {overdue}"
+        may = self.unwanted & (going | ~self.attended).lasted(grace - ROUNDING)
+        may |= self.may_close(loan.reserve + loan.drain + ROUNDING) & (going | ~self.attended).lasted(
+            self.shortest - ROUNDING
+        )
+        for life in self.lives:
+            if life.deleted not in (may | at_once) - self.blocked:
+                yield f"was deleted at {life.deleted:.1f} without a cause"
+
+    def deadlines(self):
+        """A deadline is missed only for a cause, and by no more than that cause takes."""
+        loan = self.loan
+        for life, close, reopened in self.handbacks():
+            self.counts["hand-backs at a close"] += 1
+            deadline = close + loan.deadline
+            if life.gone <= deadline or life.deleted >= reopened:
+                continue
+            known = Spans(span for each, spans in self.closes() if each == close for span in spans)
+            wished = max(deadline - loan.reserve, life.deleted + self.floor)
+            cut = max(wished, (known & self.attended - self.paused).first(wished))
+            hook = life.work.hook if life.node else 0
+            before = Spans([(deadline - loan.reserve - loan.drain - self.shortest, cut)])
+            causes = {
+                "the provider overran the reserve": loan.teardown + _LOOK + PROMPT > loan.reserve,
+                "a hook blocked": hook,
+                "no manager ran": before - self.attended,
+                "something outranked it": before & (self.paused | loan.disabled)
+                or life.deleted in self.limited.lasted(1),
+                "the close came without enough notice": before - known or before & self.awaited,
+            }
+            cause = next((cause for cause, applies in causes.items() if applies), None)
+            self.counts[f"missed: {cause}"] += 1
+            whole_drain = loan.disabled & Spans([(life.deleted, life.gone)])
+            latest = max(cut + _LOOK, life.deleted + hook + _LOOK) + loan.teardown + PROMPT
+            if cause is None or (life.gone > latest and not whole_drain):
+                yield f"was gone at {life.gone:.1f}, not by {deadline:.0f}; {cause or 'nothing was in its way'}"
+
+    def handbacks(self):
+        """Yield each Machine that was lent in a window, the window's close, and the next opening."""
+        for (_, _, window), (close, reopened, said) in pairwise(self.said):
+            for life in self.lives:
+                if not said.active and life.created < close and life.gone > window.since:
+                    yield life, close, reopened
+
+    def drains(self):
+        """A job gets all the time that the drain timeout and the deadline leave."""
+        loan = self.loan
+        for life in self.lives:
+            end = life.deleted + min(life.work.job if life.node else 0, loan.drain)
+            if life.released < end - ROUNDING:
+                self.counts["jobs cut off by a deadline"] += 1
+                cut = self.may_close(loan.reserve + ROUNDING) - loan.disabled | self.passed(
+                    life, loan.reserve + ROUNDING
+                )
+                since = Spans([(life.deleted, life.released + ROUNDING)])
+                if life.released < life.deleted + self.floor - ROUNDING or not cut & since:
+                    yield f"had its drain cut at {life.released:.1f}"
+
+    def passed(self, life, lead):
+        """The time from ``lead`` seconds before the deadline for which a deletion was sent, whatever was said since."""
+        sent_for = [close for close, known in self.closes() if life.deleted in known]
+        return Spans((close + self.loan.deadline - lead, life.gone) for close in sent_for)
+
+    def creations(self):
+        """A machine comes up while it is wanted, but not before the close that it went for, nor just before one."""
+        if missing := (self.wanted & self.free - self.exists).lasted(PROMPT):
+            yield f"had to be created from {missing}"
+        for life in self.lives:
+            if life.created not in self.may_be_wanted - self.blocked:
+                yield f"was created at {life.created:.1f}"
+            if life.gone == inf:
+                yield "is left at the end of the day"
+
+    def late_times(self):
+        """Return for reasons of Late the time in which one of them must be given, and the time in which it may."""
+        loan = self.loan
+        ready = Spans(span for life in self.lives for span in Spans.where(life.ready))
+        has_worked = Spans((ready.first(life.created), life.gone) for life in self.lives)
+        overdue = self.closing(0) & self.exists
+        may_be_overdue = self.may_close(0) & self.exists.lately(ROUNDING)
+        may_be_overdue |= Spans(span for life in self.lives for span in self.passed(life, 0))
+        may_be_overdue |= self.paused & (loan.disabled | loan.reclaimed) & self.running
+        starting = self.running - has_worked
+        lost = has_worked & self.running - ready
+        # A machine that is wanted anew while its node is lost counts as starting (B12.3).
+        serving = Spans((begin, (~self.wanted).first(begin)) for begin, _ in (ready & self.attended).lasted(PROMPT))
+        waiting = (self.may_be_wanted | ~self.attended) - serving - (ready & self.attended).lasted(PROMPT)
+        return {
+            ("HandbackOverdue", "HeldPastClose"): (overdue - loan.disabled, may_be_overdue),
+            ("NotReadyInTime",): (
+                (starting & self.wanted & self.free).lasted(loan.ready_timeout),
+                waiting.lasted(loan.ready_timeout - ROUNDING),
+            ),
+            ("NodeLost",): (lost & serving, lost),
+        }
+
+    def lateness(self):
+        """Late says what is late within a minute, nothing else, and ahead of time what will be."""
+        late = self.notes.late
+        for reasons, (must, may) in self.late_times().items():
+            said = Spans.where(late, *reasons)
+            if silent := (must & self.attended).lasted(_MINUTE) - said:
+                yield f"was not reported as {reasons[0]} from {silent}"
+            if wrong := said - self.noticed(may):
+                yield f"was reported as {' or '.join(reasons)} from {wrong}"
+        doomed = self.closing(self.loan.reserve - ROUNDING) & self.running & self.blocked - self.loan.disabled
+        doomed &= Spans((begin, end - self.loan.reserve) for begin, end in self.blocked)
+        if silent := (doomed & self.attended).lasted(PROMPT) - Spans.where(late):
+            yield f"was not reported as at risk from {silent}"
+
+    def totals(self):
+        """The history's totals are those of the notes. Where an outage or a hold hides a fact, they are in a range."""
+        months = [line.split()[1:6] for line in self.notes.history.get("months", "").splitlines()]
+        recorded = [sum(int(month[column]) for month in months) for column in range(5)]
+        ready = Spans(span for life in self.lives for span in Spans.where(life.ready))
+        blur = ROUNDING * len(ready) + (self.noticed(self.exists) - self.attended).seconds
+        (overdue, may_be_overdue), (slow, may_be_slow), _ = self.late_times().values()
+        unseen = Spans((life.gone, self.attended.first(life.gone)) for life in self.lives)
+        may_be_overdue |= unseen & self.may_close(0)
+        # Periods without a Machine of their own: it was held back, or had stayed from the period before.
+        unserved = self.may_be_wanted & ((self.paused | self.awaited) - self.running | may_be_overdue.lately(PROMPT))
+        lives = len(self.lives)
+        expected = {
+            "seconds ready": (ready.seconds - blur, ready.seconds + blur),
+            "activations": (lives, lives + len(unserved)),
+            "late starts": (len(self.seen(slow)), len(may_be_slow & self.may_be_wanted & self.attended)),
+            "hand-backs": (lives, lives + len(unserved & self.running)),
+            "late hand-backs": (len(self.seen(overdue)), len(may_be_overdue)),
+        }
+        self.counts["histories"] += 1
+        self.counts["histories with one right count"] += all(low == high for low, high in list(expected.values())[1:])
+        for (what, (low, high)), value in zip(expected.items(), recorded, strict=True):
+            if not low <= value <= high:
+                yield f"has {value} {what} in its history, not {low:.0f} to {high:.0f}"
+
+    def seen(self, spans):
+        """The Machines during whose life a manager had the time to see some spans."""
+        visible = (spans & self.attended).lasted(PROMPT)
+        return [life for life in self.lives if visible & Spans([(life.created, life.gone)])]

@@ -1,0 +1,47 @@
+"""Deadlines hold on random days, or Late says why not. ``./dev prove handback`` runs more of them."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import pytest
+
+from fivespot.contract import history
+from fivespot.contract.handback import Handback
+from fivespot.controllers.scheduledmachine.decide import handback, late
+
+from .handback_day import HandbackDay
+
+
+@pytest.mark.contract("B11.2", "B11.3", "B11.4", "B11.5", "B11.6", "B12.4", "B14.1", "B14.3")
+@pytest.mark.parametrize("seed", [3, 8, 12, 54, 143])
+def test_machines_are_back_on_time_or_reported_late_and_the_history_counts_them(seed):
+    HandbackDay(seed).play()
+
+
+def shifted(method, seconds):
+    right = getattr(Handback, method)
+    return Handback, method, lambda *arguments: right(*arguments) + timedelta(seconds=seconds)
+
+
+def counted_twice(stored, at, more, right=history._count):
+    right(stored, at, more.plus(more))
+
+
+MUTANTS = {
+    "starts late": ("deletions", 12, shifted("latest_start", 30)),
+    "starts early": ("deletions", 12, shifted("latest_start", -30)),
+    "cuts late": ("deadlines", 12, shifted("cut_off", 150)),
+    "cuts early": ("drains", 12, shifted("cut_off", -60)),
+    "comes back": ("creations", 3, (handback, "went_early", lambda s: False)),
+    "stays silent": ("lateness", 12, (late, "_going", lambda s, plan, found: found)),
+    "counts twice": ("totals", 12, (history, "_count", counted_twice)),
+}
+
+
+@pytest.mark.parametrize("name", MUTANTS)
+def test_the_rules_detect_a_mutant(name, monkeypatch):
+    rule, seed, change = MUTANTS[name]
+    monkeypatch.setattr(*change)
+    with pytest.raises(AssertionError, match=f"{rule}: web-"):
+        HandbackDay(seed).play()
