@@ -219,6 +219,8 @@ def machine_row(obj: Object) -> MachineRow:
         read_handback({"handback": spec.handback}),
     )
     verdict = status.get("inSchedule")
+    # A machine that is taken away in the middle of a window does not go for that window's close.
+    times = {} if wanted in _PINNED and verdict is True else status
     return MachineRow(
         id=str(obj.key),
         namespace=head.namespace,
@@ -241,9 +243,9 @@ def machine_row(obj: Object) -> MachineRow:
         late_since=seconds(late.get("lastTransitionTime")),
         lateness=_cause(late.get("message")),
         handback=_offsets(terms) if terms.handback is not None else (),
-        handback_close=seconds(status.get("handbackClose")),
-        handback_start=seconds(status.get("handbackStart")),
-        handback_deadline=seconds(status.get("handbackDeadline")),
+        handback_close=seconds(times.get("handbackClose")),
+        handback_start=seconds(times.get("handbackStart")),
+        handback_deadline=seconds(times.get("handbackDeadline")),
         reclaim=str(reclaim or ""),
         reclaim_end=int(reclaim.until.timestamp()) if reclaim is not None and reclaim.until is not None else None,
         entered=since or _entered(status, state),

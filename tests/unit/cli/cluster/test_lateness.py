@@ -84,6 +84,16 @@ def test_a_hold_is_a_risk_before_the_deadline_and_late_after_it(terminal: Termin
     assert opinions(terminal, "web") == {"why": None, "doctor": [], "board": False, "ui": ""}
 
 
+def test_a_machine_that_is_reclaimed_does_not_go_for_the_close(terminal: Terminal) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={**DEADLINE, "gracefulShutdownTimeout": "1m"})
+    close = close_in(terminal, 600)
+    [result] = terminal.json("reclaim web --for 1h")
+    terminal.wait(5)
+    obj = terminal.do(terminal.system.cluster.client.get(SCHEDULED_MACHINES, Key(terminal.namespace, "web")))
+    assert (machine_row(obj).state, machine_row(obj).handback_deadline) == ("grace", None)
+    assert rfc3339(close) not in [each["at"] for each in result["next"]]
+
+
 def test_a_node_that_dies_is_late_everywhere(terminal: Terminal) -> None:
     node = terminal.machine()["status"]["nodeRef"]["name"]
     terminal.do(set_node_ready(terminal.system.cluster.client, node, ready=False, now=now(terminal)))
