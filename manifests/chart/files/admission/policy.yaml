@@ -46,6 +46,8 @@ spec:
         && object.spec.?priority == oldObject.spec.?priority
         && object.spec.?gracefulShutdownTimeout == oldObject.spec.?gracefulShutdownTimeout
         && object.spec.?nodeDrainTimeout == oldObject.spec.?nodeDrainTimeout
+        && object.spec.?handback == oldObject.spec.?handback
+        && object.spec.?readyTimeout == oldObject.spec.?readyTimeout
         && object.spec.?nodeTaints == oldObject.spec.?nodeTaints
         && object.spec.?killIfCommands == oldObject.spec.?killIfCommands
         && object.spec.?kubeconfigSecretRef == oldObject.spec.?kubeconfigSecretRef
