@@ -50,6 +50,23 @@ def test_the_time_of_a_hold_does_not_count():
     assert late(replace(later(s, 301), head=head())) is None
 
 
+@pytest.mark.contract("B12.2")
+def test_a_start_is_late_although_an_older_definition_drops_its_time():
+    s = snapshot(UP, machine=machine())
+    for count in (10, 20, 30):
+        assert late(s) is None
+        s = later(s, count)
+        s = replace(s, stored=replace(s.stored, start_requested=None))
+    assert late(s) == "NotReadyInTime"
+
+
+@pytest.mark.contract("B12.2")
+def test_a_machine_that_is_stuck_in_its_deletion_is_late_although_it_says_ready():
+    s = later(snapshot(UP, machine=ready_machine()), 1, machine=draining(1))
+    assert late(s) is None
+    assert late(later(s, 31)) == "NotReadyInTime"
+
+
 @pytest.mark.contract("B12.3")
 def test_a_lost_node_is_late_until_its_replacement_is_ready():
     s = later(snapshot(UP, machine=ready_machine()), 1, machine=NOT_READY)

@@ -8,6 +8,7 @@ from typing import Final
 import msgspec
 
 from fivespot.api import ConditionType, Reason
+from fivespot.contract import due_wait
 from fivespot.contract.handback import Handback
 from fivespot.contract.late import (
     HANDBACK_AT_RISK,
@@ -63,6 +64,8 @@ def timeliness(s: Snapshot, plan: Plan) -> Timeliness:
         found = replace(found, close=close, drain_start=start, deadline=handback.gone_by(close))
         if found.condition is None and left:
             found = replace(found, condition=_at_risk(s, plan, handback, close, start))
+    elif handback is not None and wanted and found.condition is None and plan.machine is not None:
+        found = replace(found, condition=_silent_schedule(s))
     return _going(s, plan, found) if left and not wanted else found
 
 
@@ -74,9 +77,10 @@ def _starting(s: Snapshot, plan: Plan) -> Timeliness:
         reason, words = late_reason(before), str(kept.get("message", ""))
         said = Condition(LATE, "True", reason, words) if reason in (NODE_LOST, NOT_READY_IN_TIME) else None
         return Timeliness(said, start_requested=s.stored.start_requested)
-    if (machine is not None and machine.ready) or (machine is None and (plan.paused or plan.stopped)):
+    # In Cluster API's v1beta1 a Machine stays ready while it is deleted.
+    if (plan.paused or plan.stopped) if machine is None else (machine.ready and not machine.deleting):
         return _ON_TIME
-    since = min(s.stored.start_requested or whole_second(s.now), whole_second(s.now))
+    since = min(s.stored.start_requested or _unready_since(s) or whole_second(s.now), whole_second(s.now))
     same = machine is not None and machine.node and not machine.deleting and machine.head.uid == s.stored.machine_uid
     if (same and before.get("ready") is True) or late_reason(before) == NODE_LOST:
         message = f"the machine was ready, and has not been since {rfc3339(since)}"
@@ -86,6 +90,15 @@ def _starting(s: Snapshot, plan: Plan) -> Timeliness:
         return Timeliness(due=due, start_requested=since)
     message = f"the machine has been wanted since {rfc3339(since)}, and was to be ready by {rfc3339(due)}"
     return Timeliness(Condition(LATE, "True", NOT_READY_IN_TIME, message), start_requested=since)
+
+
+def _unready_since(s: Snapshot) -> datetime | None:
+    """Date a start by the conditions, for a status that an older release wrote or an older definition has pruned."""
+    if not s.stored.machine_uid or s.stored.scheduled_reason != Want.ACTIVE or s.stored.raw.get("ready") is not False:
+        return None
+    types = ConditionType.SCHEDULED, ConditionType.MACHINE_READY
+    found = (find_condition(s.stored.raw.get("conditions"), each) or {} for each in types)
+    return max(filter(None, (read_instant(each.get("lastTransitionTime")) for each in found)), default=None)
 
 
 def _something_left(s: Snapshot, plan: Plan) -> bool:
@@ -159,6 +172,14 @@ def _at_risk(s: Snapshot, plan: Plan, handback: Handback, close: datetime, start
     else:
         cause = f"its drain may take {'the whole nodeDrainTimeout' if whole else 'spec.handback.minDrain'}"
     message = f"the machine may not be gone by {rfc3339(handback.gone_by(close))}: {cause}"
+    return Condition(LATE, "False", HANDBACK_AT_RISK, message)
+
+
+def _silent_schedule(s: Snapshot) -> Condition | None:
+    """Say that an announced close has not come: nothing hands the machine back while its provider is silent."""
+    if s.due_wait > 0 or due_wait(s.world.resolution, s.now, running=0.0) <= 0:
+        return None
+    message = f"the machine is not handed back: {s.spec.schedule} has not reported the close that it announced"
     return Condition(LATE, "False", HANDBACK_AT_RISK, message)
 
 
