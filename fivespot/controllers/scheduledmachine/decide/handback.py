@@ -21,7 +21,7 @@ __all__ = ["SLACK", "close_of", "cut_off", "early_message", "goes_early", "hand_
 
 SLACK: Final = timedelta(seconds=30)
 """A difference that is not worth a request: Cluster API looks at a drain only every 20 seconds."""
-_OUTRANKING: Final = (Reason.SCHEDULE_DISABLED, Reason.RECLAIMED)
+_OUTRANKING: Final = (Reason.KILL_SWITCH_ACTIVATED, Reason.RECLAIMED, Reason.SCHEDULE_DISABLED)
 
 
 def close_of(s: Snapshot, verdict: EffectiveVerdict) -> datetime | None:
@@ -30,13 +30,16 @@ def close_of(s: Snapshot, verdict: EffectiveVerdict) -> datetime | None:
         return None
     if not verdict.active:
         return _past_close(s)
-    kept = _stored_close(s)
-    if went_early(s):
+    kept, announced = _stored_close(s), announced_close(s.world.resolution, s.now)
+    if kept is not None and went_early(s):
+        return min(kept, announced or kept)
+    if isinstance(s.world.resolution, Unreadable):
+        # As after a restart: the schedule may have closed meanwhile, and only status knows when it was to.
         return kept
     if _no_news(s):
-        # A restart or an edit of the schedule changes no status; an announcement that has passed counts no longer.
+        # An edit of the schedule changes no status; an announcement that has passed counts no longer.
         return kept if kept is not None and (s.now < kept or s.due_wait > 0 or _begun(s)) else None
-    return announced_close(s.world.resolution, s.now)
+    return announced
 
 
 def hand_back_from(s: Snapshot) -> datetime | None:
@@ -51,7 +54,7 @@ def goes_early(s: Snapshot) -> bool:
     """Whether the machine is unwanted for the sake of its deadline, although its schedule is still active."""
     if s.spec.handback is None:
         return False
-    if went_early(s) or (_begun(s) and _no_news(s)):
+    if went_early(s) or (_begun(s) and _unconfirmed(s)):
         return True
     begins = hand_back_from(s)
     return begins is not None and begins <= s.now
@@ -64,11 +67,11 @@ def went_early(s: Snapshot) -> bool:
     server out again in the minute in which its owner needs it.
     """
     close = _stored_close(s)
-    if close is None or (s.machine is not None and not s.machine.deleting):
+    if close is None or _running(s):
         return False
     if not _begun(s) and not _outranked_since(s, close):
         return False
-    return s.now < close or _no_news(s) or isinstance(s.world.resolution, Unresolved)
+    return s.now < close or _unconfirmed(s)
 
 
 def cut_off(s: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> datetime | None:
@@ -84,7 +87,7 @@ def early_message(s: Snapshot, verdict: EffectiveVerdict) -> str:
     """Say why a machine is down, or going, while its schedule is active."""
     close = close_of(s, verdict)
     if close is None or close <= s.now:
-        return f"the close that {s.spec.schedule} announced has come, and it has not reported since"
+        return f"{s.spec.schedule} announced its close, and has not reported since"
     return f"{s.spec.schedule} closes at {rfc3339(close)}, and spec.handback leaves no more time for the machine"
 
 
@@ -108,15 +111,24 @@ def _stored_close(s: Snapshot) -> datetime | None:
 
 def _begun(s: Snapshot) -> bool:
     held = s.stored.schedule
-    return held is not None and held.reference == s.spec.schedule and s.stored.scheduled_reason == Reason.HANDING_BACK
+    return held is not None and held.reference == s.spec.schedule and s.stored.last_want == Reason.HANDING_BACK
 
 
 def _outranked_since(s: Snapshot, close: datetime) -> bool:
-    """Whether the drain began for the close, although status now gives ``enabled: false`` or a reclaim as the cause."""
+    """Whether the drain began for the close, although status now gives a switch or a reclaim as the cause."""
     start, handback = s.stored.handback_start, s.spec.handback
-    if start is None or handback is None or s.stored.scheduled_reason not in _OUTRANKING:
+    if start is None or handback is None or s.stored.last_want not in _OUTRANKING:
         return False
-    return handback.unwanted_from(close, s.spec.drain_timeout, s.shortest_grace) <= start < close
+    return handback.unwanted_from(close, s.spec.drain_timeout, s.shortest_grace) <= start < close and start <= s.now
+
+
+def _running(s: Snapshot) -> bool:
+    return s.machine is not None and not s.machine.deleting
+
+
+def _unconfirmed(s: Snapshot) -> bool:
+    """Whether the schedule has not called a hand-back off. One without a verdict keeps a machine, but brings none."""
+    return _no_news(s) or (isinstance(s.world.resolution, Unresolved) and not _running(s))
 
 
 def _no_news(s: Snapshot) -> bool:

@@ -113,7 +113,12 @@ def status_to_decide_by(obj: Object, record: Record) -> StoredStatus:
         return stored
     later = read_stored_status({"status": unwritten})
     return replace(
-        later, raw=stored.raw, phase=stored.phase, bootstrap=stored.bootstrap, infrastructure=stored.infrastructure
+        later,
+        raw=stored.raw,
+        phase=stored.phase,
+        bootstrap=stored.bootstrap,
+        infrastructure=stored.infrastructure,
+        unwritten_want=later.scheduled_reason,
     )
 
 

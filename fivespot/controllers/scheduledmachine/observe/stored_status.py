@@ -48,7 +48,10 @@ class LaunchCheck(msgspec.Struct, frozen=True):
 
 
 class StoredStatus(msgspec.Struct, frozen=True):
-    """The typed part of ``status`` that decisions rest on, and the raw rest that new statuses start from."""
+    """The typed part of ``status`` that decisions rest on, and the raw rest that new statuses start from.
+
+    :param unwritten_want: the reason of condition Scheduled in a later status that could not be written.
+    """
 
     raw: Mapping[str, Any] = msgspec.field(default_factory=dict)
     phase: str = ""
@@ -63,6 +66,7 @@ class StoredStatus(msgspec.Struct, frozen=True):
     start_requested: datetime | None = None
     handback_close: datetime | None = None
     handback_start: datetime | None = None
+    unwritten_want: str = ""
 
     @property
     def launch_check(self) -> LaunchCheck | None:
@@ -78,6 +82,11 @@ class StoredStatus(msgspec.Struct, frozen=True):
     def scheduled_reason(self) -> str:
         """The reason of condition Scheduled as last written."""
         return self._reason("Scheduled")
+
+    @property
+    def last_want(self) -> str:
+        """The reason of condition Scheduled as last decided, written or not."""
+        return self.unwritten_want or self._reason("Scheduled")
 
     @property
     def problem_reason(self) -> str:
