@@ -69,6 +69,7 @@ class HandbackDay:
         """
         run_virtual(self._run())
         violations = judge(self.plan, self._notes, Spans.where(self._attended), self.counts)
+        self.log.append(str(dict(self.counts)))
         assert not violations, "\n".join([f"seed {self.seed}: {'; '.join(violations)}", *self.log])
 
     async def _run(self):

@@ -103,10 +103,9 @@ class _Rules:
         return Spans(span for close, known in self.closes() for span in known & Spans([(close + ahead, inf)]))
 
     def may_close(self, lead):
-        """The same for closes that a manager may go by, beside those.
+        """As :meth:`closing`, with two more closes that a manager may go by.
 
-        They are the last one that it saw announced before an outage (B11.1), and a stale one for which the hand-back
-        had begun.
+        One is the last that it saw announced before an outage (B11.1), the other a stale one whose hand-back had begun.
         """
         spans, seen = [], None
         for begin, end, said in self.said:
@@ -140,9 +139,8 @@ class _Rules:
         if overdue := (must & self.running & self.free - self.limited).lasted(PROMPT):
             yield f"had to be deleted from {overdue}"
         may = self.unwanted & (going | ~self.attended).lasted(grace - ROUNDING)
-        may |= self.may_close(loan.reserve + loan.drain + ROUNDING) & (going | ~self.attended).lasted(
-            self.shortest - ROUNDING
-        )
+        graced = (going | ~self.attended).lasted(self.shortest - ROUNDING)
+        may |= self.may_close(loan.reserve + loan.drain + ROUNDING) & graced
         for life in self.lives:
             if life.deleted not in (may | at_once) - self.blocked:
                 yield f"was deleted at {life.deleted:.1f} without a cause"
@@ -189,9 +187,8 @@ class _Rules:
             end = life.deleted + min(life.work.job if life.node else 0, loan.drain)
             if life.released < end - ROUNDING:
                 self.counts["jobs cut off by a deadline"] += 1
-                cut = self.may_close(loan.reserve + ROUNDING) - loan.disabled | self.passed(
-                    life, loan.reserve + ROUNDING
-                )
+                lead = loan.reserve + ROUNDING
+                cut = (self.may_close(lead) - loan.disabled) | self.passed(life, lead)
                 since = Spans([(life.deleted, life.released + ROUNDING)])
                 if life.released < life.deleted + self.floor - ROUNDING or not cut & since:
                     yield f"had its drain cut at {life.released:.1f}"
