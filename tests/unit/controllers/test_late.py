@@ -104,6 +104,12 @@ def test_a_machine_that_is_held_is_late_for_that_reason(held, s, limit):
     assert late(later(s, limit, DOWN)) == "HeldPastClose"
 
 
+@pytest.mark.contract("B12.5")
+def test_a_stop_is_not_blamed_for_a_slow_provider():
+    machine = draining(0, deleting_reason="WaitingForInfrastructureDeletion")
+    assert late(later(lent(DOWN, 10, stopped="stopped"), 11, machine=machine)) == "HandbackOverdue"
+
+
 def series(running):
     return [
         line

@@ -24,16 +24,6 @@ _NO_DRAIN_BY_KILL: Final = (
 )
 DRAIN_AGAIN: Final = ((EXCLUDE_DRAIN, None), (EXCLUDE_VOLUMES, None), (names.ANNOTATION_DRAIN_EXCLUDED_BY, None))
 """Annotations that undo those of the kill switch, for a machine that outlives it."""
-_PAST_THE_DRAIN: Final = frozenset(
-    {
-        "WaitingForPreTerminateHook",
-        "WaitingForInfrastructureDeletion",
-        "WaitingForBootstrapDeletion",
-        "DeletingNode",
-        "DeletionCompleted",
-    }
-)
-"""Reasons of a Machine's condition Deleting once Cluster API waits for neither Pods nor volumes."""
 
 
 def drain_patch(s: Snapshot, want: Want, machine: MachineView, ends: datetime | None) -> tuple[PatchMachine, ...]:
@@ -64,7 +54,7 @@ def _within_deadline(s: Snapshot, machine: MachineView, ends: datetime, given: i
     take the time for volumes from every drain. Both are ended at ``ends`` instead; the shorter timeout serves while no
     manager runs.
     """
-    if given is not None and machine.deleting_reason in _PAST_THE_DRAIN:
+    if given is not None and machine.drained:
         return given
     if ends <= s.now:
         return 0

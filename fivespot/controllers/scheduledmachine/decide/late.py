@@ -114,6 +114,9 @@ def _something_left(s: Snapshot, plan: Plan) -> bool:
 def _going(s: Snapshot, plan: Plan, found: Timeliness) -> Timeliness:
     """Add whether a machine that is not wanted should be gone by now."""
     held = (plan.paused or plan.stopped) and plan.want is not Want.KILLED
+    if held and (machine := plan.machine) is not None and machine.drained:
+        # After the drain only Cluster API's own pause holds anything up.
+        held = s.world.cluster.paused or machine.paused
     due = found.deadline
     if due is None or not plan.want.by_schedule or s.head.deleting:
         begun = plan.shutdown_requested or _unwanted_since(s)

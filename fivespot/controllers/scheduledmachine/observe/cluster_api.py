@@ -52,6 +52,16 @@ _ANNOTATIONS: Final = frozenset(
 
 _CONDITIONS: Final = frozenset({"Ready", "Deleting", "OwnerRemediated", "HealthCheckSucceeded"})
 _INFRASTRUCTURE_MISSING: Final = ("InfrastructureReady", "ObjectDoesNotExist")
+_PAST_THE_DRAIN: Final = frozenset(
+    {
+        "WaitingForPreTerminateHook",
+        "WaitingForInfrastructureDeletion",
+        "WaitingForBootstrapDeletion",
+        "DeletingNode",
+        "DeletionCompleted",
+    }
+)
+"""Reasons of a Machine's condition Deleting."""
 _NAMED: Final = "*"
 """Stands for the name of bootstrap data in the cache."""
 
@@ -217,6 +227,11 @@ class MachineView(msgspec.Struct, frozen=True):
     @property
     def provisioned(self) -> bool:
         return bool(self.provider_id or self.node)
+
+    @property
+    def drained(self) -> bool:
+        """Whether it is being deleted, and Cluster API waits for neither Pods nor volumes any more."""
+        return self.deleting_reason in _PAST_THE_DRAIN
 
     @property
     def excludes_drain(self) -> bool:
