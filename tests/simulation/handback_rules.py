@@ -51,7 +51,10 @@ class Notes:
 def judge(plan, notes, attended, counts):
     """Return the violations of a day, and add to ``counts`` what was judged."""
     deletions = sorted(life.deleted for each in notes.values() for life in each.lives)
-    limited = Spans((at, at + _MINUTE + ROUNDING) for at in deletions if plan.limited)
+    # B8.3: a new leader cannot tell when the deletion of a Machine that is gone began, and counts it from its end.
+    ends = [life.gone for each in notes.values() for life in each.lives if life.gone < inf]
+    inherited = [at for at in ends if Spans([(at, at + _MINUTE)]) - attended]
+    limited = Spans((at, at + _MINUTE + ROUNDING) for at in deletions + inherited if plan.limited)
     found = [
         f"limit: deletions began at {first:.1f} and {second:.1f}"
         for first, second in pairwise(deletions)
@@ -84,7 +87,10 @@ class _Rules:
         # B11.5: it stays down until the close that it went for, and may until the schedule has reported since.
         early = [life.deleted for life in self.lives if life.deleted not in self.unwanted]
         away = Spans((at, min(self.announced(at) or at, self.closed.first(at))) for at in early)
-        resting = away | (stale if lead >= loan.deadline else Spans())
+        # It may also stay down if it was still going for another cause when its hand-back came due.
+        going = Spans((life.deleted, life.gone) for life in self.lives) & self.handing_back
+        overtaken = Spans((at, self.announced(min(at + ROUNDING, end)) or at) for at, end in going)
+        resting = away | overtaken | (stale if lead >= loan.deadline else Spans())
         unready = Spans((begin, end) for begin, end, said in self.said if not said.ready)
         self.wanted = ~(self.unwanted | self.handing_back | resting | unready)
         self.may_be_wanted = ~(self.unwanted | self.closing(lead - ROUNDING) | away)
