@@ -265,8 +265,8 @@ def timers_are_dropped(patch: pytest.MonkeyPatch) -> None:
 def _status(patch: pytest.MonkeyPatch, change: Callable[[Snapshot, dict[str, Any]], None]) -> None:
     """Change the reported status."""
 
-    def changed(s: Snapshot, plan: Plan) -> dict[str, Any]:
-        status = build_status(s, plan)
+    def changed(s: Snapshot, plan: Plan, *more: Any) -> dict[str, Any]:
+        status = build_status(s, plan, *more)
         change(s, status)
         return status
 
