@@ -2,8 +2,9 @@
 
 import { badge, count, dot, h, sentence } from "./dom.js";
 import { status } from "./model.js";
+import { recorded } from "./past.js";
 import { panelHref } from "./route.js";
-import { foresight, recorded } from "./segments.js";
+import { foresight } from "./segments.js";
 import { duration, relative } from "./time.js";
 
 const LISTED = 20;
@@ -12,7 +13,7 @@ const VERDICTS = {
   NotAsWanted: ["late", "Not as wanted"],
   CannotTell: ["off", "Cannot tell"],
 };
-const BESIDES = { unlaunchable: ", but not launchable", held: ", and held" };
+const BESIDES = { unlaunchable: ", but not launchable", held: ", and held", late: ", but will be late" };
 
 const seconds = (text) => text && Date.parse(text) / 1000;
 // Cluster API lists the causes of a condition with asterisks.
@@ -94,6 +95,8 @@ function machine(row, { why, tree, events, eventsNote, error }, view) {
         joined(state.phase, state.reason) || "Unknown",
         !why.headline.includes(state.message) && note(state.message),
       ),
+      fact("Drain begins", row.handback_start && moment(row.handback_start, view)),
+      fact("Gone by", row.handback_deadline && moment(row.handback_deadline, view)),
       reported && fact("Reported", joined(reported.type, reported.reason) || "Nothing", note(reported.message)),
       why.also.map((each) => fact(each.type, joined(each.status, each.reason), note(each.message))),
     ]),
@@ -154,15 +157,7 @@ function schedule(row, view) {
 }
 
 function changes(row, view) {
-  const entry = ({ start, end, look, label, held }) =>
-    dated(
-      start,
-      view,
-      dot(look),
-      " ",
-      label,
-      held && ", held",
-      h("span.muted", ` for ${duration(Math.max(0, end - start))}`),
-    );
-  return section("Changes seen", "ul.dated", recorded(row, view.now).slice(-LISTED).reverse().map(entry));
+  const entry = ({ start, end, look, label }) =>
+    dated(start, view, dot(look), " ", label, h("span.muted", ` for ${duration(end - start)}`));
+  return section("History", "ul.dated", recorded(row, view.now).slice(-LISTED).reverse().map(entry));
 }

@@ -48,7 +48,10 @@ class LaunchCheck(msgspec.Struct, frozen=True):
 
 
 class StoredStatus(msgspec.Struct, frozen=True):
-    """The typed part of ``status`` that decisions rest on, and the raw rest that new statuses start from."""
+    """The typed part of ``status`` that decisions rest on, and the raw rest that new statuses start from.
+
+    :param unwritten_want: the reason of condition Scheduled in a later status that could not be written.
+    """
 
     raw: Mapping[str, Any] = msgspec.field(default_factory=dict)
     phase: str = ""
@@ -59,6 +62,11 @@ class StoredStatus(msgspec.Struct, frozen=True):
     infrastructure: ChildRef | None = None
     shutdown_requested: datetime | None = None
     replaced: ReplacementCount = msgspec.field(default_factory=ReplacementCount)
+    history: object = None
+    start_requested: datetime | None = None
+    handback_close: datetime | None = None
+    handback_start: datetime | None = None
+    unwritten_want: str = ""
 
     @property
     def launch_check(self) -> LaunchCheck | None:
@@ -74,6 +82,11 @@ class StoredStatus(msgspec.Struct, frozen=True):
     def scheduled_reason(self) -> str:
         """The reason of condition Scheduled as last written."""
         return self._reason("Scheduled")
+
+    @property
+    def last_want(self) -> str:
+        """The reason of condition Scheduled as last decided, written or not."""
+        return self.unwritten_want or self._reason("Scheduled")
 
     @property
     def problem_reason(self) -> str:
@@ -104,6 +117,7 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
     status = _mapping(body.get("status"))
     if not status:
         return StoredStatus()
+    deadline = "handbackClose" in status
     return StoredStatus(
         raw=status,
         phase=_text(status.get("phase")),
@@ -114,6 +128,10 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
         infrastructure=_child(status.get("infrastructureRef")),
         shutdown_requested=read_instant(status.get("shutdownRequestedTime")),
         replaced=_replaced(status.get("replacements")),
+        history=status.get("history"),
+        start_requested=read_instant(status["startRequestedTime"]) if "startRequestedTime" in status else None,
+        handback_close=read_instant(status["handbackClose"]) if deadline else None,
+        handback_start=read_instant(status.get("handbackStart")) if deadline else None,
     )
 
 
