@@ -28,6 +28,9 @@ BOOTSTRAP_GROUPS: Final = ("bootstrap.cluster.x-k8s.io", "k0smotron.io")
 INFRASTRUCTURE_GROUPS: Final = ("infrastructure.cluster.x-k8s.io", "k0smotron.io")
 """Groups that `spec.infrastructureSpec` may name. The admission policy enforces them; administrators can add more."""
 
+CAPACITY_GROUPS: Final = ("banlieue.io",)
+"""Groups that `spec.target` of a ScheduledCapacity may name: the default of `--capacity-groups`."""
+
 FINALIZER: Final = f"{GROUP}/scheduledmachine"
 FIELD_MANAGER: Final = "5spot-controller"
 SYSTEM_NAMESPACE: Final = "5spot-system"

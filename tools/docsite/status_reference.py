@@ -52,7 +52,7 @@ def meanings() -> dict[str, dict[str, str]]:
 def written_names() -> dict[str, dict[str, str]]:
     """Return kind -> condition or reason -> the type of its own event, or "" if it has none."""
     sources = {
-        names.KIND: ["controllers/**/*.py", "contract/*.py"],
+        names.KIND: ["controllers/scheduledmachine/**/*.py", "contract/*.py"],
         _ANY_SCHEDULE: ["providers/*.py", "providers/sdk/*.py"],
     }
     sources |= {kind: [f"providers/{module.split('.')[-2]}/*.py"] for kind, module in SHIPPED.items()}

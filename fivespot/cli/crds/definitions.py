@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import yaml
 
-from fivespot.api import scheduledmachine
+from fivespot.api import scheduledcapacity, scheduledmachine
 from fivespot.providers.grants import grant_definition
 from fivespot.providers.registry import shipped_providers
 from fivespot.providers.sdk import Provider, rbac_manifests
@@ -35,6 +35,7 @@ def definitions(providers: Sequence[Provider[Any]] = ()) -> list[dict[str, Any]]
         return [provider.definition() for provider in providers]
     return [
         scheduledmachine.definition(),
+        scheduledcapacity.definition(),
         *(provider.definition() for provider in shipped_providers()),
         grant_definition(),
     ]

@@ -29,6 +29,7 @@ from .observe.live_lookup import LiveLookup
 from .observe.ownership import child_is_ours, machine_is_ours
 from .observe.pause import TEXT_BYTES, Pause, read_pause
 from .observe.protocols import Inputs, NamedKind, ObjectReader
+from .observe.redact import conceal
 from .observe.snapshot import Answers, CreationHold, Question, Refusal, Slot, Snapshot
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_references, read_spec
@@ -83,6 +84,7 @@ __all__ = [
     "build",
     "build_status",
     "child_is_ours",
+    "conceal",
     "decide_machine",
     "deletion_limit",
     "evaluate",

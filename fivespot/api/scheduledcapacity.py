@@ -1,0 +1,285 @@
+"""The ScheduledCapacity kind. Docstrings of fields are the texts that `kubectl explain` shows."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import Annotated, Any, Final
+
+from pydantic import Field
+
+from fivespot.api.names import CLUSTER_API_GROUP, GROUP, LABEL_CLUSTERCTL, LABEL_CLUSTERCTL_MOVE_HIERARCHY
+from fivespot.api.scheduledmachine import ObjectReference, ScheduleReference, SpotScheduleStatus
+from fivespot.api.types import (
+    DNS_SUBDOMAIN_PATTERN,
+    KIND_PATTERN,
+    UNOBSERVED_STATUS,
+    ApiModel,
+    Conditions,
+    Duration,
+    Timestamp,
+)
+from fivespot.runtime.crd import Cel, Column, CrdVersion, crd, matches, preserve_unknown_fields
+from fivespot.runtime.objects import Resource
+
+SCHEDULED_CAPACITIES: Final = Resource(GROUP, "v1alpha1", "scheduledcapacities", "ScheduledCapacity")
+
+_SEGMENT: Final = "[a-z][A-Za-z0-9]*"
+_IMMUTABLE: Final = Cel("self == oldSelf", "the target is immutable; create another ScheduledCapacity")
+
+Count = Annotated[int, Field(ge=0, le=1_000_000)]
+
+
+class CapacityPhase(StrEnum):
+    """`status.phase`: reported for people; no decision depends on it."""
+
+    PENDING = "Pending"
+    ACTIVE = "Active"
+    HANDING_BACK = "HandingBack"
+    HANDBACK_TIMED_OUT = "HandbackTimedOut"
+    INACTIVE = "Inactive"
+    DISABLED = "Disabled"
+    TERMINATED = "Terminated"
+    ERROR = "Error"
+
+
+class CapacityCondition(StrEnum):
+    """The condition types of a ScheduledCapacity, beside those that it shares with a ScheduledMachine."""
+
+    TARGET_RESOLVED = "TargetResolved"
+    CAPACITY_WRITTEN = "CapacityWritten"
+    HANDBACK_COMPLETE = "HandbackComplete"
+    HOST_GOVERNANCE_CONFLICT = "HostGovernanceConflict"
+
+
+class CapacityReason(StrEnum):
+    """The reasons of those conditions."""
+
+    # Those of 5-Spot.
+    TARGET_CRD_NOT_INSTALLED = "TargetCRDNotInstalled"
+    TARGET_NOT_OWNED = "TargetNotOwned"
+    TARGET_GROUP_NOT_ALLOWED = "TargetGroupNotAllowed"
+    TARGET_NOT_WRITABLE = "TargetNotWritable"
+    WAITING_FOR_DRAIN = "WaitingForDrain"
+    HANDBACK_TIMED_OUT = "HandbackTimedOut"
+    NO_DRAIN_SIGNAL = "NoDrainSignalConfigured"
+    ALSO_GOVERNED = "AlsoGovernedByScheduledMachine"
+    SOLE_GOVERNOR = "SoleGovernor"
+    # Ours.
+    TARGET_NOT_FOUND = "TargetNotFound"
+    TARGET_UNREACHABLE = "TargetUnreachable"
+    SCALED_BY_ANOTHER = "ScaledByAnother"
+    WRITTEN = "Written"
+    DRAINED = "Drained"
+
+
+class TargetType(ApiModel):
+    """The type of a target."""
+
+    api_version: Annotated[
+        str,
+        Field(max_length=253),
+        matches("^([a-z0-9.-]+/)?[a-z0-9]+$", "must be a group and a version, such as cluster.x-k8s.io/v1beta2"),
+    ]
+    """Group and version of the target."""
+    kind: Annotated[str, Field(min_length=1, max_length=63, pattern=KIND_PATTERN)]
+    """Kind of the target."""
+
+
+class ScaleTargetReference(TargetType):
+    """An object with a scale subresource, in the ScheduledCapacity's own namespace."""
+
+    name: Annotated[str, Field(min_length=1, max_length=253, pattern=DNS_SUBDOMAIN_PATTERN)]
+    """Name of the target."""
+
+
+class Range(ApiModel):
+    """The sizes between which cluster-autoscaler may move a node group."""
+
+    RULES = (Cel("self.min <= self.max", "min must not exceed max", check=lambda size: size.min <= size.max),)
+
+    min: Count
+    """The least number of replicas."""
+    max: Count
+    """The greatest number of replicas."""
+
+
+class Capacity(ApiModel):
+    """The number that follows the schedule: values, or ranges for a target under cluster-autoscaler."""
+
+    RULES = (
+        Cel(
+            "has(self.activeValue) ? !has(self.activeRange) && !has(self.inactiveRange)"
+            " : has(self.activeRange) && has(self.inactiveRange) && !has(self.inactiveValue)",
+            "set activeValue (and optionally inactiveValue), or else both activeRange and inactiveRange",
+            check=lambda c: (
+                c.active_range is None and c.inactive_range is None
+                if c.active_value is not None
+                else c.active_range is not None and c.inactive_range is not None and c.inactive_value is None
+            ),
+        ),
+        Cel(
+            "(!has(self.activeValue) || !has(self.inactiveValue) || self.inactiveValue <= self.activeValue)"
+            " && (!has(self.activeRange) || !has(self.inactiveRange) || (self.inactiveRange.min <= self.activeRange.min"
+            " && self.inactiveRange.max <= self.activeRange.max))",
+            "the inactive capacity must not exceed the active one, because the kill switch sets it; to invert a "
+            "schedule, use a CompositeSchedule with not",
+        ),
+    )
+
+    field: (
+        Annotated[
+            str,
+            Field(max_length=253),
+            matches(f"^{_SEGMENT}([.]{_SEGMENT}){{0,6}}$", "must be 1 to 7 field names with dots, such as size.warm"),
+        ]
+        | None
+    ) = None
+    """With target: the path of the number under the target's spec."""
+    active_value: Annotated[int, Field(ge=1, le=1_000_000)] | None = None
+    """The number while the schedule is active."""
+    inactive_value: Count | None = None
+    """With scaleTargetRef: the number at all other times. The default is 0."""
+    active_range: Range | None = None
+    """The autoscaler's range while the schedule is active. Replicas outside of it are moved to its nearer end."""
+    inactive_range: Range | None = None
+    """The autoscaler's range at all other times."""
+
+
+class CapacityHandback(ApiModel):
+    """How to tell that the capacity is back. Nothing is forced."""
+
+    drained_path: (
+        Annotated[
+            str,
+            Field(max_length=253),
+            matches(f"^status([.]{_SEGMENT}){{1,7}}$", "must be a path of at most 8 names, such as status.claimed"),
+        ]
+        | None
+    ) = None
+    """The field of the target that counts what is still in use. With scaleTargetRef the default is the replicas that
+    its scale reports."""
+    timeout: Duration = "10m"
+    """Time after which a handback that is not complete is reported."""
+
+
+class ScheduledCapacitySpec(ApiModel):
+    """The target, its sizes and the schedule that it follows."""
+
+    RULES = (
+        Cel(
+            "has(self.target) != has(self.scaleTargetRef)",
+            "set either scaleTargetRef, to scale an existing object, or target, to create one",
+            check=lambda spec: (spec.target is None) != (spec.scale_target_ref is None),
+        ),
+        Cel("has(self.target) == has(oldSelf.target)", _IMMUTABLE.message),
+        Cel(
+            "has(self.target) == has(self.template) && has(self.target) == has(self.capacity.field)",
+            "target, template and capacity.field go together, and not with scaleTargetRef",
+            check=lambda spec: (spec.target is None) == (spec.template is None) == (spec.capacity.field is None),
+        ),
+        Cel(
+            "has(self.scaleTargetRef) || (!has(self.capacity.inactiveValue) && !has(self.readyTimeout))",
+            "capacity.inactiveValue and readyTimeout need scaleTargetRef",
+        ),
+        Cel(
+            "!has(self.capacity.activeRange)"
+            f" || (has(self.scaleTargetRef) && self.scaleTargetRef.apiVersion.startsWith('{CLUSTER_API_GROUP}/'))",
+            f"ranges need a scaleTargetRef of the group {CLUSTER_API_GROUP}, whose annotations the autoscaler reads",
+        ),
+    )
+
+    schedule: ScheduleReference
+    """The schedule that decides between the active and the inactive capacity."""
+    enabled: bool = True
+    """False sets the inactive capacity, whatever the schedule says."""
+    kill_switch: bool = False
+    """True sets the inactive capacity, also during an administrator's stop. The target still drains as it always does.
+    """
+    scale_target_ref: Annotated[ScaleTargetReference, _IMMUTABLE] | None = None
+    """An existing object to scale, as in a HorizontalPodAutoscaler. It stays as it is when the ScheduledCapacity is
+    deleted."""
+    target: Annotated[TargetType, _IMMUTABLE] | None = None
+    """The type of an object to create under the ScheduledCapacity's name, and to delete with it."""
+    template: Annotated[dict[str, Any], preserve_unknown_fields()] | None = None
+    """With target: the object's spec. A value at capacity.field is replaced."""
+    capacity: Capacity
+    """The active and the inactive capacity."""
+    handback: CapacityHandback | None = None
+    """How to tell that the capacity is back."""
+    ready_timeout: Duration | None = None
+    """Time after an opening by which the target's status.readyReplicas has to reach the active capacity."""
+    node_name: Annotated[str, Field(min_length=1, max_length=253)] | None = None
+    """The Node whose capacity this is. While it belongs to a ScheduledMachine of the namespace, none is lent."""
+
+
+class ScheduledCapacityStatus(ApiModel):
+    """The observed state of the target, and the reason for it."""
+
+    phase: str | None = None
+    """Pending, Active, HandingBack, HandbackTimedOut, Inactive, Disabled, Terminated or Error."""
+    message: str | None = None
+    """The phase in a sentence."""
+    conditions: Conditions | None = None
+    """Ready: settled as wanted. TargetResolved: the target can be used. CapacityWritten: it has the wanted number.
+    HandbackComplete: nothing above the inactive capacity is in use."""
+    ready: bool | None = None
+    """Whether the phase is Active."""
+    written_value: int | None = None
+    """The target's number when it was last as wanted."""
+    last_write_time: Timestamp | None = None
+    """Time at which the controller last changed the number or the range."""
+    corrections: int | None = None
+    """How often the number was set back since the verdict or the spec changed. After two, other writers are left alone.
+    """
+    target_ref: ObjectReference | None = None
+    """The target."""
+    governed_node: str | None = None
+    """spec.nodeName."""
+    observed_drained_value: int | None = None
+    """What is in use: the value at handback.drainedPath, or the replicas that the target's scale reports."""
+    ready_replicas: int | None = None
+    """With scaleTargetRef: the target's status.readyReplicas."""
+    handback_deadline: Timestamp | None = None
+    """Time by which the handback that is under way should be complete."""
+    observed_generation: int | None = None
+    """The metadata.generation that this status was computed for."""
+    spot_schedule: SpotScheduleStatus | None = None
+    """The schedule's verdict."""
+
+
+class ScheduledCapacity(ApiModel):
+    """A number that follows a schedule: the replicas of a MachineDeployment or of any other object with a scale
+    subresource, or a field of an object that the ScheduledCapacity owns.
+    """
+
+    spec: ScheduledCapacitySpec
+    """The target, its sizes and the schedule that it follows."""
+    status: ScheduledCapacityStatus | None = Field(None, json_schema_extra={"default": {**UNOBSERVED_STATUS}})
+    """The observed state of the target, and the reason for it."""
+
+
+COLUMNS: Final = (
+    Column("Phase", "string", ".status.phase"),
+    Column("Written", "integer", ".status.writtenValue"),
+    Column("Target", "string", ".status.targetRef.kind"),
+    Column("Schedule", "string", ".spec.schedule.kind"),
+    Column("Enabled", "boolean", ".spec.enabled"),
+    Column("KillSwitch", "boolean", ".spec.killSwitch"),
+    Column("Node", "string", ".spec.nodeName"),
+    Column("Age", "date", ".metadata.creationTimestamp"),
+    Column("Message", "string", ".status.message", priority=1),
+)
+
+
+def definition() -> dict[str, Any]:
+    """Return the CustomResourceDefinition of ScheduledCapacity."""
+    return crd(
+        group=GROUP,
+        kind=SCHEDULED_CAPACITIES.kind,
+        plural=SCHEDULED_CAPACITIES.plural,
+        singular="scheduledcapacity",
+        short_names=("scap",),
+        columns=COLUMNS,
+        labels={LABEL_CLUSTERCTL: "", LABEL_CLUSTERCTL_MOVE_HIERARCHY: ""},
+        versions=(CrdVersion(SCHEDULED_CAPACITIES.version, ScheduledCapacity),),
+    )

@@ -1,0 +1,128 @@
+"""Reads and writes of targets.
+
+Targets are polled, as a HorizontalPodAutoscaler's are. A watch would need the right to list every object of their
+kinds, and caches keep no managedFields.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Final
+
+from fivespot.api.scheduledcapacity import CapacityReason, ScheduledCapacitySpec
+from fivespot.controllers.scheduledmachine import conceal
+from fivespot.runtime import (
+    ApiError,
+    Client,
+    Discovery,
+    ForbiddenError,
+    GroupKind,
+    Head,
+    InvalidError,
+    Key,
+    NotFoundError,
+    Resource,
+    merge_patch,
+)
+from fivespot.runtime.errors import BadRequestError, KindNotServedError, NotServedError, StaleReadError
+from fivespot.runtime.objects import group_of
+
+from .decide import Plan, Snapshot
+from .target import Target, Unusable, owned_body, range_annotations, read_owned, read_scaled, target_of
+
+__all__ = ["TargetAccess"]
+
+_FIELD_MANAGER: Final = "5spot-capacity-controller"
+_GRANT: Final = "an administrator can grant it with the chart's fleet.scaleTargets or fleet.capacityGroups"
+
+
+class TargetAccess:
+    """The requests for targets. What only a person can change is returned as :class:`Unusable`; other errors raise.
+
+    :param groups: the API groups in which targets may be created.
+    """
+
+    def __init__(self, client: Client, groups: Collection[str]) -> None:
+        self._client = client
+        self._discovery = Discovery(client)
+        self._groups = groups
+
+    async def read(self, owner: Head, spec: ScheduledCapacitySpec) -> Target | Unusable:
+        type_, name = target_of(spec, owner.name)
+        group, key = group_of(type_.api_version), Key(owner.namespace, name)
+        if spec.target is not None and group not in self._groups:
+            problem = f"spec.target: the manager's --capacity-groups allows only {', '.join(self._groups) or 'none'}"
+            return Unusable(CapacityReason.TARGET_GROUP_NOT_ALLOWED, problem)
+        obj = None
+        try:
+            resource = await self._resource(owner, spec)
+            if await self._checked_as_another(resource):
+                problem = (
+                    f"the admission policy checks the author's rights on {type_.kind.lower()}s, which is another kind"
+                )
+                return Unusable(CapacityReason.TARGET_NOT_WRITABLE, problem)
+            obj = await self._client.get(resource, key)
+            if spec.target is not None:
+                return read_owned(spec, owner, obj)
+            return read_scaled(spec, obj, await self._client.get(resource, key, subresource="scale"))
+        except (KindNotServedError, NotServedError, NotFoundError) as error:
+            if obj is not None:
+                return Unusable(CapacityReason.TARGET_NOT_WRITABLE, f"{type_.kind} {name} has no scale subresource")
+            if isinstance(error, NotFoundError):
+                problem = f"{type_.kind} {name} does not exist in namespace {key.namespace}"
+                return Target() if spec.target is not None else Unusable(CapacityReason.TARGET_NOT_FOUND, problem)
+            self._discovery.invalidate(group)
+            problem = f"the server has no namespaced kind {type_.kind} in {type_.api_version}"
+            return Unusable(CapacityReason.TARGET_CRD_NOT_INSTALLED, problem)
+        except ForbiddenError as error:
+            return Unusable(CapacityReason.TARGET_NOT_WRITABLE, f"the manager may not {error.request}; {_GRANT}")
+
+    async def write(self, s: Snapshot, plan: Plan) -> str | Unusable:
+        """Carry out a plan, on the target as it was read and no other state; return its uid."""
+        assert isinstance(s.target, Target)
+        resource, head = await self._resource(s.head, s.spec), s.target.head
+        try:
+            if s.spec.target is not None:
+                return await self._apply(resource, s, head, plan.value)
+            assert head is not None
+            key = Key(head.namespace, head.name)
+            # The range goes first, so that the autoscaler does not undo the replicas.
+            if s.spec.capacity.active_range is not None and s.target.range != (str(plan.low), str(plan.high)):
+                patch = merge_patch({"metadata": {"annotations": range_annotations(plan.low, plan.high)}}, head)
+                head = (await self._client.patch(resource, key, patch, field_manager=_FIELD_MANAGER)).head
+            if plan.value != s.target.value:
+                patch = merge_patch({"spec": {"replicas": plan.value}}, head)
+                await self._client.patch(resource, key, patch, subresource="scale", field_manager=_FIELD_MANAGER)
+        except NotFoundError as error:
+            raise StaleReadError(f"{s.target_name} was deleted since it was read") from error
+        except (BadRequestError, ForbiddenError, InvalidError) as error:
+            return Unusable(CapacityReason.TARGET_NOT_WRITABLE, str(error))
+        return head.uid
+
+    async def _apply(self, resource: Resource, s: Snapshot, head: Head | None, value: int) -> str:
+        body = owned_body(s.spec, s.head, value)
+        # A creation ignores the version, and no object that somebody has created meanwhile can have this one.
+        body["metadata"] |= (
+            {"uid": head.uid, "resourceVersion": str(head.version)} if head else {"resourceVersion": "1"}
+        )
+        key = Key(s.head.namespace, s.head.name)
+        try:
+            return (await self._client.apply(resource, key, body, force=True, field_manager=_FIELD_MANAGER)).head.uid
+        except ApiError as error:
+            # B4.8: the server quotes values, and a template may hold credentials.
+            raise conceal(error, body) from None
+
+    async def _checked_as_another(self, resource: Resource) -> bool:
+        """Whether the name that the admission policy guesses for a kind's resource belongs to another kind."""
+        versions = (await self._discovery.group(resource.group)).kinds.values()
+        guess = f"{resource.kind.lower()}s"
+        return any(each.plural == guess != resource.plural for kinds in versions for each in kinds.values())
+
+    async def _resource(self, owner: Head, spec: ScheduledCapacitySpec) -> Resource:
+        type_, _ = target_of(spec, owner.name)
+        version = type_.api_version.rpartition("/")[2]
+        found = await self._discovery.resource(GroupKind(group_of(type_.api_version), type_.kind), prefer=[version])
+        # A scale is the same in every version; a template is not.
+        if not found.namespaced or (spec.target is not None and found.version != version):
+            raise KindNotServedError(str(found))
+        return found

@@ -1,0 +1,216 @@
+"""The reconciler of ScheduledCapacities: observe, decide, write the target, report."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+import structlog
+
+from fivespot.api import ConditionType, InvalidObject, Reason, names, validate
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, CapacityPhase, CapacityReason, ScheduledCapacitySpec
+from fivespot.contract import UNREADABLE_PATIENCE, Reference, Unreadable, due_wait
+from fivespot.controllers.scheduledmachine import Holds
+from fivespot.runtime import (
+    DONE,
+    ApiError,
+    Controller,
+    Key,
+    ManagerContext,
+    Object,
+    ObjectRef,
+    Records,
+    Result,
+    TransportError,
+    find_condition,
+    not_written_by,
+)
+from fivespot.runtime.backoff import Backoff
+from fivespot.runtime.errors import ProtocolError, StaleReadError
+from fivespot.runtime.status_writer import StatusRecord, StatusRules, StatusWriter
+from fivespot.runtime.telemetry import EventNote
+
+from .access import TargetAccess
+from .decide import Plan, Snapshot, decide, refused
+from .inputs import CapacityInputs
+from .status import build_status, invalid_status
+from .target import Target, Unusable
+
+__all__ = ["build"]
+
+_CONTROLLER: Final = "scheduledcapacity"
+_POLL: Final = 60.0
+_POLL_IN_TRANSITION: Final = 10.0
+_TRANSIENT: Final = (ApiError, ProtocolError, StaleReadError, TransportError)
+_STATUS: Final = StatusRules(
+    summary=lambda status: str(status.get("phase")),
+    corrections=Backoff(base=1.0, cap=1.0, jitter=0.0),
+    unwritten_reason=Reason.RECONCILE_FAILED,
+)
+
+_log = structlog.get_logger("fivespot.scheduledcapacity")
+
+
+def build(
+    context: ManagerContext, groups: Collection[str] = names.CAPACITY_GROUPS, holds: Holds | None = None
+) -> Controller:
+    """Return the controller of ScheduledCapacities.
+
+    :param groups: the API groups in which it may create targets.
+    :param holds: the administrator's holds, if any.
+    """
+
+    def enqueue(key: Key) -> None:
+        controller.enqueue(key)
+
+    inputs, holds = CapacityInputs(context.cache, enqueue), holds or Holds()
+    reconciler = _Reconciler(context, inputs, TargetAccess(context.client, groups), holds)
+    # B5.6: after the schedule providers of this process.
+    controller = context.controller(
+        _CONTROLLER, reconciler, backoff=Backoff(base=0.1, cap=30.0), order=1, records=reconciler.records
+    )
+    controller.watches(inputs.capacities, predicate=not_written_by(_CONTROLLER))
+    controller.at_start(reconciler.begin_term)
+    holds.subscribe(inputs.enqueue_all)
+    return controller
+
+
+@dataclass(slots=True)
+class _Record:
+    """Times are on the monotonic clock.
+
+    :ivar unsure_since: since when an input has been unreadable, or requests have failed.
+    :ivar due_since: since when the schedule's announced change has been awaited.
+    """
+
+    status: StatusRecord = field(default_factory=StatusRecord)
+    unsure_since: float | None = None
+    due_since: float | None = None
+
+
+class _Reconciler:
+    def __init__(self, context: ManagerContext, inputs: CapacityInputs, access: TargetAccess, holds: Holds) -> None:
+        self.records = Records(_Record, dropped=lambda key, _: context.plans.forget(_CONTROLLER, key))
+        self._context = context
+        self._clock = context.clock
+        self._inputs = inputs
+        self._access = access
+        self._holds = holds
+        self._writer = StatusWriter(context, SCHEDULED_CAPACITIES, inputs.capacities.get, _STATUS)
+        self._leading_since = 0.0
+
+    def begin_term(self) -> None:
+        self._leading_since = self._clock.monotonic()
+
+    async def reconcile(self, key: Key) -> Result:
+        obj = self._inputs.capacities.get(key)
+        if obj is None or obj.head.deleting:
+            return DONE
+        body, record = obj.decode(truncate=True), self.records.of(obj)
+        stored = body.get("status") or {}
+        try:
+            spec = validate(ScheduledCapacitySpec, body.get("spec"))
+        except InvalidObject as invalid:
+            await self._report(obj, record, stored, invalid_status(obj.head, stored, str(invalid), self._clock.now()))
+            return Result(phase=CapacityPhase.ERROR)
+        failure: Exception | None = None
+        target: Target | Unusable
+        try:
+            target = await self._access.read(obj.head, spec)
+        except _TRANSIENT as error:
+            failure, target = error, _unreachable(error)
+        if (newest := self._inputs.capacities.get(key)) is None or newest.head.version != obj.head.version:
+            # It was edited or deleted while the target was read.
+            return Result(requeue_after=0.0)
+        s = self._observe(obj, record, spec, stored, target)
+        plan, uid = decide(s), ""
+        try:
+            plan, uid = await self._act(key, s, plan)
+        except _TRANSIENT as error:
+            failure, plan = error, refused(s, plan, _unreachable(error))
+        status = build_status(s, plan, uid)
+        # A restart, a conflict or a short outage is not worth a report (A15).
+        unsure = failure is not None or isinstance(s.resolution, Unreadable) or s.governor is None
+        patience = self._patience(record, unsure=unsure)
+        if plan.write or not (patience or (plan.obstacle and plan.obstacle.brief)):
+            await self._report(obj, record, stored, status)
+        if failure is not None:
+            raise failure
+        wait = _next_run(s, plan, patience)
+        if record.status.due is not None:
+            wait = min(wait, record.status.due - self._clock.monotonic())
+        return Result(requeue_after=wait, phase=status["phase"])
+
+    def _observe(
+        self,
+        obj: Object,
+        record: _Record,
+        spec: ScheduledCapacitySpec,
+        stored: Mapping[str, Any],
+        target: Target | Unusable,
+    ) -> Snapshot:
+        namespace, now, monotonic = obj.head.namespace, self._clock.now(), self._clock.monotonic()
+        resolution = self._inputs.resolve(namespace, Reference(spec.schedule.kind, spec.schedule.name))
+        running, since = monotonic - self._leading_since, monotonic if record.due_since is None else record.due_since
+        record.due_since = since if due_wait(resolution, now, running=running) else None
+        return Snapshot(
+            now=now,
+            head=obj.head,
+            spec=spec,
+            stored=stored,
+            resolution=resolution,
+            target=target,
+            due_wait=due_wait(resolution, now, waited=monotonic - since, running=running),
+            rival=self._inputs.rival(obj),
+            governor=self._inputs.governor(namespace, spec.node_name) if spec.node_name else "",
+            stopped=self._holds.stopped,
+            unguarded=hold.message if (hold := self._holds.creation) else "",
+        )
+
+    async def _act(self, key: Key, s: Snapshot, plan: Plan) -> tuple[Plan, str]:
+        """Return the plan as it stands after its write, and the uid of what was written."""
+        if not plan.write:
+            self._context.plans.forget(_CONTROLLER, key)
+            return plan, ""
+        change = {"target": s.target_name, "value": plan.value, "min": plan.low, "max": plan.high, "reason": plan.want}
+        if self._context.settings.dry_run:
+            self._context.plans.note(_CONTROLLER, key, change)
+            _log.info("would write the capacity", **change)
+            return plan, ""
+        written = await self._access.write(s, plan)
+        if isinstance(written, Unusable):
+            return refused(s, plan, written), ""
+        if plan.changes:
+            _log.info("capacity written", **change)
+        return plan, written
+
+    def _patience(self, record: _Record, *, unsure: bool) -> float:
+        """Return the seconds for which a lack of knowledge is not reported yet."""
+        now = self._clock.monotonic()
+        since = now if record.unsure_since is None else record.unsure_since
+        record.unsure_since = since if unsure else None
+        return max(0.0, since + UNREADABLE_PATIENCE - now) if unsure else 0.0
+
+    async def _report(self, obj: Object, record: _Record, stored: Mapping[str, Any], status: Mapping[str, Any]) -> None:
+        written = await self._writer.write(obj, record.status, stored, status, interval=lambda: 0.0)
+        before, after = (find_condition(each.get("conditions"), ConditionType.READY) or {} for each in (stored, status))
+        changed = (stored.get("phase"), before.get("reason")) != (status["phase"], after["reason"])
+        if written.answer is not None and changed:
+            warning = after["status"] != "True" and status["phase"] != CapacityPhase.HANDING_BACK
+            note = EventNote(reason=after["reason"], message=after["message"], warning=warning)
+            self._context.events.note(ObjectRef.of(SCHEDULED_CAPACITIES, obj), note)
+
+
+def _unreachable(error: Exception) -> Unusable:
+    return Unusable(CapacityReason.TARGET_UNREACHABLE, f"will be retried: {error}")
+
+
+def _next_run(s: Snapshot, plan: Plan, patience: float) -> float:
+    waits = [_POLL, s.due_wait, patience]
+    starting = plan.up and isinstance(s.target, Target) and s.target.ready is not None and s.target.ready < plan.low
+    if starting or (plan.handback_deadline is not None and s.now < plan.handback_deadline):
+        waits.append(_POLL_IN_TRANSITION)
+    if plan.handback_deadline is not None:
+        waits.append((plan.handback_deadline - s.now).total_seconds())
+    return min(wait for wait in waits if wait > 0)

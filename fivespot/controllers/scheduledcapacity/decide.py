@@ -1,0 +1,205 @@
+"""All behaviour of a ScheduledCapacity (contract E): a :class:`Snapshot` in, a :class:`Plan` out. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from typing import Any, Final
+
+from fivespot.api import ConditionType, Reason, duration_seconds
+from fivespot.api.scheduledcapacity import (
+    CapacityCondition,
+    CapacityHandback,
+    CapacityPhase,
+    CapacityReason,
+    ScheduledCapacitySpec,
+)
+from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective_verdict
+from fivespot.contract.precedence import Want, want_of
+from fivespot.contract.provider import strict_instant
+from fivespot.contract.verdict_status import held_verdict
+from fivespot.runtime import Head, find_condition
+
+from .target import Target, Unusable, target_of
+
+__all__ = ["Obstacle", "Plan", "Snapshot", "decide", "refused"]
+
+_CORRECTIONS: Final = 2
+"""How often the number is set back before its other writer is left alone: a person may have edited it."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Snapshot:
+    """What is true at the instant of a decision.
+
+    :param stored: the status.
+    :param due_wait: seconds for which a change that the schedule announced is still awaited (A3).
+    :param rival: an older ScheduledCapacity with the same target.
+    :param governor: the ScheduledMachine that has ``spec.nodeName``; "" for none, None while that is not known.
+    :param stopped: the administrator's stop.
+    :param unguarded: why the admission policies, which the manager requires, are not in force.
+    """
+
+    now: datetime
+    head: Head
+    spec: ScheduledCapacitySpec
+    stored: Mapping[str, Any]
+    resolution: Resolution
+    target: Target | Unusable
+    due_wait: float = 0.0
+    rival: str = ""
+    governor: str | None = ""
+    stopped: str = ""
+    unguarded: str = ""
+
+    @property
+    def reference(self) -> Reference:
+        return Reference(self.spec.schedule.kind, self.spec.schedule.name)
+
+    @property
+    def target_name(self) -> str:
+        type_, name = target_of(self.spec, self.head.name)
+        return f"{type_.kind} {name}"
+
+
+@dataclass(frozen=True, slots=True)
+class Obstacle:
+    """Why the target does not get the wanted number.
+
+    :param brief: it passes by itself within seconds, and is not worth a report.
+    """
+
+    phase: CapacityPhase
+    reason: str
+    message: str
+    brief: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Plan:
+    """The decision, as it stands once the write is made.
+
+    :param up: whether the active capacity is wanted.
+    :param low: the least number that is wanted, and ``high`` the greatest; they differ only under an autoscaler.
+    :param value: the number for the target.
+    :param changes: the number or the range is not as wanted. ``write`` is also true for an outdated template.
+    :param back: nothing above the inactive capacity is asked for or in use; None where that is not known.
+    """
+
+    verdict: EffectiveVerdict
+    want: Want
+    up: bool
+    low: int
+    high: int
+    value: int
+    changes: bool = False
+    write: bool = False
+    obstacle: Obstacle | None = None
+    corrections: int = 0
+    back: bool | None = None
+    handback_deadline: datetime | None = None
+
+
+def decide(s: Snapshot) -> Plan:
+    """Return the plan for one ScheduledCapacity at the instant of its snapshot."""
+    spec, target = s.spec, s.target
+    verdict = effective_verdict(s.resolution, held_verdict(s.stored.get("spotSchedule")), s.reference)
+    want = want_of(kill_switch=spec.kill_switch, enabled=spec.enabled, active=verdict.active)
+    up = not want.down and not s.governor
+    low, high = _bounds(spec, up=up)
+    plan = Plan(verdict=verdict, want=want, up=up, low=low, high=high, value=low)
+    plan = replace(plan, corrections=s.stored.get("corrections", 0) if _same_task(s, plan) else 0)
+    if isinstance(target, Unusable):
+        return refused(s, plan, target)
+    value = min(max(target.value or 0, low), high)
+    moved = spec.capacity.active_range is not None and target.range != (str(low), str(high))
+    changes = moved or value != target.value
+    plan = replace(plan, value=value, changes=changes, write=changes or target.outdated)
+    if (obstacle := _obstacle(s, plan, target)) is not None:
+        plan = replace(plan, write=False, obstacle=obstacle)
+    elif changes and _same_task(s, plan) and _was(s, CapacityCondition.CAPACITY_WRITTEN, "True"):
+        plan = replace(plan, corrections=plan.corrections + 1)
+    return _with_handback(s, plan)
+
+
+def refused(s: Snapshot, plan: Plan, why: Unusable) -> Plan:
+    """Return the plan for a target that could not be read, or whose write failed."""
+    obstacle = Obstacle(CapacityPhase.PENDING, why.reason, why.message)
+    return _with_handback(s, replace(plan, write=False, obstacle=obstacle))
+
+
+def _bounds(spec: ScheduledCapacitySpec, *, up: bool) -> tuple[int, int]:
+    capacity = spec.capacity
+    if (sizes := capacity.active_range if up else capacity.inactive_range) is not None:
+        return sizes.min, sizes.max
+    value = (capacity.active_value if up else capacity.inactive_value) or 0
+    return value, value
+
+
+def _was(s: Snapshot, type_: str, status: str) -> bool:
+    found = find_condition(s.stored.get("conditions"), type_) or {}
+    return (found.get("status"), found.get("observedGeneration")) == (status, s.head.generation)
+
+
+def _same_task(s: Snapshot, plan: Plan) -> bool:
+    """Whether the stored status is about the same spec, decision and target."""
+    head = s.target.head if isinstance(s.target, Target) else None
+    replaced = head is not None and head.uid != s.stored.get("targetRef", {}).get("uid")
+    return not replaced and _was(s, ConditionType.SCHEDULED, str(plan.up))
+
+
+def _obstacle(s: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
+    if s.rival or target.scaled_by:
+        other = f"the older ScheduledCapacity {s.rival} scales it; delete one of them" if s.rival else target.scaled_by
+        return Obstacle(
+            CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, f"{s.target_name} is left alone: {other}"
+        )
+    by_schedule = plan.want in (Want.ACTIVE, Want.INACTIVE) and not s.governor
+    if by_schedule and not plan.verdict.known and target.head is not None:
+        # Unlike a machine, the target was there before: a mistyped reference must not empty it.
+        problem = f"{s.target_name} is left alone until {s.reference} gives a verdict"
+        return Obstacle(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem)
+    if not plan.write:
+        return None
+    if s.governor and target.head is None:
+        return Obstacle(CapacityPhase.ERROR, CapacityReason.ALSO_GOVERNED, f"{s.target_name} is not created")
+    if s.unguarded and (plan.up or "writtenValue" not in s.stored):
+        # What was lent while its author was checked may still be taken back.
+        return Obstacle(CapacityPhase.PENDING, Reason.ADMISSION_POLICY_MISSING, s.unguarded)
+    if s.stopped and plan.want is not Want.KILLED:
+        return Obstacle(CapacityPhase.PENDING, Reason.STOPPED, s.stopped)
+    if by_schedule and (s.due_wait > 0 or not plan.verdict.may_begin):
+        problem = f"waiting for the current verdict of {s.reference}"
+        return Obstacle(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem, brief=s.due_wait > 0)
+    if plan.up and s.governor is None:
+        problem = "ScheduledMachines cannot be read, so it is not known whether one has spec.nodeName"
+        return Obstacle(CapacityPhase.PENDING, Reason.RECONCILE_FAILED, problem)
+    if plan.changes and plan.corrections >= _CORRECTIONS:
+        problem = (
+            f"{s.target_name} is left alone until the verdict or the spec changes: another writer keeps changing it, "
+            f"now to {target.value}; kubectl get -o yaml --show-managed-fields names it"
+        )
+        return Obstacle(CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, problem)
+    return None
+
+
+def _with_handback(s: Snapshot, plan: Plan) -> Plan:
+    if plan.up or (plan.want is Want.INACTIVE and not plan.verdict.known):
+        return plan
+    handback, target = s.spec.handback or CapacityHandback(), s.target
+    deadline = strict_instant(s.stored.get("handbackDeadline"))
+    back: bool | None
+    if isinstance(target, Unusable):
+        gone = target.reason in (CapacityReason.TARGET_NOT_FOUND, CapacityReason.TARGET_CRD_NOT_INSTALLED)
+        back = True if gone else None
+        if back or (deadline is None and s.stored.get("writtenValue", 0) <= plan.high):
+            return replace(plan, back=back, handback_deadline=None)
+    elif plan.obstacle is not None and (target.value or 0) > plan.high:
+        back = False
+    elif target.head is None or (s.spec.target is not None and handback.drained_path is None):
+        back = True
+    else:
+        back = target.in_use is not None and target.in_use <= plan.high
+    deadline = deadline or s.now.replace(microsecond=0) + timedelta(seconds=duration_seconds(handback.timeout))
+    return replace(plan, back=back, handback_deadline=None if back else deadline)

@@ -1,0 +1,180 @@
+"""What is read of a target, including who else sets its number, and what is written to it. Pure."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any, Final
+
+import msgspec
+
+from fivespot.api import names
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, CapacityReason, ScheduledCapacitySpec, TargetType
+from fivespot.runtime import Head, Object, owner_reference
+from fivespot.runtime.objects import group_of
+
+__all__ = ["Target", "Unusable", "owned_body", "range_annotations", "read_owned", "read_scaled", "target_of"]
+
+_MIN_SIZE: Final = "cluster.x-k8s.io/cluster-api-autoscaler-node-group-min-size"
+_MAX_SIZE: Final = "cluster.x-k8s.io/cluster-api-autoscaler-node-group-max-size"
+_MANAGED_BY: Final = "cluster.x-k8s.io/replicas-managed-by"
+_LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
+_TOPOLOGY: Final = "capi-topology"
+_COUNT_READY: Final = (names.CLUSTER_API_GROUP, "apps")
+"""Groups whose kinds leave ``status.readyReplicas`` out only while it is 0."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Target:
+    """A target as it was read.
+
+    :param head: None for an owned target that does not exist yet.
+    :param in_use: None where the counter is missing or no number, which is not the same as 0.
+    :param ready: the ready replicas; None for an owned target.
+    :param range: the autoscaler's annotations, as they are written.
+    :param outdated: an owned target differs from the template.
+    :param scaled_by: who else declares the number, and the remedy; "" if nobody does.
+    """
+
+    head: Head | None = None
+    value: int | None = None
+    in_use: int | None = None
+    ready: int | None = None
+    range: tuple[str | None, str | None] = (None, None)
+    outdated: bool = False
+    scaled_by: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Unusable:
+    """Why a target cannot be read or written."""
+
+    reason: CapacityReason
+    message: str
+
+
+def target_of(spec: ScheduledCapacitySpec, own_name: str) -> tuple[TargetType, str]:
+    """Return the type and the name of the target."""
+    if spec.scale_target_ref is not None:
+        return spec.scale_target_ref, spec.scale_target_ref.name
+    assert spec.target is not None
+    return spec.target, own_name
+
+
+def range_annotations(low: int, high: int) -> dict[str, str]:
+    """Return the annotations from which cluster-autoscaler's Cluster API provider takes a node group's limits."""
+    return {_MIN_SIZE: str(low), _MAX_SIZE: str(high)}
+
+
+def read_scaled(spec: ScheduledCapacitySpec, obj: Object, scale: Object) -> Target:
+    """Read an object that is scaled, and its scale subresource."""
+    body, sizes, annotations = obj.decode(truncate=True), scale.decode(), obj.head.annotations
+    path = spec.handback.drained_path if spec.handback else None
+    replicas = _count(sizes, "status", "replicas") or 0
+    ready = _count(body, "status", "readyReplicas")
+    if ready is None:
+        ready = 0 if group_of(str(body.get("apiVersion"))) in _COUNT_READY else replicas
+    return Target(
+        head=obj.head,
+        value=_count(sizes, "spec", "replicas") or 0,
+        in_use=_count(body, *path.split(".")) if path else replicas,
+        ready=ready,
+        range=(annotations.get(_MIN_SIZE), annotations.get(_MAX_SIZE)),
+        scaled_by=_scaled_by(body, annotations, ranges=spec.capacity.active_range is not None),
+    )
+
+
+def read_owned(spec: ScheduledCapacitySpec, owner: Head, obj: Object) -> Target | Unusable:
+    """Read the object that has the name of an owned target."""
+    body = obj.decode(truncate=True)
+    if not any(each.controller and each.uid == owner.uid for each in obj.head.owners):
+        remedy = "rename the ScheduledCapacity, or use scaleTargetRef"
+        problem = f"{body.get('kind')} {owner.name} exists and belongs to somebody else; {remedy}"
+        return Unusable(CapacityReason.TARGET_NOT_OWNED, problem)
+    value = _count(body, "spec", *_field(spec))
+    path = spec.handback.drained_path if spec.handback else None
+    edited = obj.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) != _hash(spec)
+    return Target(
+        head=obj.head,
+        value=value,
+        in_use=_count(body, *path.split(".")) if path else None,
+        outdated=edited or not _contains(body.get("spec"), _with(spec.template, _field(spec), value)),
+    )
+
+
+def owned_body(spec: ScheduledCapacitySpec, owner: Head, value: int) -> dict[str, Any]:
+    """Build the owned target for a server-side apply."""
+    metadata = {
+        "annotations": {names.ANNOTATION_TEMPLATE_HASH: _hash(spec)},
+        "ownerReferences": [owner_reference(SCHEDULED_CAPACITIES, owner, block=False)],
+    }
+    return {"metadata": metadata, "spec": _with(spec.template, _field(spec), value)}
+
+
+def _scaled_by(body: Mapping[str, Any], annotations: Mapping[str, str], *, ranges: bool) -> str:
+    paths: list[tuple[str, ...]] = [("spec", "replicas")]
+    if ranges:
+        paths += [("metadata", "annotations", key) for key in (_MIN_SIZE, _MAX_SIZE)]
+    for path in paths:
+        if manager := _declared_by(body, path, annotations.get(_LAST_APPLIED, "{}")):
+            who, source = f"field manager {manager}", "the manifest that it applies"
+            if manager == _TOPOLOGY:
+                who, source = "the Cluster's topology", "its entry in spec.topology.workers"
+            return f"{who} sets {path[-1]}; remove that from {source}"
+    if annotations.get(_MANAGED_BY, "false") != "false":
+        return f"an external autoscaler sets the replicas (annotation {_MANAGED_BY})"
+    if not ranges and annotations.get(_MAX_SIZE, "0") != "0":
+        return "cluster-autoscaler sets the replicas; use capacity.activeRange and capacity.inactiveRange"
+    return ""
+
+
+def _declared_by(body: Mapping[str, Any], path: tuple[str, ...], last_applied: str) -> str:
+    """Return the field manager that keeps a field at a value of its own. A person with kubectl sets it only once."""
+    for entry in _at(body, "metadata", "managedFields") or ():
+        manager = str(entry.get("manager"))
+        if manager.startswith("kubectl") or _at(entry, "fieldsV1", *(f"f:{part}" for part in path)) is None:
+            continue
+        if entry.get("operation") == "Apply":
+            return manager
+        # Argo CD applies on the client's side by default, and then also owns what the server defaulted.
+        with suppress(msgspec.DecodeError, RecursionError):
+            if manager.startswith("argocd") and _at(msgspec.json.decode(last_applied), *path) is not None:
+                return manager
+    return ""
+
+
+def _field(spec: ScheduledCapacitySpec) -> list[str]:
+    return str(spec.capacity.field).split(".")
+
+
+def _hash(spec: ScheduledCapacitySpec) -> str:
+    return hashlib.sha256(msgspec.json.encode([spec.template, spec.capacity.field], order="sorted")).hexdigest()[:16]
+
+
+def _with(fields: object, path: list[str], value: int | None) -> Any:
+    if not path:
+        return value
+    known = fields if isinstance(fields, dict) else {}
+    return {**known, path[0]: _with(known.get(path[0]), path[1:], value)}
+
+
+def _contains(stored: object, given: object) -> bool:
+    """Whether all that was given is stored; the server adds defaults."""
+    if isinstance(given, dict):
+        return isinstance(stored, dict) and all(_contains(stored.get(key), value) for key, value in given.items())
+    if isinstance(given, list):
+        return isinstance(stored, list) and len(stored) == len(given) and all(map(_contains, stored, given))
+    return stored == given
+
+
+def _at(value: Any, *path: str) -> Any:
+    for part in path:
+        value = value.get(part) if isinstance(value, Mapping) else None
+    return value
+
+
+def _count(body: object, *path: str) -> int | None:
+    value = _at(body, *path)
+    return value if type(value) is int and 0 <= value < 2**63 else None
