@@ -5,6 +5,7 @@ kind: Kustomization
 resources:
   - crds/capitalmarketsschedules.yaml
   - crds/changefreezeschedules.yaml
+  - crds/scheduledcapacities.yaml
   - crds/scheduledmachines.yaml
   - crds/compositeschedules.yaml
   - crds/manualschedules.yaml
@@ -23,6 +24,7 @@ resources:
   - rbac/mirroredschedule-controller.yaml
   - rbac/prometheusschedule-controller.yaml
   - rbac/timebasedspotschedule-controller.yaml
+  - rbac/scheduledcapacity-controller.yaml
   - rbac/leader-election.yaml
   - rbac/metrics-auth.yaml
   - users/user-roles.yaml
@@ -30,7 +32,9 @@ resources:
   - admission/binding.yaml
   - admission/controller-policy.yaml
   - admission/controller-binding.yaml
+  - admission/capacity-policies.yaml
   - manager/deployment.yaml
   - manager/service.yaml
   - manager/pod-disruption-budget.yaml
   - manager/network-policy.yaml
+  - manager/fleet.yaml

@@ -9,12 +9,13 @@ from typing import Any, Literal
 import click
 
 from fivespot import settings
+from fivespot.api.names import CAPACITY_GROUPS
 from fivespot.cli.exchanges import exchange_data_option
 from fivespot.cli.provider_loader import provider_option
 from fivespot.providers.settings import ProviderSettings
 from fivespot.settings import Setting
 
-from .options import ManagerOptions
+from .options import FLEET_CONTROLLERS, ManagerOptions
 from .process import run_process
 
 __all__ = ["manager"]
@@ -60,7 +61,8 @@ def _log_format() -> Literal["json", "text"]:
     "--controllers",
     multiple=True,
     metavar="KIND,...",
-    help="Kinds to reconcile, in lower case, or all; default all, or none with --provider.",
+    help="Kinds to reconcile, in lower case, or all; default all, or none with --provider. "
+    f"These run only where they are named: {', '.join(FLEET_CONTROLLERS)}.",
 )
 @provider_option(help="A provider of your own, such as my_package:WEEKS; may be given several times.")
 @click.option("--namespaces", multiple=True, metavar="NAME,...", help="Namespaces to watch; default all.")
@@ -91,13 +93,20 @@ def _log_format() -> Literal["json", "text"]:
 @click.option(
     "--require-admission-policy",
     is_flag=True,
-    help="Create nothing until both admission policies are in force.",
+    help="Create nothing until the admission policies are in force.",
 )
 @click.option(
     "--force-finalizer-on-timeout",
     is_flag=True,
     envvar="FORCE_FINALIZER_ON_TIMEOUT",
     help="Remove the finalizer of a deleted ScheduledMachine even if its machine was not removed in time.",
+)
+@click.option(
+    "--capacity-groups",
+    multiple=True,
+    default=CAPACITY_GROUPS,
+    metavar="GROUP,...",
+    help="API groups of the objects that ScheduledCapacities may create (spec.target).",
 )
 @click.option(
     "--prometheus",

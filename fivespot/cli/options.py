@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, Literal
 
 from fivespot.api import duration_seconds
+from fivespot.api.names import CAPACITY_GROUPS
 from fivespot.cli.exchanges import read_catalog
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import Provider
@@ -22,8 +23,10 @@ from .provider_loader import load_providers
 
 __all__ = [
     "CONTROLLERS",
+    "FLEET_CONTROLLERS",
     "MACHINE_CONTROLLER",
     "ManagerOptions",
+    "admission_policies",
     "api_version",
     "controllers",
     "namespaces",
@@ -33,7 +36,10 @@ __all__ = [
 MACHINE_CONTROLLER = "scheduledmachine"
 
 CONTROLLERS = tuple(sorted((MACHINE_CONTROLLER, *map(str.lower, SHIPPED))))
-"""The kinds that ``--controllers`` can name, in lower case."""
+"""The kinds that a manager runs by default, in lower case."""
+
+FLEET_CONTROLLERS = ("scheduledcapacity",)
+"""The kinds that run only where ``--controllers`` names them: they need definitions and rights of their own."""
 
 _DAY = 86_400
 
@@ -42,20 +48,27 @@ _API_VERSION = re.compile(r"v[1-9][0-9]*((alpha|beta)[1-9][0-9]*)?")
 
 
 def controllers(texts: Sequence[str], *, alone: bool = True) -> tuple[str, ...]:
-    """The kinds named by ``--controllers``, sorted; none given, or ``all``, means all.
+    """The kinds named by ``--controllers``, sorted; none given, or ``all``, means :data:`CONTROLLERS`.
 
     :param alone: False where a ``--provider`` is given: none given then means none.
     :raises ConfigError: a kind is unknown.
     """
     chosen = sorted(set(_split(texts))) or (list(CONTROLLERS) if alone else [])
+    known = sorted((*CONTROLLERS, *FLEET_CONTROLLERS))
     if "all" in chosen:
-        return tuple(CONTROLLERS)
+        return tuple(name for name in known if name in CONTROLLERS or name in chosen)
     for name in chosen:
-        if name not in CONTROLLERS:
-            near = difflib.get_close_matches(name.lower(), CONTROLLERS, n=1)
+        if name not in known:
+            near = difflib.get_close_matches(name.lower(), known, n=1)
             hint = f"did you mean {near[0]}? " if near else ""
-            raise ConfigError(f"--controllers: unknown kind {name!r}; {hint}known: {', '.join(CONTROLLERS)}")
+            raise ConfigError(f"--controllers: unknown kind {name!r}; {hint}known: {', '.join(known)}")
     return tuple(chosen)
+
+
+def admission_policies(chosen: Iterable[str]) -> tuple[str, ...]:
+    """The policies that these controllers rely on: for each kind, one on its authors and one on its controller."""
+    guarded = [name for name in chosen if name in (MACHINE_CONTROLLER, *FLEET_CONTROLLERS)]
+    return tuple(f"{name}-{role}" for name in guarded for role in ("validation", "controller"))
 
 
 def reconcilers(shipped: Iterable[str], providers: Iterable[str]) -> tuple[str, ...]:
@@ -145,6 +158,7 @@ class ManagerOptions(ProcessSettings):
     max_namespace_activations_per_hour: int | None = None
     max_machines_per_namespace: int | None = None
     require_admission_policy: bool = False
+    capacity_groups: tuple[str, ...] = CAPACITY_GROUPS
     capi_version: str | None
     instance_id: int
     ui: bool = False
@@ -183,6 +197,7 @@ class ManagerOptions(ProcessSettings):
             namespaces=watched,
             lease_name=lease_name(given.pop("lease_name"), names),
             capi_version=api_version(capi),
+            capacity_groups=tuple(_split(given.pop("capacity_groups"))),
             shortest_grace=_shortest_grace(given.pop("shortest_grace")),
             **given,
         )

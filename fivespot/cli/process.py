@@ -41,7 +41,7 @@ from fivespot.runtime.telemetry import tracer_from
 from fivespot.schedule.zones import TZDATA_RELEASE
 
 from .main import complain
-from .options import MACHINE_CONTROLLER, ManagerOptions
+from .options import ManagerOptions, admission_policies
 
 __all__ = ["assemble", "controller_factory", "machine_settings", "run_process"]
 
@@ -138,7 +138,7 @@ def assemble(
     metrics = manager.context.metrics
     metrics.info("fivespot_controller_info", "This process.", version=__version__, instance_id=str(options.instance_id))
     metrics.info("fivespot_tzdata_info", "The time zone data in use.", release=TZDATA_RELEASE)
-    holds = _administrators_holds(options, manager) if MACHINE_CONTROLLER in options.controllers else None
+    holds = _administrators_holds(options, manager) if admission_policies(options.controllers) else None
     for name in options.controllers:
         manager.add(controller_factory(name, options, holds))
     for provider in options.providers:
@@ -154,7 +154,13 @@ def _administrators_holds(options: ManagerOptions, manager: Manager) -> Holds:
     """Make the holds by administrators, kept up to date and shown while the manager runs."""
     holds = Holds(require_policy=options.require_admission_policy)
     context = manager.context
-    check = PolicyCheck(context.ungated_client, context.clock, holds, whole_cluster=context.settings.namespaces is None)
+    check = PolicyCheck(
+        context.ungated_client,
+        context.clock,
+        holds,
+        whole_cluster=context.settings.namespaces is None,
+        policies=admission_policies(options.controllers),
+    )
 
     def observe_lease(lease: Object) -> None:
         note = holds.lease_observed(lease)
@@ -183,12 +189,16 @@ def _administrators_holds(options: ManagerOptions, manager: Manager) -> Holds:
 def controller_factory(name: str, options: ManagerOptions, holds: Holds | None = None) -> ControllerFactory:
     """The factory of a shipped controller; its modules are imported when it is chosen.
 
-    :param name: one of :data:`~fivespot.cli.options.CONTROLLERS`.
-    :param holds: the holds by administrators, for the machine controller.
+    :param name: a kind that ``--controllers`` can name.
+    :param holds: the holds by administrators, for the controllers that create and delete.
     """
     for kind in SHIPPED:
         if kind.lower() == name:
             return shipped_controller(kind, options.provider_settings)
+    if name == "scheduledcapacity":
+        from fivespot.controllers import scheduledcapacity  # noqa: PLC0415 - the default manager does without
+
+        return partial(scheduledcapacity.build, groups=options.capacity_groups, holds=holds)
     return partial(build, settings=machine_settings(options), holds=holds)
 
 

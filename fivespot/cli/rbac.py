@@ -10,7 +10,7 @@ import click
 import yaml
 
 from fivespot import __version__
-from fivespot.api.names import ADMISSION_POLICIES, GROUP, PROVIDER_GROUP
+from fivespot.api.names import GROUP, PROVIDER_GROUP
 from fivespot.explanation.live import served_group
 from fivespot.runtime import ConfigError, Discovery, Resource, TransportError, connect
 
@@ -23,6 +23,7 @@ CHILD_GROUPS: Final = ("bootstrap.cluster.x-k8s.io", "infrastructure.cluster.x-k
 """The groups of bootstrap and infrastructure objects, as in the shipped roles."""
 _NOT_OF_A_MACHINE: Final = ("Template", "Cluster", "ControlPlane", "Identity")
 """Ends of the names of kinds that no machine is made of, by the conventions of Cluster API."""
+_POOLS: Final = ("machinedeployments", "machinepools")
 
 Json = dict[str, Any]
 
@@ -75,8 +76,6 @@ def roles(served: Mapping[str, Sequence[Resource]]) -> list[Json]:
         children += _rule(group, made, "get", "list", "watch", "create", "delete")
         children += _rule(group, others, "list")
     schedules = _rule(PROVIDER_GROUP, [found.plural for found in served.get(PROVIDER_GROUP, ())], "list", "watch")
-    policies = ["validatingadmissionpolicies", "validatingadmissionpolicybindings"]
-    named = {"resourceNames": list(ADMISSION_POLICIES)}
     return [
         _role(
             "5spot-scheduledmachine-controller",
@@ -87,7 +86,16 @@ def roles(served: Mapping[str, Sequence[Resource]]) -> list[Json]:
             *_rule("cluster.x-k8s.io", ["clusters"], "list", "watch"),
             *children,
             *schedules,
-            *({**rule, **named} for rule in _rule("admissionregistration.k8s.io", policies, "get")),
+            _policies_of("scheduledmachine"),
+        ),
+        _role(
+            "5spot-scheduledcapacity-controller",
+            *_rule(GROUP, ["scheduledcapacities", "scheduledmachines"], "list", "watch"),
+            *_rule(GROUP, ["scheduledcapacities/status"], "patch"),
+            *_rule("cluster.x-k8s.io", [f"{pool}{part}" for pool in _POOLS for part in ("", "/scale")], "get", "patch"),
+            *_rule("banlieue.io", ["virtualmachinepools"], "get", "create", "patch"),
+            *schedules,
+            _policies_of("scheduledcapacity"),
         ),
         *(
             _role(f"5spot-{name}-controller", *schedules, *_rule(PROVIDER_GROUP, [f"{name}s/status"], "patch"))
@@ -98,6 +106,12 @@ def roles(served: Mapping[str, Sequence[Resource]]) -> list[Json]:
 
 def _rule(group: str, resources: list[str], *verbs: str) -> list[Json]:
     return [{"apiGroups": [group], "resources": list(resources), "verbs": list(verbs)}] if resources else []
+
+
+def _policies_of(kind: str) -> Json:
+    resources = ["validatingadmissionpolicies", "validatingadmissionpolicybindings"]
+    [rule] = _rule("admissionregistration.k8s.io", resources, "get")
+    return {**rule, "resourceNames": [f"{kind}-validation", f"{kind}-controller"]}
 
 
 def _role(name: str, *rules: Json) -> Json:

@@ -8,6 +8,20 @@ layout: combined
 # Work in these namespaces only, with a Role in each. Empty: the whole cluster, with ClusterRoles.
 namespaces: []
 
+# More managers, each with its own Deployments, accounts and Leases, as NAME: [NAMESPACE, ...]. Needs `namespaces`.
+extraManagers: {}
+
+# The Deployment for ScheduledMachineSets and ScheduledCapacities, with an account of its own.
+fleet:
+  # auto: on if this release installs the definitions, the admission policies and ClusterRoles.
+  enabled: auto
+  # API groups of the objects that ScheduledCapacities may create (spec.target), besides banlieue.io.
+  capacityGroups: []
+  # What they may scale (spec.scaleTargetRef) besides MachineDeployments and MachinePools, such as deployments.apps.
+  scaleTargets: []
+  # In place of extraArgs, of which this Deployment takes only --dry-run.
+  extraArgs: []
+
 # The names of the release's objects start with it. Each release in a cluster needs its own.
 namePrefix: 5spot
 
@@ -60,6 +74,8 @@ admissionPolicies:
   extraInfrastructureGroups: []
   # ServiceAccounts of other releases that run a machine controller, as NAMESPACE:NAME. They are restricted like ours.
   extraAccounts: []
+  # The same for the accounts of their fleet Deployments.
+  extraFleetAccounts: []
 
 serviceAccount:
   # The account of the machine controller, or of your own provider. Empty: the name of its Deployment.

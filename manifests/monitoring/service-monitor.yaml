@@ -23,3 +23,25 @@ spec:
       tlsConfig:
         # The certificate is self-signed unless the manager has --metrics-cert-dir.
         insecureSkipVerify: true
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: 5spot-fleet
+  namespace: 5spot-system
+  labels:
+    app.kubernetes.io/name: fivespot
+spec:
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: fivespot
+      app.kubernetes.io/component: fleet
+  endpoints:
+    - port: metrics
+      path: /metrics
+      interval: 30s
+      honorLabels: true
+      scheme: https
+      bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
+      tlsConfig:
+        insecureSkipVerify: true

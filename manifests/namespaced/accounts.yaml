@@ -6,6 +6,41 @@ metadata:
   namespace: 5spot-system
   labels: {app.kubernetes.io/name: fivespot}
 ---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: 5spot-fleet
+  namespace: 5spot-system
+  labels: {app.kubernetes.io/name: fivespot}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: 5spot-fleet-leader-election
+  namespace: 5spot-system
+  labels: {app.kubernetes.io/name: fivespot}
+rules:
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  verbs: [create]
+- apiGroups: [coordination.k8s.io]
+  resourceNames: [5spot-fleet-leader]
+  resources: [leases]
+  verbs: [get, update]
+- apiGroups: [events.k8s.io]
+  resources: [events]
+  verbs: [create, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: 5spot-fleet-leader-election
+  namespace: 5spot-system
+  labels: {app.kubernetes.io/name: fivespot}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: 5spot-fleet-leader-election}
+subjects:
+- {kind: ServiceAccount, name: 5spot-fleet, namespace: 5spot-system}
+---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

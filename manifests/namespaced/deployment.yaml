@@ -89,6 +89,97 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/component: controller, app.kubernetes.io/name: fivespot}
 ---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: 5spot-fleet
+  namespace: 5spot-system
+  labels: {app.kubernetes.io/component: fleet, app.kubernetes.io/name: fivespot}
+spec:
+  replicas: 2
+  selector:
+    matchLabels: {app.kubernetes.io/component: fleet, app.kubernetes.io/name: fivespot}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/component: fleet, app.kubernetes.io/name: fivespot}
+      annotations: {kubectl.kubernetes.io/default-container: manager}
+    spec:
+      serviceAccountName: 5spot-fleet
+      terminationGracePeriodSeconds: 45
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65534
+        runAsGroup: 65534
+        runAsNonRoot: true
+        runAsUser: 65534
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+      - topologyKey: kubernetes.io/hostname
+        maxSkew: 1
+        whenUnsatisfiable: ScheduleAnyway
+        labelSelector:
+          matchLabels: {app.kubernetes.io/component: fleet, app.kubernetes.io/name: fivespot}
+      - topologyKey: topology.kubernetes.io/zone
+        maxSkew: 1
+        whenUnsatisfiable: ScheduleAnyway
+        labelSelector:
+          matchLabels: {app.kubernetes.io/component: fleet, app.kubernetes.io/name: fivespot}
+      containers:
+      - name: manager
+        image: fivespot:0.2.0
+        imagePullPolicy: IfNotPresent
+        command: [fivespot]
+        args: [manager, --enable-leader-election, --lease-name=5spot-fleet-leader, --controllers=scheduledcapacity, --namespaces=team-a,
+          --require-admission-policy]
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef: {fieldPath: metadata.name}
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef: {fieldPath: metadata.namespace}
+        ports:
+        - {name: metrics, containerPort: 8080}
+        - {name: health, containerPort: 8081}
+        startupProbe:
+          httpGet: {path: /healthz, port: health}
+          periodSeconds: 2
+          failureThreshold: 60
+        livenessProbe:
+          httpGet: {path: /healthz, port: health}
+          periodSeconds: 10
+          timeoutSeconds: 5
+        readinessProbe:
+          httpGet: {path: /readyz, port: health}
+          periodSeconds: 5
+          timeoutSeconds: 5
+        terminationMessagePolicy: FallbackToLogsOnError
+        resources:
+          limits: {memory: 512Mi}
+          requests: {cpu: 100m, memory: 128Mi}
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities:
+            drop: [ALL]
+        volumeMounts:
+        - {name: tmp, mountPath: /tmp}
+      volumes:
+      - name: tmp
+        emptyDir: {medium: Memory, sizeLimit: 16Mi}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: 5spot-fleet
+  namespace: 5spot-system
+  labels: {app.kubernetes.io/name: fivespot}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {app.kubernetes.io/component: fleet, app.kubernetes.io/name: fivespot}
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -97,5 +188,16 @@ metadata:
   labels: {app.kubernetes.io/component: controller, app.kubernetes.io/name: fivespot}
 spec:
   selector: {app.kubernetes.io/component: controller, app.kubernetes.io/name: fivespot}
+  ports:
+  - {name: metrics, port: 8080, targetPort: metrics}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: fleet
+  namespace: 5spot-system
+  labels: {app.kubernetes.io/component: fleet, app.kubernetes.io/name: fivespot}
+spec:
+  selector: {app.kubernetes.io/component: fleet, app.kubernetes.io/name: fivespot}
   ports:
   - {name: metrics, port: 8080, targetPort: metrics}

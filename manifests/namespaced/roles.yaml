@@ -96,3 +96,62 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: 5spot-definitions}
 subjects:
 - {kind: ServiceAccount, name: 5spot-controller, namespace: 5spot-system}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: 5spot-fleet
+  namespace: team-a
+  labels: {app.kubernetes.io/name: fivespot}
+rules:
+- apiGroups: [events.k8s.io]
+  resources: [events]
+  verbs: [create, patch]
+- apiGroups: [5spot.finos.org]
+  resources: [scheduledcapacities, scheduledmachines]
+  verbs: [list, watch]
+- apiGroups: [5spot.finos.org]
+  resources: [scheduledcapacities/status]
+  verbs: [patch]
+- apiGroups: [cluster.x-k8s.io]
+  resources: [machinedeployments, machinedeployments/scale, machinepools, machinepools/scale]
+  verbs: [get, patch]
+- apiGroups: [banlieue.io]
+  resources: [virtualmachinepools]
+  verbs: [get, create, patch]
+- apiGroups: [spotschedules.5spot.finos.org]
+  resources: ['*']
+  verbs: [list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: 5spot-fleet
+  namespace: team-a
+  labels: {app.kubernetes.io/name: fivespot}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: 5spot-fleet}
+subjects:
+- {kind: ServiceAccount, name: 5spot-fleet, namespace: 5spot-system}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: 5spot-fleet-definitions
+  labels: {app.kubernetes.io/name: fivespot}
+rules:
+- apiGroups: [apiextensions.k8s.io]
+  resources: [customresourcedefinitions]
+  verbs: [get, list, watch]
+- apiGroups: [admissionregistration.k8s.io]
+  resourceNames: [scheduledcapacity-validation, scheduledcapacity-controller]
+  resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+  verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: 5spot-fleet-definitions
+  labels: {app.kubernetes.io/name: fivespot}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: 5spot-fleet-definitions}
+subjects:
+- {kind: ServiceAccount, name: 5spot-fleet, namespace: 5spot-system}

@@ -28,3 +28,6 @@ subjects:
   - kind: ServiceAccount
     name: 5spot-controller
     namespace: 5spot-system
+  - kind: ServiceAccount
+    name: 5spot-fleet
+    namespace: 5spot-system

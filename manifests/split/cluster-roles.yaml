@@ -126,6 +126,7 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: 5spot-metrics-auth}
 subjects:
 - {kind: ServiceAccount, name: 5spot-controller, namespace: 5spot-system}
+- {kind: ServiceAccount, name: 5spot-fleet, namespace: 5spot-system}
 - {kind: ServiceAccount, name: 5spot-providers, namespace: 5spot-system}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -193,7 +194,43 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: 5spot-runtime}
 subjects:
 - {kind: ServiceAccount, name: 5spot-controller, namespace: 5spot-system}
+- {kind: ServiceAccount, name: 5spot-fleet, namespace: 5spot-system}
 - {kind: ServiceAccount, name: 5spot-providers, namespace: 5spot-system}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: 5spot-scheduledcapacity-controller
+  labels: {app.kubernetes.io/name: fivespot}
+rules:
+- apiGroups: [5spot.finos.org]
+  resources: [scheduledcapacities, scheduledmachines]
+  verbs: [list, watch]
+- apiGroups: [5spot.finos.org]
+  resources: [scheduledcapacities/status]
+  verbs: [patch]
+- apiGroups: [cluster.x-k8s.io]
+  resources: [machinedeployments, machinedeployments/scale, machinepools, machinepools/scale]
+  verbs: [get, patch]
+- apiGroups: [banlieue.io]
+  resources: [virtualmachinepools]
+  verbs: [get, create, patch]
+- apiGroups: [spotschedules.5spot.finos.org]
+  resources: ['*']
+  verbs: [list, watch]
+- apiGroups: [admissionregistration.k8s.io]
+  resourceNames: [scheduledcapacity-validation, scheduledcapacity-controller]
+  resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+  verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: 5spot-scheduledcapacity-controller
+  labels: {app.kubernetes.io/name: fivespot}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: 5spot-scheduledcapacity-controller}
+subjects:
+- {kind: ServiceAccount, name: 5spot-fleet, namespace: 5spot-system}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -31,6 +31,35 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
+  name: 5spot-fleet
+  namespace: 5spot-system
+  labels: {app.kubernetes.io/name: fivespot}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/component: fleet, app.kubernetes.io/name: fivespot}
+  policyTypes: [Ingress, Egress]
+  ingress:
+  - from:
+    - namespaceSelector:
+        matchLabels: {kubernetes.io/metadata.name: monitoring}
+    ports:
+    - {protocol: TCP, port: 8080}
+  - ports:
+    - {protocol: TCP, port: 8081}
+  egress:
+  - to:
+    - namespaceSelector:
+        matchLabels: {kubernetes.io/metadata.name: kube-system}
+    ports:
+    - {protocol: UDP, port: 53}
+    - {protocol: TCP, port: 53}
+  - ports:
+    - {protocol: TCP, port: 443}
+    - {protocol: TCP, port: 6443}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
   name: 5spot-providers
   namespace: 5spot-system
   labels: {app.kubernetes.io/name: fivespot}

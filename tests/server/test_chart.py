@@ -17,7 +17,7 @@ import yaml
 from controlplane import build, kubernetes_version
 from fivespot import __version__
 from fivespot.cli.manager import manager
-from fivespot.cli.options import CONTROLLERS
+from fivespot.cli.options import CONTROLLERS, FLEET_CONTROLLERS
 from fivespot.cli.prometheus_options import prometheus_endpoints
 from fivespot.schedule.market.catalog import Catalog
 from harness import MANIFESTS
@@ -101,9 +101,8 @@ def test_the_chart_and_the_kustomization_render_the_same_objects(layout: str) ->
 def test_the_monitoring_objects_are_those_of_the_manifests() -> None:
     objects = chart(monitoring={"serviceMonitor": True, "prometheusRule": True, "dashboard": True})
     folder = MANIFESTS / "monitoring"
-    written = by_name(
-        yaml.safe_load((folder / f"{name}.yaml").read_text()) for name in ("service-monitor", "prometheus-rule")
-    )
+    texts = ((folder / f"{name}.yaml").read_text() for name in ("service-monitor", "prometheus-rule"))
+    written = by_name(body for text in texts for body in yaml.safe_load_all(text))
     assert {name: objects.get(name) for name in written} == written
     assert objects["ConfigMap/5spot-dashboard"]["data"]["fivespot.json"] == (folder / "dashboard.json").read_text()
 
@@ -111,7 +110,7 @@ def test_the_monitoring_objects_are_those_of_the_manifests() -> None:
 def test_nothing_refers_to_the_default_namespace_or_account_once_they_are_changed() -> None:
     objects = {name: body for name, body in customized().items() if body["kind"] != "CustomResourceDefinition"}
     assert [name for name, body in objects.items() if "5spot-system" in str(body)] == []
-    assert [name for name, body in objects.items() if "5spot-controller" in str(body)] == []
+    assert [name for name, body in objects.items() if re.search("5spot-(controller|fleet)", str(body))] == []
     [condition] = objects["ValidatingAdmissionPolicy/scheduledmachine-controller"]["spec"]["matchConditions"]
     assert "['system:serviceaccount:platform:machines', 'system:serviceaccount:team-b:own']" in condition["expression"]
 
@@ -127,6 +126,77 @@ def test_split_providers_cannot_touch_machines_and_the_machine_controller_cannot
     machines, providers = granted(customized(), "machines"), granted(customized(), "spot-providers")
     assert {"machines", "scheduledmachines", "racks"} <= machines - providers
     assert {"manualschedules/status", "configmaps"} <= providers - machines
+
+
+def rules_of(objects: Objects, account: str) -> set[str]:
+    bindings = [body for body in objects.values() if account in [each["name"] for each in body.get("subjects", ())]]
+    roles = [objects["{kind}/{name}".format(**binding["roleRef"])] for binding in bindings]
+    return {str(rule) for role in roles for rule in role.get("rules", ())}
+
+
+@pytest.mark.parametrize("values", [{}, {"layout": "split"}, {"namespaces": ["a"]}])
+def test_the_fleet_has_its_own_account_and_lease_and_changes_nothing_for_the_machine_controller(values: Json) -> None:
+    targets = {"capacityGroups": ["pools.example.com"], "scaleTargets": ["deployments.apps"]}
+    objects, without = chart(**values, fleet=targets), chart(**values, fleet={"enabled": False})
+    assert "Deployment/5spot-fleet" not in without
+    assert objects["Deployment/5spot-controller"] == without["Deployment/5spot-controller"]
+    assert rules_of(objects, "5spot-controller") == rules_of(without, "5spot-controller")
+    given = flags(objects["Deployment/5spot-fleet"])
+    assert given["controllers"] == [",".join(FLEET_CONTROLLERS)]
+    assert (given["lease_name"], given["capacity_groups"]) == ("5spot-fleet-leader", ["banlieue.io,pools.example.com"])
+    resources = granted(objects, pod(objects["Deployment/5spot-fleet"])["serviceAccountName"])
+    assert {"machinedeployments/scale", "deployments/scale"} <= resources
+    assert not {"machines", "secrets", "scheduledmachines/status"} & resources
+    [rule] = objects["ValidatingAdmissionPolicy/scheduledcapacity-controller"]["spec"]["matchConstraints"][
+        "resourceRules"
+    ]
+    assert "pools.example.com" in rule["apiGroups"]
+
+
+@pytest.mark.parametrize(
+    "values",
+    [
+        {"crds": {"install": False}},
+        {"admissionPolicies": {"install": False}},
+        {"namespaces": ["a"], "rbac": {"clusterRoles": False}},
+    ],
+)
+def test_a_release_that_does_not_install_what_the_fleet_needs_has_none_unless_it_asks(values: Json) -> None:
+    assert "Deployment/5spot-fleet" not in chart(**values)
+    assert "Deployment/5spot-fleet" in chart(**values, fleet={"enabled": True})
+
+
+def test_values_that_are_reused_from_a_release_without_the_fleet_render_the_same() -> None:
+    assert chart(fleet=None, extraManagers=None, admissionPolicies={"extraFleetAccounts": None}) == chart()
+
+
+def test_extra_arguments_of_the_machine_controller_do_not_reach_the_fleet_but_a_dry_run_does() -> None:
+    given = flags(chart(extraArgs=["--lease-name=ours", "--dry-run"])["Deployment/5spot-fleet"])
+    assert (given["lease_name"], given["dry_run"]) == ("5spot-fleet-leader", True)
+
+
+def test_extra_managers_share_no_lease_account_or_namespace_and_are_all_restricted() -> None:
+    values = {"namespaces": ["a"], "extraManagers": {"east": ["b", "c"]}, "calendarNamespaces": ["c"]}
+    bodies = [body for bodies in render({**values, "serviceAccount": {"name": "own"}}).values() for body in bodies]
+    places = {(body["kind"], body["metadata"].get("namespace"), body["metadata"]["name"]): body for body in bodies}
+    assert len(places) == len(bodies)
+    found = {}
+    for deployment in (body for body in bodies if body["kind"] == "Deployment"):
+        given, account = flags(deployment), pod(deployment)["serviceAccountName"]
+        bindings = [body for body in bodies if account in [each["name"] for each in body.get("subjects", ())]]
+        bound = {body["metadata"].get("namespace") for body in bindings} - {None, NAMESPACE}
+        assert bound == set(given["namespaces"][0].split(","))
+        policy = "scheduledcapacity-controller" if "fleet" in account else "scheduledmachine-controller"
+        assert f":{account}'" in str(places["ValidatingAdmissionPolicy", None, policy]["spec"]["matchConditions"])
+        found[account] = (given.get("lease_name"), given["namespaces"], given.get("calendar_namespaces"))
+    assert {
+        account: [each for each in settings if isinstance(each, str | list)] for account, settings in found.items()
+    } == {
+        "own": [["a"]],
+        "5spot-fleet": ["5spot-fleet-leader", ["a"]],
+        "5spot-east-controller": ["5spot-east-leader", ["b,c"], ["c"]],
+        "5spot-east-fleet": ["5spot-east-fleet-leader", ["b,c"]],
+    }
 
 
 def test_providers_that_do_not_run_get_no_rights() -> None:
@@ -221,6 +291,10 @@ def test_the_quota_counts_every_kind() -> None:
         ({**layout_values("provider"), "limits": {"shortestGrace": "5m"}}, "limits: has no effect"),
         ({"admissionPolicies": {"install": False, "extraAccounts": ["a:b"]}}, "extraAccounts: .* installs no policies"),
         ({"admissionPolicies": {"permittedKeys": None}}, "permittedKeys"),
+        ({"extraManagers": {"east": ["a"]}}, "extraManagers: without `namespaces`"),
+        ({"namespaces": ["a"], "extraManagers": {"east": ["b", "a"]}}, "extraManagers.east: .* namespace a"),
+        ({"serviceAccount": {"name": "5spot-fleet"}}, "serviceAccount.name: .* 5spot-fleet"),
+        ({"fleet": {"enabled": False, "scaleTargets": ["deployments.apps"]}}, "fleet.scaleTargets: .* no fleet"),
         ({"layout": "provider"}, "provider.object and provider.plural"),
         ({"rbac": {"enumerated": "roles.yaml"}}, "--set-file"),
         ({"exchangeData": "exchanges.json"}, "exchangeData"),

@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from controlplane import Api, ControlPlane, KubectlFailed, read_crds
+from fivespot.cli.options import FLEET_CONTROLLERS, admission_policies
 from support import eventually, make_namespace
 from support.machines import MACHINE, machine, schedule
 
@@ -106,7 +107,7 @@ def test_everything_applies_strictly_and_again_without_a_change(installed: Contr
     def versions() -> dict[str, str]:
         kinds = "deployment,service,pdb,networkpolicy,role,rolebinding,serviceaccount"
         listed = yaml.safe_load(installed.kubectl("get", kinds, "-n", "5spot-system", "-o", "json"))["items"]
-        assert len(listed) == 7
+        assert len(listed) == 14
         return {f"{item['kind']}/{item['metadata']['name']}": item["metadata"]["resourceVersion"] for item in listed}
 
     before = versions()
@@ -115,7 +116,7 @@ def test_everything_applies_strictly_and_again_without_a_change(installed: Contr
 
 
 @pytest.mark.server
-@pytest.mark.parametrize("name", ["scheduledmachine-validation", "scheduledmachine-controller"])
+@pytest.mark.parametrize("name", admission_policies(["scheduledmachine", *FLEET_CONTROLLERS]))
 def test_the_policies_type_check_against_the_definitions(installed: ControlPlane, name: str) -> None:
     def checked() -> Json:
         policy = installed.api.get("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicy", name)
@@ -147,6 +148,10 @@ RIGHTS = [
     ("patch", "spotschedules.5spot.finos.org", "capitalmarketsschedules/status", "any/any", True),
     ("patch", "spotschedules.5spot.finos.org", "capitalmarketsschedules", "any/any", False),
     ("create", "events.k8s.io", "events", "any/", True),
+    ("patch", "cluster.x-k8s.io", "machinedeployments/scale", "any/any", False),
+    ("list", "5spot.finos.org", "scheduledcapacities", "/", False),
+    ("create", "5spot.finos.org", "scheduledmachines", "any/", False),
+    ("update", "coordination.k8s.io", "leases", "5spot-system/5spot-fleet-leader", False),
     ("get", "", "secrets", "any/any", False),
     ("list", "", "pods", "/", False),
     ("get", "", "nodes", "/any", False),

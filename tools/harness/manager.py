@@ -23,6 +23,7 @@ REPOSITORY = Path(__file__).resolve().parents[2]
 MANIFESTS = REPOSITORY / "manifests"
 SYSTEM_NAMESPACE = "5spot-system"
 SERVICE_ACCOUNT = "5spot-controller"
+FLEET_ACCOUNT = "5spot-fleet"
 MANAGER_USER = f"system:serviceaccount:{SYSTEM_NAMESPACE}:{SERVICE_ACCOUNT}"
 """The user that the audit log names for everything that the manager does under the shipped RBAC."""
 
@@ -69,17 +70,19 @@ def install_for(plane: ControlPlane, namespace: str) -> None:
 
 
 class ManagerProcess:
-    """One `fivespot manager` under the shipped ServiceAccount. Use it as a context manager, or start and stop it."""
+    """One `fivespot manager` under a shipped ServiceAccount. Use it as a context manager, or start and stop it."""
 
     def __init__(
         self,
         plane: ControlPlane,
         *arguments: str,
+        account: str = SERVICE_ACCOUNT,
         kubeconfig: Path | None = None,
         environment: dict[str, str] | None = None,
     ) -> None:
         self._plane = plane
         self._arguments = arguments
+        self._account_name = account
         self._folder = tempfile.TemporaryDirectory(prefix="fivespot-manager-")
         self._kubeconfig = kubeconfig
         self._environment = environment or {}
@@ -119,7 +122,7 @@ class ManagerProcess:
         """Start it and, by default, wait until `/readyz` returns 200."""
         if self._kubeconfig is None:
             path = Path(self._folder.name) / "kubeconfig"
-            self._kubeconfig = self._plane.service_account_kubeconfig(SYSTEM_NAMESPACE, SERVICE_ACCOUNT, path)
+            self._kubeconfig = self._plane.service_account_kubeconfig(SYSTEM_NAMESPACE, self._account_name, path)
         command = [
             *(sys.executable, "-m", "fivespot.cli", "manager", "--kubeconfig", str(self._kubeconfig)),
             *("--metrics-port", "0", "--health-port", "0", "--debug", *self._arguments),

@@ -70,7 +70,7 @@ def outdated() -> Iterator[tuple[Path, str | None]]:
     The chart's copies come first, so a caller that writes them gets layouts that are rendered from the new ones.
     """
     yield from _differences(_copies(), _FILES.rglob("*.*"))
-    yield from _differences({MANIFESTS / "users" / "user-roles.yaml": _dump(render({})["user-roles"])}, ())
+    yield from _differences(_default_layout(), ())
     for layout in LAYOUTS:
         present = (path for path in (MANIFESTS / layout).iterdir() if path.name != "values.yaml")
         yield from _differences(_layout(layout), present)
@@ -100,6 +100,16 @@ def _copies() -> dict[Path, str]:
     # kustomize lets no folder build on the one that contains it, so the layouts build on these copies.
     shared = [str(name) for name in names if name.parent.name in _SHARED]
     return {**files, _FILES / "kustomization.yaml": _kustomization(shared)}
+
+
+def _default_layout() -> dict[Path, str]:
+    rendered = render({})
+    bodies = (body for bodies in rendered.values() for body in bodies)
+    fleet = (body for body in bodies if body["metadata"]["name"].removeprefix("5spot-").startswith("fleet"))
+    return {
+        MANIFESTS / "users" / "user-roles.yaml": _dump(rendered["user-roles"]),
+        MANIFESTS / "manager" / "fleet.yaml": _dump(fleet),
+    }
 
 
 def _layout(layout: str) -> dict[Path, str]:

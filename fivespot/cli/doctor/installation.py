@@ -85,7 +85,7 @@ def read_deployment(obj: Object) -> DeployedManager | None:
         return tuple(text_at(part) for part in given.split(",") if part)
 
     chosen = values("--controllers") or (() if values("--provider") else CONTROLLERS)
-    chosen = CONTROLLERS if "all" in chosen else chosen
+    chosen = tuple(sorted({*CONTROLLERS, *chosen} - {"all"})) if "all" in chosen else chosen
     lease = "".join(values("--lease-name")[-1:]) or variables.get("LEASE_NAME", "")
     # The default name depends on the kinds of --provider, which only the manager's image can load.
     if MACHINE_CONTROLLER in chosen or not values("--provider"):

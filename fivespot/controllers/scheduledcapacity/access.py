@@ -57,9 +57,7 @@ class TargetAccess:
         try:
             resource = await self._resource(owner, spec)
             if await self._checked_as_another(resource):
-                problem = (
-                    f"the admission policy checks the author's rights on {type_.kind.lower()}s, which is another kind"
-                )
+                problem = f"the author's rights were checked on {type_.kind.lower()}s, which is another kind"
                 return Unusable(CapacityReason.TARGET_NOT_WRITABLE, problem)
             obj = await self._client.get(resource, key)
             if spec.target is not None:

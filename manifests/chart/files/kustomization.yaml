@@ -8,10 +8,12 @@ resources:
 - crds/manualschedules.yaml
 - crds/mirroredschedules.yaml
 - crds/prometheusschedules.yaml
+- crds/scheduledcapacities.yaml
 - crds/scheduledmachines.yaml
 - crds/schedulegrants.yaml
 - crds/timebasedspotschedules.yaml
 - admission/binding.yaml
+- admission/capacity-policies.yaml
 - admission/controller-binding.yaml
 - admission/controller-policy.yaml
 - admission/policy.yaml

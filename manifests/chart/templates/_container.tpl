@@ -1,7 +1,8 @@
 {{/* The arguments of a manager. Takes a list: .Values, the manager. */}}
 {{- define "fivespot.args" -}}
 {{- $values := first . }}
-{{- $manager := last . -}}
+{{- $manager := last . }}
+{{- $fleet := $values.fleet | default dict -}}
 - manager
 - --enable-leader-election
 {{- if ne $manager.lease "5spot-leader" }}
@@ -9,16 +10,19 @@
 {{- end }}
 {{- if eq $values.layout "provider" }}
 - --provider={{ $values.provider.object }}
-{{- else if or (eq $values.layout "split") $values.providers }}
+{{- else if or (eq $values.layout "split") $values.providers $manager.fleet }}
 - --controllers={{ join "," $manager.controllers }}
 {{- end }}
-{{- with $values.namespaces }}
+{{- with $manager.namespaces }}
 - --namespaces={{ join "," . }}
 {{- end }}
-{{- if $manager.machines }}
-{{- if $values.admissionPolicies.required }}
+{{- if and (or $manager.machines $manager.fleet) $values.admissionPolicies.required }}
 - --require-admission-policy
 {{- end }}
+{{- with and $manager.fleet $fleet.capacityGroups }}
+- --capacity-groups={{ prepend . "banlieue.io" | uniq | join "," }}
+{{- end }}
+{{- if $manager.machines }}
 {{- range $name, $limit := $values.limits }}
 {{- if $limit }}
 - --{{ kebabcase $name }}={{ kindIs "string" $limit | ternary $limit (int64 $limit) }}
@@ -64,7 +68,11 @@
 - --ui-cert-dir=/etc/fivespot/ui-tls
 {{- end }}
 {{- end }}
-{{- range $values.extraArgs }}
+{{- /* extraArgs may choose controllers or a Lease, so the fleet has its own. A dry run holds for the whole release. */}}
+{{- if and $manager.fleet (has "--dry-run" ($values.extraArgs | default list)) }}
+- --dry-run
+{{- end }}
+{{- range $manager.fleet | ternary $fleet.extraArgs $values.extraArgs }}
 - {{ quote . }}
 {{- end }}
 {{- end }}

@@ -13,37 +13,69 @@
 {{- end }}
 
 {{/*
-The Deployments of the layout, as a JSON list. The first runs the machine controller, or the release's own provider.
-Each gets only the settings of its own controllers, so that it has no flag, file or right that it does not use.
+The controllers of the fleet Deployment, as a JSON list; empty if there is none. By default only a release that installs
+all that they need has one, so that values which were written before it existed keep working.
+*/}}
+{{- define "fivespot.fleet" -}}
+{{- $enabled := dig "fleet" "enabled" "auto" .Values.AsMap | toString }}
+{{- $complete := and .Values.crds.install .Values.admissionPolicies.install .Values.rbac.clusterRoles }}
+{{- $controllers := list }}
+{{- if or (eq $enabled "true") (and (eq $enabled "auto") $complete) }}
+  {{- range $path, $_ := .Files.Glob "files/rbac/{scheduledcapacity,scheduledmachineset}-controller.yaml" }}
+    {{- $controllers = append $controllers (base $path | trimSuffix "-controller.yaml") }}
+  {{- end }}
+{{- end }}
+{{- toJson $controllers }}
+{{- end }}
+
+{{/*
+The Deployments of the release, as a JSON list: those of the layout, and the same again for each of extraManagers. The
+first runs the machine controller, or the release's own provider. Each gets only the settings of its own controllers, so
+that it has no flag, file or right that it does not use.
 */}}
 {{- define "fivespot.managers" -}}
 {{- $providers := include "fivespot.providers" . | fromJsonArray }}
+{{- $fleet := include "fivespot.fleet" . | fromJsonArray }}
 {{- $layouts := dict
-  "combined" (dict "controller" (prepend $providers "scheduledmachine"))
-  "split" (dict "controller" (list "scheduledmachine") "providers" $providers)
+  "combined" (dict "controller" (prepend $providers "scheduledmachine") "fleet" $fleet)
+  "split" (dict "controller" (list "scheduledmachine") "fleet" $fleet "providers" $providers)
   "provider" (dict "provider" list) }}
 {{- $managers := list }}
-{{- range $role, $controllers := get $layouts .Values.layout }}
-  {{- $name := printf "%s-%s" $.Values.namePrefix $role }}
-  {{- $primary := ne $role "providers" }}
+{{- range $extra, $namespaces := set (.Values.extraManagers | default dict | deepCopy) "" .Values.namespaces }}
+{{- $prefix := list $.Values.namePrefix $extra | compact | join "-" }}
+{{- range $role, $controllers := get $layouts $.Values.layout }}
+{{- if or $controllers (ne $role "fleet") }}
+  {{- $name := printf "%s-%s" $prefix $role }}
+  {{- $primary := has $role (list "controller" "provider") }}
   {{- $machines := eq $role "controller" }}
   {{- $ui := and $machines $.Values.ui.enabled }}
   {{- /* The name of a Service cannot start with a digit. */}}
   {{- $component := trimPrefix "5spot-" $name }}
+  {{- $calendars := list }}
+  {{- range has "changefreezeschedule" $controllers | ternary $.Values.calendarNamespaces list }}
+    {{- if or (not $namespaces) (has . $namespaces) }}
+      {{- $calendars = append $calendars . }}
+    {{- end }}
+  {{- end }}
   {{- $managers = append $managers (dict
     "name" $name
-    "account" (and $primary $.Values.serviceAccount.name | default $name)
+    "prefix" $prefix
+    "account" (and $primary (not $extra) $.Values.serviceAccount.name | default $name)
     "service" $component
-    "lease" (printf "%s-leader" (ternary $.Values.namePrefix $name $machines))
+    "lease" (printf "%s-leader" (ternary $prefix $name $machines))
     "labels" (dict "app.kubernetes.io/name" "fivespot" "app.kubernetes.io/component" $component)
     "controllers" $controllers
+    "namespaces" $namespaces
     "primary" $primary
     "machines" $machines
+    "fleet" (eq $role "fleet")
     "ui" $ui
-    "exchangeData" (and (or $ui (without $controllers "scheduledmachine")) (not (empty $.Values.exchangeData)))
-    "calendarNamespaces" (has "changefreezeschedule" $controllers | ternary $.Values.calendarNamespaces list)
+    "exchangeData" (and (ne $role "fleet") (or $ui (without $controllers "scheduledmachine")) (not (empty $.Values.exchangeData)))
+    "calendarNamespaces" $calendars
     "prometheus" (has "prometheusschedule" $controllers | ternary $.Values.prometheus.endpoints dict)
     "secureMetrics" (and (not $.Values.namespaces) (ne (toString $.Values.metrics.secure) "false"))) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- toJson $managers }}
 {{- end }}

@@ -24,6 +24,9 @@
 {{- if eq $values.layout "provider" }}
   {{- $roles = dict "provider" (include "fivespot.providerRules" $values.provider | fromYamlArray) }}
 {{- end }}
+{{- with and $manager.fleet (include "fivespot.capacityRules" ($values.fleet | default dict) | fromYamlArray) }}
+  {{- $_ := set $roles "capacity-targets" . }}
+{{- end }}
 {{- if $manager.ui }}
   {{- $_ := set $roles "ui" (fromYamlArray "[{apiGroups: [events.k8s.io], resources: [events], verbs: [list, watch]}]") }}
 {{- end }}
@@ -34,6 +37,18 @@
   {{- $_ := set $roles "extra-rules" $values.rbac.extraRules }}
 {{- end }}
 {{- toJson $roles }}
+{{- end }}
+
+{{/* The rules on the further targets of ScheduledCapacities. Takes .Values.fleet. */}}
+{{- define "fivespot.capacityRules" -}}
+{{- with .capacityGroups }}
+- {apiGroups: {{ toJson . }}, resources: ["*"], verbs: [get, create, patch]}
+{{- end }}
+{{- range .scaleTargets }}
+{{- $parts := splitn "." 2 . }}
+- {apiGroups: [{{ quote $parts._1 }}], resources: [{{ quote $parts._0 }}], verbs: [get]}
+- {apiGroups: [{{ quote $parts._1 }}], resources: ["{{ $parts._0 }}/scale"], verbs: [get, patch]}
+{{- end }}
 {{- end }}
 
 {{/* The rules of a team's own provider. Takes .Values.provider. */}}

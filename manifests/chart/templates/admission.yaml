@@ -3,16 +3,28 @@ The policies stay as long as the definitions do. Otherwise anyone could store a 
 uninstall, and the next installation would create its machine.
 */}}
 {{- if and .Values.admissionPolicies.install (ne .Values.layout "provider") }}
-{{- $manager := include "fivespot.managers" . | fromJsonArray | first }}
+{{- $managers := include "fivespot.managers" . | fromJsonArray }}
+{{- $fleet := .Values.fleet | default dict }}
 {{- $values := .Values.admissionPolicies }}
 
 {{- /* Passages of files/admission, and what replaces each. */}}
 {{- $edits := dict }}
-{{- $users := list }}
-{{- range prepend $values.extraAccounts (printf "%s:%s" .Release.Namespace $manager.account) }}
-  {{- $users = append $users (printf "'system:serviceaccount:%s'" .) }}
+{{- range $role, $extra := dict "controller" $values.extraAccounts "fleet" $values.extraFleetAccounts }}
+  {{- $users := list }}
+  {{- range $managers }}
+    {{- if eq $role "fleet" | ternary .fleet .machines }}
+      {{- $users = append $users (printf "'system:serviceaccount:%s:%s'" $.Release.Namespace .account) }}
+    {{- end }}
+  {{- end }}
+  {{- range $extra }}
+    {{- $users = append $users (printf "'system:serviceaccount:%s'" .) }}
+  {{- end }}
+  {{- $_ := set $edits (printf "['system:serviceaccount:5spot-system:5spot-%s']" $role) (printf "[%s]" (join ", " $users)) }}
 {{- end }}
-{{- $_ := set $edits "'system:serviceaccount:5spot-system:5spot-controller'" (join ", " $users) }}
+{{- with without ($fleet.capacityGroups | default list) "banlieue.io" "cluster.x-k8s.io" }}
+  {{- $match := "apiGroups: [banlieue.io" }}
+  {{- $_ := set $edits $match (prepend . $match | join ", ") }}
+{{- end }}
 {{- $_ := set $edits `expression: "[]"` (printf "expression: %q" (toJson $values.permittedKeys)) }}
 {{- range $kind, $groups := dict "bootstrap" $values.extraBootstrapGroups "infrastructure" $values.extraInfrastructureGroups }}
   {{- if $groups }}
@@ -32,8 +44,8 @@ uninstall, and the next installation would create its machine.
   {{- $text = printf "%s\n---\n%s" $text ($.Files.Get $path) }}
 {{- end }}
 {{- range $old, $new := $edits }}
-  {{- if ne (splitList $old $text | len) 2 }}
-    {{- fail (printf "files/admission must contain this text exactly once: %s" $old) }}
+  {{- if not (contains $old $text) }}
+    {{- fail (printf "files/admission must contain this text: %s" $old) }}
   {{- end }}
   {{- $text = replace $old $new $text }}
 {{- end }}

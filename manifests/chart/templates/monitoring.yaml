@@ -1,6 +1,7 @@
 {{- $values := .Values.monitoring }}
 {{- if $values.serviceMonitor }}
-{{- range $manager := include "fivespot.managers" . | fromJsonArray }}
+{{- $managers := include "fivespot.managers" . | fromJsonArray }}
+{{- range $manager := $managers }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -24,7 +25,8 @@ spec:
       {{- end }}
       tlsConfig:
         {{- with $.Values.metrics.certSecret }}
-        serverName: {{ $manager.service }}.{{ $.Release.Namespace }}.svc
+        {{- /* A certificate from before the fleet's Service existed does not name it. */}}
+        serverName: {{ $manager.fleet | ternary (first $managers).service $manager.service }}.{{ $.Release.Namespace }}.svc
         ca:
           secret: {name: {{ quote . }}, key: ca.crt}
         {{- else }}

@@ -13,11 +13,11 @@
       {{- end }}
     {{- end }}
   {{- end }}
-  {{- range $.Values.namespaces }}
+  {{- range $manager.namespaces }}
     {{- include "fivespot.grant" (dict "name" $manager.name "namespace" . "rules" (uniq $namespaced) "accounts" $accounts) }}
   {{- end }}
   {{- if and $clusterWide $.Values.rbac.clusterRoles }}
-    {{- $name := printf "%s-definitions" (ternary $.Values.namePrefix $manager.name $manager.primary) }}
+    {{- $name := printf "%s-definitions" (ternary $manager.prefix $manager.name $manager.primary) }}
     {{- include "fivespot.grant" (dict "name" $name "rules" $clusterWide "accounts" $accounts) }}
   {{- end }}
 {{- end }}

@@ -8,7 +8,11 @@
   {{- range $path, $_ := .Files.Glob "files/crds/*schedules.yaml" }}
     {{- $schedules = append $schedules (base $path | trimSuffix ".yaml") }}
   {{- end }}
-  {{- $machines = list (dict "apiGroups" (list "5spot.finos.org") "resources" (list "scheduledmachines")) }}
+  {{- $scheduled := list }}
+  {{- range $path, $_ := .Files.Glob "files/crds/scheduled*.yaml" }}
+    {{- $scheduled = append $scheduled (base $path | trimSuffix ".yaml") }}
+  {{- end }}
+  {{- $machines = list (dict "apiGroups" (list "5spot.finos.org") "resources" $scheduled) }}
   {{- with (.Files.Get "files/crds/schedulegrants.yaml" | fromYaml).spec }}
     {{- $grants = list (dict "apiGroups" (list .group) "resources" (list .names.plural)) }}
   {{- end }}

@@ -18,11 +18,32 @@
 {{- if and .rbac.enumerated (not (contains "name: 5spot-scheduledmachine-controller" .rbac.enumerated)) }}
   {{- fail "rbac.enumerated: must be the output of `fivespot rbac`; pass the file with --set-file" }}
 {{- end }}
-{{- if and (eq .layout "split") (eq .serviceAccount.name (printf "%s-providers" .namePrefix)) }}
-  {{- fail "serviceAccount.name: that is the account of the providers; choose another name" }}
+{{- $accounts := list }}
+{{- range include "fivespot.managers" $ | fromJsonArray }}
+  {{- if has .account $accounts }}
+    {{- fail (printf "serviceAccount.name: that is the account of Deployment %s; choose another name" .name) }}
+  {{- end }}
+  {{- $accounts = append $accounts .account }}
+{{- end }}
+{{- $watched := .namespaces }}
+{{- range $name, $namespaces := .extraManagers }}
+  {{- if not $.Values.namespaces }}
+    {{- fail "extraManagers: without `namespaces` the first manager serves the whole cluster; list its namespaces there" }}
+  {{- end }}
+  {{- range $namespaces }}
+    {{- if has . $watched }}
+      {{- fail (printf "extraManagers.%s: another manager serves namespace %s; list it once" $name .) }}
+    {{- end }}
+  {{- end }}
+  {{- $watched = concat $watched $namespaces }}
+{{- end }}
+{{- range $name, $value := omit (.fleet | default dict) "enabled" }}
+  {{- if and $value (or (eq $.Values.layout "provider") (not (include "fivespot.fleet" $ | fromJsonArray))) }}
+    {{- fail (printf "fleet.%s: this release has no fleet Deployment; set fleet.enabled, or set it in the one that has" $name) }}
+  {{- end }}
 {{- end }}
 {{- range and .namespaces .calendarNamespaces }}
-  {{- if not (has . $.Values.namespaces) }}
+  {{- if not (has . $watched) }}
     {{- fail (printf "calendarNamespaces: %s is not watched; add it to `namespaces`" .) }}
   {{- end }}
 {{- end }}

@@ -12,6 +12,7 @@ import yaml
 from fivespot.api import names
 from fivespot.api.scheduledmachine import definition as machine_definition
 from fivespot.cli.crds.definitions import definitions, render, write
+from fivespot.cli.options import FLEET_CONTROLLERS
 from fivespot.providers.registry import shipped_provider
 
 MANIFESTS = Path(__file__).resolve().parents[3] / "manifests"
@@ -273,13 +274,17 @@ def test_the_other_roles_have_exactly_their_rights() -> None:
     assert [rule.get("resourceNames") for rule in election["rules"]] == [None, [names.LEADER_LEASE]]
 
 
-def test_every_role_is_bound_to_the_one_service_account() -> None:
+def test_every_role_is_bound_to_the_account_of_its_deployment() -> None:
     documents = [document for path in sorted((MANIFESTS / "rbac").iterdir()) for document in load(f"rbac/{path.name}")]
     roles = {(d["kind"], d["metadata"]["name"]) for d in documents if d["kind"] in {"Role", "ClusterRole"}}
     bindings = [d for d in documents if d["kind"].endswith("Binding")]
     assert {(d["roleRef"]["kind"], d["roleRef"]["name"]) for d in bindings} == roles
-    account = {"kind": "ServiceAccount", "name": "5spot-controller", "namespace": names.SYSTEM_NAMESPACE}
-    assert all(d["subjects"] == [account] for d in bindings)
+    expected = {f"5spot-{name}-controller": ["5spot-fleet"] for name in FLEET_CONTROLLERS}
+    expected |= dict.fromkeys(("5spot-runtime", "5spot-metrics-auth"), ("5spot-controller", "5spot-fleet"))
+    for binding in bindings:
+        accounts = expected.get(binding["roleRef"]["name"], ["5spot-controller"])
+        subjects = [{"kind": "ServiceAccount", "name": name, "namespace": names.SYSTEM_NAMESPACE} for name in accounts]
+        assert binding["subjects"] == subjects
 
 
 def test_the_policy_knows_the_same_groups_and_prefixes_as_the_code() -> None:

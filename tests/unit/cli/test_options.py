@@ -18,6 +18,8 @@ from fivespot.runtime import ConfigError
         (("timebasedspotschedule, scheduledmachine",), ("scheduledmachine", "timebasedspotschedule")),
         (("scheduledmachine", "scheduledmachine,"), ("scheduledmachine",)),
         (("all",), options.CONTROLLERS),
+        (("scheduledcapacity",), ("scheduledcapacity",)),
+        (("all,scheduledcapacity",), tuple(sorted((*options.CONTROLLERS, "scheduledcapacity")))),
     ],
 )
 def test_controllers_are_given_with_commas_or_several_times_and_default_to_all(

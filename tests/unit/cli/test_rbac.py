@@ -47,6 +47,7 @@ def test_what_has_no_wildcard_is_as_shipped() -> None:
         roles(SERVED),
         [
             "scheduledmachine-controller.yaml",
+            "scheduledcapacity-controller.yaml",
             *(f"{name}schedule-controller.yaml" for name in ("manual", "composite", "mirrored")),
         ],
         strict=True,

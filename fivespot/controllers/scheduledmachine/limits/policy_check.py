@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 import structlog
@@ -84,21 +84,31 @@ def named_users(policy: Mapping[str, Any] | None) -> set[str] | None:
     return None
 
 
-def unnamed_reason(policy: Mapping[str, Any] | None, user: str) -> str:
-    """Return the reason why the controller policy does not restrict the manager's user; "" if it does."""
+def unnamed_reason(policy: Mapping[str, Any] | None, user: str, name: str = names.CONTROLLER_POLICY) -> str:
+    """Return the reason why a controller policy does not restrict the manager's user; "" if it does."""
     users = named_users(policy)
     if users is None or user in users:
         return ""
-    return f"ValidatingAdmissionPolicy {names.CONTROLLER_POLICY} does not name the manager, {user} (matchConditions)"
+    return f"ValidatingAdmissionPolicy {name} does not name the manager, {user} (matchConditions)"
 
 
 class PolicyCheck:
     """A runnable that keeps :class:`Holds` informed about the admission policies.
 
     :param whole_cluster: as :func:`unbound_reason` takes it.
+    :param policies: their names. One that ends in ``-controller`` has to name the manager's own account.
     """
 
-    def __init__(self, client: Client, clock: Clock, holds: Holds, *, whole_cluster: bool) -> None:
+    def __init__(
+        self,
+        client: Client,
+        clock: Clock,
+        holds: Holds,
+        *,
+        whole_cluster: bool,
+        policies: Sequence[str] = names.ADMISSION_POLICIES,
+    ) -> None:
+        self._policies = policies
         self._client = client
         self._clock = clock
         self._holds = holds
@@ -110,7 +120,7 @@ class PolicyCheck:
     async def run(self) -> None:
         """Check until cancelled: every minute, and every 5 seconds while a policy is not in force."""
         while True:
-            found = {name: await self._problem(name) for name in names.ADMISSION_POLICIES}
+            found = {name: await self._problem(name) for name in self._policies}
             self._log(found)
             self._holds.policies_observed(found)
             await asyncio.sleep(_WHILE_UNBOUND if any(found.values()) else _INTERVAL)
@@ -119,8 +129,8 @@ class PolicyCheck:
         try:
             policy, binding = await self._find(POLICIES, name), await self._find(BINDINGS, name)
             problem = unbound_reason(name, policy, binding, whole_cluster=self._whole_cluster)
-            if not problem and name == names.CONTROLLER_POLICY:
-                problem = await self._account_problem(policy)
+            if not problem and name.endswith("-controller"):
+                problem = await self._account_problem(name, policy)
         except ForbiddenError:
             return f"whether ValidatingAdmissionPolicy {name} is bound cannot be read: grant get on it and its binding"
         except NotServedError:
@@ -131,17 +141,17 @@ class PolicyCheck:
             return known if known is not None else f"whether ValidatingAdmissionPolicy {name} is bound: {error}"
         return problem
 
-    async def _account_problem(self, policy: Mapping[str, Any] | None) -> str:
+    async def _account_problem(self, name: str, policy: Mapping[str, Any] | None) -> str:
         if named_users(policy) is None:
             return ""
         try:
             self._user = self._user or await user_name(self._client)
         except ForbiddenError:
             return (
-                f"cannot tell whether ValidatingAdmissionPolicy {names.CONTROLLER_POLICY} names the manager: "
+                f"cannot tell whether ValidatingAdmissionPolicy {name} names the manager: "
                 "grant create on selfsubjectreviews"
             )
-        return unnamed_reason(policy, self._user)
+        return unnamed_reason(policy, self._user, name)
 
     async def _find(self, resource: Resource, name: str) -> Mapping[str, Any] | None:
         try:
