@@ -1,0 +1,386 @@
+"""ScheduledCapacities in virtual time: each rule by itself, and random days with faults and restarts."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from contextlib import asynccontextmanager
+from datetime import timedelta
+from functools import partial
+
+import pytest
+
+from fivespot.api import scheduledcapacity, scheduledmachine
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
+from fivespot.controllers.scheduledcapacity import build
+from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Holds
+from fivespot.providers.registry import shipped_resource
+from fivespot.runtime import Key, NotFoundError, Resource, find_condition, merge_patch
+from fivespot.runtime.manager import ControllerSettings
+from fivespot.runtime.objects import rfc3339
+from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.faults import Cut, Fail, Latency, Reset, Rule
+from harness.providers import provider_crd
+from support.capacities import MAX_SIZE, MIN_SIZE, POOLS, RANGES, VM_POOLS, owning, pool, pool_crd, scaling
+from support.machines import machine
+from support.schedule_kinds import body
+
+pytestmark = pytest.mark.virtual_time
+
+TIDES = shipped_resource("Tide")
+POLL = 61
+
+
+class World:
+    """A cluster with a schedule and a pool whose controllers the test plays."""
+
+    def __init__(self, cluster):
+        self.cluster, self.client = cluster, cluster.client
+
+    def manager(self, holds=None, **options):
+        return self.cluster.manager(partial(build, holds=holds), **options)
+
+    async def create(self, resource, given):
+        await self.client.create(resource, given)
+        await asyncio.sleep(1)
+
+    async def change(self, resource, name="pool", **fields):
+        subresource = "status" if "status" in fields else ""
+        await self.client.patch(resource, Key("default", name), merge_patch(fields), subresource=subresource)
+        await asyncio.sleep(1)
+
+    async def says(self, **status):
+        await self.change(TIDES, "tide", status=status)
+
+    async def get(self, resource, name="pool"):
+        return (await self.client.get(resource, Key("default", name))).decode()
+
+    async def delete(self, resource, name="pool"):
+        uid = (await self.get(resource, name))["metadata"]["uid"]
+        await self.client.delete(resource, Key("default", name), uid=uid)
+        await asyncio.sleep(1)
+
+    async def replicas(self, name="pool"):
+        return (await self.get(POOLS, name))["spec"]["replicas"]
+
+    async def status(self, name="pool"):
+        return (await self.get(SCHEDULED_CAPACITIES, name))["status"]
+
+    async def state(self, name="pool", condition="Ready"):
+        status = await self.status(name)
+        return status["phase"], (find_condition(status["conditions"], condition) or {}).get("reason")
+
+
+@asynccontextmanager
+async def world(capacity=None, target=None, *, active=True, seed=0):
+    async with EmbeddedCluster(stride=3600, seed=seed) as cluster:
+        kinds = pool_crd(POOLS), pool_crd(VM_POOLS, scale=False), provider_crd("Tide")
+        await cluster.install(scheduledcapacity.definition(), *kinds)
+        w = World(cluster)
+        await w.create(TIDES, body("Tide", "tide", {}))
+        await w.says(active=active)
+        await w.create(POOLS, target or pool())
+        await w.create(SCHEDULED_CAPACITIES, capacity or scaling())
+        yield w
+
+
+@asynccontextmanager
+async def running(*given, holds=None, **options):
+    async with world(*given, **options) as w, w.manager(holds):
+        await asyncio.sleep(5)
+        yield w
+
+
+@pytest.mark.contract("E1", "E6")
+async def test_the_replicas_follow_the_schedule_and_the_switches_and_stay_when_the_capacity_is_deleted():
+    async with running(scaling(capacity={"activeValue": 5, "inactiveValue": 1})) as w:
+        assert (await w.replicas(), await w.state()) == (5, ("Active", "ScheduleActive"))
+        await w.change(POOLS, status={"replicas": 5, "readyReplicas": 5})
+        await w.says(active=False)
+        assert (await w.replicas(), await w.state()) == (1, ("HandingBack", "WaitingForDrain"))
+        await asyncio.sleep(600)
+        assert await w.state() == ("HandbackTimedOut", "HandbackTimedOut")
+        await w.change(POOLS, status={"replicas": 1, "readyReplicas": 1})
+        await asyncio.sleep(POLL)
+        assert await w.state() == ("Inactive", "ScheduleInactive")
+        assert "handbackDeadline" not in await w.status()
+        await w.says(active=True)
+        for spec, phase in (({"enabled": False}, "Disabled"), ({"killSwitch": True}, "Terminated")):
+            await w.change(SCHEDULED_CAPACITIES, spec=spec)
+            assert (await w.replicas(), (await w.status())["phase"]) == (1, phase)
+        await w.change(SCHEDULED_CAPACITIES, spec={"enabled": True, "killSwitch": False})
+        await w.delete(SCHEDULED_CAPACITIES)
+        await w.says(active=False)
+        await asyncio.sleep(POLL)
+        assert await w.replicas() == 5
+
+
+@pytest.mark.contract("E1")
+async def test_a_steady_capacity_writes_nothing_even_across_a_restart():
+    async with world() as w:
+        await w.create(SCHEDULED_CAPACITIES, owning("own"))
+        await w.change(POOLS, status={"replicas": 5, "readyReplicas": 5})
+        async with w.manager():
+            await asyncio.sleep(POLL)
+        w.cluster.faults.add(Rule(Fail(500), verb="patch"))
+        async with w.manager():
+            await asyncio.sleep(3600)
+        assert not w.cluster.faults.happened
+
+
+@pytest.mark.contract("E5")
+async def test_the_verdict_is_held_across_restarts_and_a_reference_that_never_resolved_changes_nothing():
+    async with world() as w:
+        async with w.manager():
+            await asyncio.sleep(5)
+            await w.delete(TIDES, "tide")
+        await w.change(POOLS, spec={"replicas": 2})
+        async with w.manager():
+            await asyncio.sleep(3 * POLL)
+            assert (await w.replicas(), await w.state()) == (5, ("Active", "ProviderNotFound"))
+            await w.change(SCHEDULED_CAPACITIES, spec={"schedule": {"name": "typo"}})
+            await asyncio.sleep(3600)
+            assert (await w.replicas(), await w.state()) == (5, ("Pending", "ProviderNotFound"))
+            await w.change(SCHEDULED_CAPACITIES, spec={"enabled": False})
+            assert await w.replicas() == 0
+
+
+@pytest.mark.contract("E5")
+async def test_nothing_begins_on_a_due_verdict_for_30_seconds():
+    async with running(scaling(enabled=False)) as w:
+        await w.says(nextTransitionTime=rfc3339(w.cluster.clock.now() + timedelta(seconds=10)))
+        await asyncio.sleep(10)
+        await w.change(SCHEDULED_CAPACITIES, spec={"enabled": True})
+        await asyncio.sleep(20)
+        assert await w.replicas() == 0
+        await asyncio.sleep(10)
+        assert await w.replicas() == 5
+
+
+@pytest.mark.contract("E5")
+async def test_an_unreadable_schedule_begins_nothing_and_is_reported_once_that_lasts():
+    async with world() as w:
+        w.cluster.faults.add(Rule(Fail(403), resource="tides"))
+        async with w.manager():
+            await asyncio.sleep(20)
+            assert "phase" not in await w.status()
+            await asyncio.sleep(20)
+            assert (await w.replicas(), await w.state()) == (0, ("Pending", "ProviderUnreadable"))
+
+
+@pytest.mark.contract("E3")
+async def test_ranges_move_the_annotations_and_clamp_and_leave_the_rest_to_the_autoscaler():
+    async def sizes():
+        annotations = (await w.get(POOLS))["metadata"]["annotations"]
+        return annotations[MIN_SIZE], await w.replicas(), annotations[MAX_SIZE]
+
+    async with running(scaling(capacity=RANGES)) as w:
+        assert await sizes() == ("2", 2, "10")
+        for replicas in (9, 3, 10, 7):
+            await w.change(POOLS, spec={"replicas": replicas})
+            await asyncio.sleep(POLL)
+            assert await sizes() == ("2", replicas, "10")
+        await w.says(active=False)
+        assert await sizes() == ("0", 1, "1")
+
+
+LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
+
+
+@pytest.mark.contract("E4")
+@pytest.mark.parametrize(
+    ("manager", "applies", "annotations", "named"),
+    [
+        ("capi-topology", True, {}, "topology"),
+        ("kustomize-controller", True, {}, "kustomize-controller"),
+        ("argocd-controller", False, {LAST_APPLIED: '{"spec": {"replicas": 3}}'}, "argocd-controller"),
+        ("person", False, {MIN_SIZE: "1", MAX_SIZE: "4"}, "activeRange"),
+        ("person", False, {"cluster.x-k8s.io/replicas-managed-by": ""}, "external autoscaler"),
+        ("argocd-controller", False, {LAST_APPLIED: '{"spec": {}}'}, None),
+        ("kubectl", True, {}, None),
+    ],
+)
+async def test_a_number_that_another_declares_is_left_alone(manager, applies, annotations, named):
+    async with world(scaling(target="theirs")) as w:
+        target, key = pool("theirs", replicas=3, annotations=annotations), Key("default", "theirs")
+        write = partial(w.client.apply, POOLS, key) if applies else partial(w.client.create, POOLS)
+        await write(target, field_manager=manager)
+        async with w.manager():
+            await asyncio.sleep(5)
+            assert await w.replicas("theirs") == (3 if named else 5)
+            if named:
+                assert await w.state() == ("Error", "ScaledByAnother")
+                assert named in (await w.status())["message"]
+
+
+@pytest.mark.contract("E4")
+async def test_a_topology_without_replicas_is_no_conflict_unless_it_sets_the_range():
+    async with world(scaling(target="theirs", capacity=RANGES)) as w, w.manager():
+        apply = partial(w.client.apply, POOLS, Key("default", "theirs"), field_manager="capi-topology")
+        await apply({"metadata": {"annotations": {MIN_SIZE: "1", MAX_SIZE: "4"}}, "spec": {"image": "a"}})
+        await w.change(POOLS, "theirs", spec={"replicas": 1})
+        await asyncio.sleep(POLL)
+        assert await w.state() == ("Error", "ScaledByAnother")
+        await apply({"spec": {"image": "a"}})
+        await asyncio.sleep(POLL)
+        assert await w.replicas("theirs") == 2
+
+
+@pytest.mark.contract("E4")
+async def test_another_writer_is_corrected_twice_and_then_left_alone_until_the_verdict_changes():
+    async with running() as w:
+        for expected in (5, 5, 3, 3):
+            await w.change(POOLS, spec={"replicas": 3})
+            await asyncio.sleep(POLL)
+            assert await w.replicas() == expected
+        assert await w.state() == ("Error", "ScaledByAnother")
+        await w.says(active=False)
+        assert (await w.replicas(), await w.state()) == (0, ("Inactive", "ScheduleInactive"))
+
+
+@pytest.mark.contract("E4")
+async def test_of_two_capacities_for_one_target_the_older_decides_until_it_is_deleted():
+    async with running() as w:
+        await w.create(SCHEDULED_CAPACITIES, scaling("another", target="pool", capacity={"activeValue": 9}))
+        assert (await w.replicas(), await w.state("another")) == (5, ("Error", "ScaledByAnother"))
+        await w.delete(SCHEDULED_CAPACITIES)
+        assert await w.replicas() == 9
+
+
+@pytest.mark.contract("E2", "E6")
+async def test_an_owned_target_follows_its_template_waits_for_its_counter_and_goes_with_the_capacity():
+    async with running(owning(handback={"drainedPath": "status.claimed"})) as w:
+        assert (await w.get(VM_POOLS))["spec"] == {"image": "a", "size": {"max": 9, "warm": 5}}
+        await w.change(SCHEDULED_CAPACITIES, spec={"template": {"size": None}})
+        await w.change(VM_POOLS, spec={"image": "drifted"})
+        await asyncio.sleep(POLL)
+        assert (await w.get(VM_POOLS))["spec"] == {"image": "a", "size": {"warm": 5}}
+        await w.says(active=False)
+        for claimed, phase in ((None, "HandingBack"), ("0", "HandingBack"), (2, "HandingBack"), (0, "Inactive")):
+            await w.change(VM_POOLS, status={"claimed": claimed})
+            await asyncio.sleep(11)
+            assert (await w.status())["phase"] == phase
+        await w.delete(SCHEDULED_CAPACITIES)
+        with pytest.raises(NotFoundError):
+            await w.get(VM_POOLS)
+
+
+@pytest.mark.contract("E2")
+@pytest.mark.parametrize(
+    ("capacity", "reason"),
+    [
+        (owning("taken"), "TargetNotOwned"),
+        (owning("taken", of=POOLS), "TargetGroupNotAllowed"),
+        (owning("taken", of=Resource("banlieue.io", "v9", "", "VirtualMachinePool")), "TargetCRDNotInstalled"),
+        (scaling("taken", of=Resource("example.com", "v1", "", "Rack")), "TargetCRDNotInstalled"),
+        (scaling("taken", of=Resource("", "v1", "", "Namespace"), target="default"), "TargetCRDNotInstalled"),
+        (scaling("taken", of=VM_POOLS), "TargetNotWritable"),
+        (scaling("taken"), "TargetNotFound"),
+    ],
+)
+async def test_a_target_that_cannot_be_used_is_reported_and_not_touched(capacity, reason):
+    async with running() as w:
+        await w.create(VM_POOLS, pool("taken", of=VM_POOLS))
+        before = await w.get(VM_POOLS, "taken")
+        await w.create(SCHEDULED_CAPACITIES, capacity)
+        assert await w.state("taken", "TargetResolved") == ("Pending", reason)
+        assert await w.get(VM_POOLS, "taken") == before
+
+
+@pytest.mark.contract("E8")
+async def test_a_kind_whose_guessed_resource_is_another_kinds_is_not_scaled():
+    secret, decoy = Resource("example.com", "v1", "proxies", "Proxy"), Resource("example.com", "v1", "proxys", "Decoy")
+    async with world(scaling(of=secret)) as w:
+        await w.cluster.install(pool_crd(secret), pool_crd(decoy))
+        await w.create(secret, pool(of=secret))
+        async with w.manager():
+            await asyncio.sleep(5)
+            assert await w.state() == ("Pending", "TargetNotWritable")
+
+
+@pytest.mark.contract("E7")
+async def test_no_capacity_is_lent_of_a_node_that_a_scheduled_machine_has():
+    async with world(scaling(nodeName="host")) as w:
+        await w.cluster.install(scheduledmachine.definition())
+        await w.create(SCHEDULED_MACHINES, machine("web", "default"))
+        async with w.manager():
+            await asyncio.sleep(5)
+            assert (await w.replicas(), await w.state("pool", "HostGovernanceConflict")) == (
+                5,
+                ("Active", "SoleGovernor"),
+            )
+            await w.change(SCHEDULED_MACHINES, "web", status={"nodeRef": {"name": "host"}})
+            await w.create(SCHEDULED_CAPACITIES, owning("own", nodeName="host"))
+            assert (await w.replicas(), await w.state()) == (0, ("Error", "AlsoGovernedByScheduledMachine"))
+            assert await w.client.list(VM_POOLS) == []
+            await w.delete(SCHEDULED_MACHINES, "web")
+            assert await w.replicas() == 5
+
+
+@pytest.mark.contract("E7")
+async def test_the_administrators_holds_apply():
+    holds = Holds(require_policy=True)
+    async with running(scaling(enabled=False), pool(replicas=3), holds=holds) as w:
+        assert (await w.replicas(), await w.state()) == (3, ("Pending", "AdmissionPolicyMissing"))
+        holds.policies_observed({"policy": ""})
+        await w.change(SCHEDULED_CAPACITIES, spec={"enabled": True})
+        holds.stopped = "stopped"
+        await w.says(active=False)
+        assert (await w.replicas(), await w.state()) == (5, ("Pending", "Stopped"))
+        holds.policies_observed({"policy": "deleted"})
+        await w.change(SCHEDULED_CAPACITIES, spec={"killSwitch": True})
+        assert await w.replicas() == 0
+
+
+@pytest.mark.contract("E7")
+async def test_a_dry_run_writes_nothing_and_shows_its_plan():
+    async with world() as w, w.manager(controllers=ControllerSettings(dry_run=True)) as run:
+        await asyncio.sleep(POLL)
+        assert (await w.replicas(), await w.status()) == (0, {"observedGeneration": -1})
+        assert [each["plan"]["value"] for each in run.manager.context.plans.snapshot()] == [5]
+
+
+@pytest.mark.parametrize(("code", "reason"), [(403, "TargetNotWritable"), (500, "TargetUnreachable")])
+async def test_a_write_that_keeps_failing_is_reported_and_made_once_it_can_be(code, reason):
+    async with running(active=False) as w:
+        w.cluster.faults.add(Rule(Fail(code), verb="patch", resource="machinepools/scale"))
+        await w.says(active=True)
+        await asyncio.sleep(2 * POLL)
+        assert (await w.state(), (await w.status())["writtenValue"]) == (("Pending", reason), 0)
+        w.cluster.faults.clear()
+        await asyncio.sleep(POLL)
+        assert (await w.replicas(), await w.state()) == (5, ("Active", "ScheduleActive"))
+
+
+@pytest.mark.contract("E1", "E5")
+@pytest.mark.parametrize("seed", range(4))
+async def test_a_random_day_with_faults_and_crashes_never_moves_against_the_verdict_and_converges(seed):
+    rng, names = random.Random(seed), ("pool", "ranged", "own")
+
+    async def lent():
+        sizes = await w.replicas(), await w.replicas("ranged"), (await w.get(VM_POOLS, "own"))["spec"]["size"]["warm"]
+        return [size > 1 for size in sizes]
+
+    async with world(seed=seed) as w:
+        await w.create(POOLS, pool("ranged"))
+        await w.create(SCHEDULED_CAPACITIES, scaling("ranged", capacity=RANGES))
+        await w.create(SCHEDULED_CAPACITIES, owning("own"))
+        async with w.manager():
+            await asyncio.sleep(5)
+        for _ in range(12):
+            active, before = rng.random() < 0.5, await lent()
+            await w.says(active=active)
+            faults = (Fail(500), Fail(409), Reset(), Reset(after=True), Latency(5))
+            w.cluster.faults.replace([*(Rule(each, probability=0.1) for each in faults), Rule(Cut(1), verb="watch")])
+            async with w.manager() as run:
+                await asyncio.sleep(rng.choice((0.01, 1, 10, 100)))
+                await run.kill()
+            assert all(now in (was, active) for was, now in zip(before, await lent(), strict=True))
+            w.cluster.faults.clear()
+            async with w.manager():
+                await asyncio.sleep(5)
+                assert await lent() == [active] * 3
+                assert [(await w.status(name))["phase"] for name in names] == ["Active" if active else "Inactive"] * 3
+                await w.says(active=None)
+                await asyncio.sleep(rng.choice((1, 300)))
+                assert await lent() == [active] * 3
