@@ -6,7 +6,7 @@ and ``why``, ``doctor`` and the UI observe and decide with its code. None of it 
 
 from .controller import build
 from .decide.decision import decide as decide_machine
-from .decide.down import deletion_limit, grace_period
+from .decide.down import deletion_limit, grace_period, is_limited
 from .decide.launchable import launch_inputs
 from .decide.plan import (
     CreateChildren,
@@ -32,7 +32,7 @@ from .observe.protocols import Inputs, NamedKind, ObjectReader
 from .observe.redact import conceal
 from .observe.snapshot import Answers, CreationHold, Question, Refusal, Slot, Snapshot
 from .observe.sources import CHILDREN, kinds_of
-from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_references, read_spec
+from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_handback, read_references, read_spec
 from .observe.stored_status import StoredStatus, read_shortest_grace, read_stored_status
 from .observe.world import CLUSTER_KIND, KNOWN_VERSIONS, MACHINE_KIND, machine_version, named_kinds, observe_machine
 from .report.status import build_status
@@ -89,6 +89,7 @@ __all__ = [
     "deletion_limit",
     "evaluate",
     "grace_period",
+    "is_limited",
     "kinds_of",
     "launch_inputs",
     "machine_is_ours",
@@ -97,6 +98,7 @@ __all__ = [
     "named_users",
     "observe_machine",
     "read_duration",
+    "read_handback",
     "read_instant",
     "read_machine",
     "read_pause",
