@@ -9,10 +9,12 @@ from typing import Any, Final
 import msgspec
 
 from fivespot.api import names
+from fivespot.cli.cluster.fleet import FLEET_KINDS
 from fivespot.cli.cluster.kinds import MACHINE, SCHEDULED_MACHINE
 from fivespot.cli.cluster.session import Session
 from fivespot.contract import clean
 from fivespot.runtime import Cache, Change, ForbiddenError, Informer, Projection, Resource, Selector
+from fivespot.runtime.errors import NotServedError
 from fivespot.runtime.objects import EVERYTHING, Exists
 from fivespot.runtime.objects.wire import decode, encode_exact
 
@@ -63,14 +65,25 @@ class BoardInformers:
         session.refresh()
         schedules = [kind.resource for kind in await session.schedule_kinds()]
         machines = await session.resource(MACHINE)
-        for resource in self._informers.keys() - {*schedules, machines, SCHEDULED_MACHINE.resource}:
+        fleet = [resource for resource in FLEET_KINDS if await self._may_watch(session, resource)]
+        for resource in self._informers.keys() - {*schedules, *fleet, machines, SCHEDULED_MACHINE.resource}:
             self._informers.pop(resource).release()
             self._board.kind_removed(resource.kind)
         for resource in schedules:
             self._watch(resource, _STATUS, partial(self._board.schedule_changed, resource.kind))
         self._watch(SCHEDULED_MACHINE.resource, _MACHINES, self._board.machine_changed)
+        for resource in fleet:
+            self._watch(resource, _MACHINES, partial(self._board.fleet_object_changed, resource))
         if machines is not None:
             self._watch(machines, _STATUS, self._board.cluster_machine_changed, Selector(Exists(names.LABEL_MACHINE)))
+
+    async def _may_watch(self, session: Session, resource: Resource) -> bool:
+        """Whether an optional kind is served and granted: roles from before it existed are no cause for an alert."""
+        try:
+            await session.client.page(resource, self._namespace, metadata_only=True, limit=1)
+        except (ForbiddenError, NotServedError):
+            return False
+        return True
 
     @property
     def loading(self) -> bool:

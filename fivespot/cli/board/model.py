@@ -7,6 +7,7 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Final
 
+from fivespot.cli.cluster.fleet import read_fleet_object
 from fivespot.cli.cluster.summaries import (
     ClusterMachineSummary,
     MachineSummary,
@@ -16,7 +17,7 @@ from fivespot.cli.cluster.summaries import (
     summarize_machine,
     summarize_schedule,
 )
-from fivespot.runtime import Change, ChangeType, Key
+from fivespot.runtime import Change, ChangeType, Key, Resource
 
 __all__ = ["Board", "in_one_zone", "short_time"]
 
@@ -43,6 +44,7 @@ class Board:
         self.local = local
         self.schedules: dict[ScheduleId, ScheduleSummary] = {}
         self.machines: dict[Key, MachineSummary] = {}
+        self.fleet: dict[tuple[str, Key], MachineSummary] = {}
         self._cluster_machines: dict[Key, ClusterMachineSummary] = {}
 
     def name(self, key: Key) -> str:
@@ -65,6 +67,19 @@ class Board:
 
     def kind_removed(self, kind: str) -> None:
         self.schedules = {schedule: row for schedule, row in self.schedules.items() if schedule.kind != kind}
+        self.fleet = {place: row for place, row in self.fleet.items() if place[0] != kind}
+
+    def fleet_object_changed(self, resource: Resource, change: Change) -> None:
+        kind, key = resource.kind, change.key
+        old = self.fleet.pop((kind, key), None)
+        if change.type is ChangeType.DELETED:
+            self._line(kind, key, "gone")
+            return
+        new = self.fleet[kind, key] = read_fleet_object(resource, change.object).summary
+        if new.phase and (old is None or (old.phase, old.reason) != (new.phase, new.reason)):
+            self._line(kind, key, new.phase, new.reason, new.message)
+        if new.late and (old is None or old.late != new.late):
+            self._line(kind, key, "late", new.late, new.lateness)
 
     def machine_changed(self, change: Change) -> None:
         old = self.machines.pop(change.key, None)

@@ -34,7 +34,7 @@ _MARKS: Final = {_FINE: "up", _OFF: "down", _MOVING: "changing", _HELD: "held", 
 
 _LEGEND: Final = (
     ("SCHEDULE", "says when machines are wanted; with no verdict they stay as is"),
-    ("NAME", "a ScheduledMachine, which follows one schedule"),
+    ("NAME", "a ScheduledMachine, or KIND/NAME of another kind; follows one schedule"),
     ("MACHINE", "the phase of its Machine in Cluster API"),
     ("NODE", "its Node, as Cluster API reports it"),
     ("", ""),
@@ -153,7 +153,7 @@ class BoardView:
                 wide=wide,
             ),
             Text("  ") + Text("   ").join(marks),
-            self._rule(f"{part}{count(len(machines), 'machine')}; latest changes"),
+            self._rule(f"{part}{count(len(machines), 'row' if self._board.fleet else 'machine')}; latest changes"),
         ]
 
     def _schedule(self, row: ScheduleSummary, now: datetime) -> list[Text]:
@@ -192,7 +192,8 @@ class BoardView:
         return Text(f"{dash * 2} {title} ".ljust(self._console.width, dash), style="dim")
 
     def _machines(self) -> list[MachineSummary]:
-        return sorted(self._board.machines.values(), key=lambda row: (_mark(row) != _FAILED, natural(row.key)))
+        rows = [*self._board.machines.values(), *self._board.fleet.values()]
+        return sorted(rows, key=lambda row: (_mark(row) != _FAILED, natural(row.key)))
 
     def _cursor(self, machines: Sequence[MachineSummary]) -> int:
         return next((index for index, row in enumerate(machines) if row.key == self.selected), -1)

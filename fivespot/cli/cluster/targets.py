@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import difflib
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
@@ -54,12 +54,15 @@ def parse_target(text: str, kinds: Sequence[DiscoveredKind], *, default: str, fl
     return NamedObject(resource or SCHEDULED_MACHINE.resource, Key(before[0] if before else flag or default, name))
 
 
-async def read_target(session: Session, text: str) -> tuple[NamedObject, Object]:
+async def read_target(
+    session: Session, text: str, *, also: Iterable[DiscoveredKind] = ()
+) -> tuple[NamedObject, Object]:
     """Read the object that a person names.
 
+    :param also: kinds that the command takes beside machines and schedules.
     :raises ConfigError: it cannot be read; where it does not exist, the message says what may have been meant.
     """
-    kinds = await session.schedule_kinds()
+    kinds = [*await session.schedule_kinds(), *also]
     target = parse_target(text, kinds, default=session.namespace, flag=session.namespace_flag)
     resource, key = target.resource, target.key
     try:

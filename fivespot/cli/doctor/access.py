@@ -9,10 +9,11 @@ from contextlib import suppress
 from typing import Final, NamedTuple
 
 from fivespot.api import names
+from fivespot.cli.cluster.fleet import FLEET_KINDS
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.summaries import value_at
 from fivespot.cli.console import count
-from fivespot.cli.options import MACHINE_CONTROLLER
+from fivespot.cli.options import MACHINE_CONTROLLER, admission_policies
 from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, unbound_reason, unnamed_reason
 from fivespot.runtime import CRDS, Client, ConfigError, ForbiddenError, Key, Resource
 
@@ -57,8 +58,10 @@ async def check_rights(installation: Installation, result: CheckResult) -> None:
 
 async def _required(installation: Installation, manager: DeployedManager) -> list[Right]:
     session = installation.session
-    provided = [k.resource for k in await session.schedule_kinds() if k.resource.kind.lower() in manager.controllers]
-    rights = []
+    kinds = [*(kind.resource for kind in await session.schedule_kinds()), *FLEET_KINDS]
+    provided = [resource for resource in kinds if resource.kind.lower() in manager.controllers]
+    policies = admission_policies(manager.controllers)
+    rights = [Right(resource.qualified, ("get",), name=name) for resource in (POLICIES, BINDINGS) for name in policies]
     if (lease := manager.lease_key) is not None:
         rights.append(Right("leases.coordination.k8s.io", ("create",), lease.namespace))
         rights.append(Right("leases.coordination.k8s.io", ("get", "update"), lease.namespace, name=lease.name))
@@ -78,8 +81,6 @@ def _of_machine_controller(namespace: str, in_use: list[Resource]) -> Iterator[R
     yield Right(SCHEDULED_MACHINE.resource.qualified, ("patch",), namespace, "status")
     yield Right(f"machines.{names.CLUSTER_API_GROUP}", (*_CHILD, "patch"), namespace)
     yield Right(f"clusters.{names.CLUSTER_API_GROUP}", _WATCH, namespace)
-    for resource in (POLICIES, BINDINGS):
-        yield from (Right(resource.qualified, ("get",), name=name) for name in names.ADMISSION_POLICIES)
     for resource in in_use:
         yield Right(resource.qualified, _WATCH if resource.group == names.PROVIDER_GROUP else _CHILD, namespace)
 
@@ -134,22 +135,27 @@ async def check_policies(installation: Installation, result: CheckResult) -> Non
     """Check the admission policies by the manager's own rules."""
     read, managers = installation.admission_object, await installation.managers()
     whole_cluster = any(not manager.namespaces for manager in managers)
-    for name in names.ADMISSION_POLICIES:
+    needed = [*names.ADMISSION_POLICIES, *(name for each in managers for name in admission_policies(each.controllers))]
+    for name in dict.fromkeys(needed):
         policy, binding = await read(POLICIES, name), await read(BINDINGS, name)
         if problem := unbound_reason(name, policy, binding, whole_cluster=whole_cluster):
             risk = (
                 "Without it the manager creates nothing, or lets users create what RBAC denies them."
-                if name == names.ADMISSION_POLICY
-                else "Without it a stolen token of the manager can delete any Machine."
+                if name.endswith("-validation")
+                else "Without it only RBAC limits a stolen token of the manager."
             )
             advice, command = await installation.reinstall(_APPLY_POLICIES)
             result.error("PolicyNotInForce", problem, f"{risk} {advice}", command)
-    policy = await read(POLICIES, names.CONTROLLER_POLICY)
-    for account in sorted({manager.account for manager in managers if MACHINE_CONTROLLER in manager.controllers}):
-        if problem := unnamed_reason(policy, user_of(account)):
+    for name, account in sorted(
+        {(name, each.account) for each in managers for name in admission_policies(each.controllers)}
+    ):
+        if name.endswith("-controller") and (
+            problem := unnamed_reason(await read(POLICIES, name), user_of(account), name)
+        ):
+            value = "extraAccounts" if name == names.CONTROLLER_POLICY else "extraFleetAccounts"
             advice = (
-                "A stolen token of that account can delete any Machine. Add it to the chart's "
-                "admissionPolicies.extraAccounts, or to the list in manifests/admission/controller-policy.yaml."
+                "Only RBAC limits a stolen token of that account. Add it to the chart's "
+                f"admissionPolicies.{value}, or to the policy's list in manifests/admission."
             )
             result.error("PolicyNotInForce", problem, advice)
-    result.summary = f"{' and '.join(names.ADMISSION_POLICIES)} are in force"
+    result.summary = f"{len({*needed})} admission policies are in force"

@@ -12,6 +12,7 @@ from fivespot.runtime import ApiError, ConfigError, TransportError
 from fivespot.runtime.errors import ProtocolError
 
 from .access import check_policies, check_rights
+from .coverage import check_namespaces
 from .definitions import check_crds, check_versions, is_installed
 from .findings import CheckResult
 from .installation import Installation
@@ -27,6 +28,7 @@ _CHECKS: Final[dict[str, Callable[[Installation, CheckResult], Awaitable[None]]]
     "crds": check_crds,
     "takeover": check_takeover,
     "manager": check_manager,
+    "namespaces": check_namespaces,
     "rights": check_rights,
     "surplus": check_surplus,
     "policies": check_policies,
@@ -41,6 +43,7 @@ CHECK_NAMES: Final = tuple(_CHECKS)
 _NOT_EMBEDDED: Final = {
     "takeover": "the embedded API server runs no Deployments",
     "manager": "the embedded API server runs no Deployments",
+    "namespaces": "the embedded API server runs no Deployments",
     "rights": "the embedded API server has no RBAC",
     "surplus": "the embedded API server has no RBAC",
     "policies": "the embedded API server has no admission policies",

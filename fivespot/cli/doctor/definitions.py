@@ -13,6 +13,7 @@ from fivespot.cli.cluster.kinds import INSTALL_CRDS
 from fivespot.cli.cluster.summaries import items_at, text_at, value_at
 from fivespot.cli.console import count
 from fivespot.cli.crds.definitions import definitions
+from fivespot.cli.options import FLEET_CONTROLLERS
 from fivespot.controllers.scheduledmachine import KNOWN_VERSIONS
 from fivespot.explanation.live import served_group
 from fivespot.providers.registry import REQUIRED
@@ -70,8 +71,12 @@ async def check_crds(installation: Installation, result: CheckResult) -> None:
     client = installation.session.snapshot
     shipped = {definition["metadata"]["name"]: definition for definition in definitions()}
     installed = await _installed(installation)
+    needed = {kind.lower() for kind in (names.KIND, *REQUIRED)}
+    needed.update(
+        kind for each in await installation.managers() for kind in each.controllers if kind in FLEET_CONTROLLERS
+    )
     for name in sorted(shipped.keys() - installed):
-        if shipped[name]["spec"]["names"]["kind"] in (names.KIND, *REQUIRED):
+        if shipped[name]["spec"]["names"]["singular"] in needed:
             remedy = await installation.reinstall(INSTALL_CRDS)
             result.error("CrdMissing", f"{name} is not installed", *remedy, cause=Cause("", name))
     for name in installed:

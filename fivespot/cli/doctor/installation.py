@@ -16,7 +16,7 @@ from fivespot.api import names
 from fivespot.cli.cluster.kinds import INSTALL
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.summaries import items_at, text_at, value_at
-from fivespot.cli.options import CONTROLLERS, MACHINE_CONTROLLER
+from fivespot.cli.options import CONTROLLERS, FLEET_CONTROLLERS, MACHINE_CONTROLLER
 from fivespot.controllers.scheduledmachine import POLICIES, kinds_of, named_users
 from fivespot.runtime import ApiError, ForbiddenError, GroupKind, Key, Object, Resource, Selector
 from fivespot.settings import lease_name
@@ -47,6 +47,7 @@ class DeployedManager:
     lease: str = names.LEADER_LEASE
     available: bool = False
     version: str = ""
+    dry_run: bool = False
 
     @property
     def lease_key(self) -> Key | None:
@@ -86,6 +87,9 @@ def read_deployment(obj: Object) -> DeployedManager | None:
 
     chosen = values("--controllers") or (() if values("--provider") else CONTROLLERS)
     chosen = tuple(sorted({*CONTROLLERS, *chosen} - {"all"})) if "all" in chosen else chosen
+    if chosen and {*chosen} <= {*FLEET_CONTROLLERS} and value_at(body, "spec", "replicas") == 0:
+        # An installation that uses none of these kinds may do without.
+        return None
     lease = "".join(values("--lease-name")[-1:]) or variables.get("LEASE_NAME", "")
     # The default name depends on the kinds of --provider, which only the manager's image can load.
     if MACHINE_CONTROLLER in chosen or not values("--provider"):
@@ -99,6 +103,7 @@ def read_deployment(obj: Object) -> DeployedManager | None:
         lease=lease if elects else "",
         available=bool(value_at(body, "status", "availableReplicas")),
         version=tag[1] if (tag := _RELEASE_TAG.search(text_at(container, "image"))) else "",
+        dry_run="--dry-run" in words,
     )
 
 

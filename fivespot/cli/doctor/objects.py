@@ -7,6 +7,7 @@ from datetime import datetime
 from typing import Final
 
 from fivespot.api import ConditionType, Phase, Reason
+from fivespot.cli.cluster.fleet import fleet_objects
 from fivespot.cli.cluster.schedules import list_schedules
 from fivespot.cli.cluster.summaries import (
     PATIENCE,
@@ -119,6 +120,7 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
             if reclaim.until is None:
                 advice = "It stays down whatever its schedule says. If the reclaim was forgotten:"
                 result.warning("ReclaimedForever", reclaimed[-1], advice, f"fivespot reclaim {key} --end --force")
+    await _check_fleet(installation, result)
     for first, *others in same_hosts(machines):
         problem = f"{first} has the same infrastructure spec, or host, as {', '.join(map(str, others[:5]))}"
         more = f" and {len(others) - 5} more" if len(others) > 5 else ""
@@ -128,6 +130,22 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
     if len(reclaimed) > _LISTED:
         reclaimed[_LISTED:] = [f"{len(reclaimed) - _LISTED} more reclaimed"]
     result.summary = "; ".join([f"{count(len(machines), 'machine')}, none failed or stuck", *reclaimed])
+
+
+async def _check_fleet(installation: Installation, result: CheckResult) -> None:
+    found, _ = await fleet_objects(installation.session, installation.namespace)
+    for each in found:
+        summary, kind = each.summary, each.resource.kind
+        explain = ("For the cause and what to do:", f"fivespot why {summary.key}")
+        if not each.reported:
+            if not each.obj.head.deleting and not _just_edited(each.obj, installation.now):
+                problem = f"no controller has reported on the current spec of {summary.key}"
+                advice = "Check that the fleet Deployment runs, and serves that namespace (--namespaces)."
+                result.error("FleetObjectIgnored", problem, advice, cause=Cause(kind, summary.key))
+        elif summary.failed or summary.late or summary.phase == Phase.PENDING:
+            report = result.error if summary.failed or summary.late else result.warning
+            problem = f"{summary.key} is {summary.phase} ({summary.late or summary.reason}): {summary.headline}"
+            report("FleetObjectInTrouble", problem, *explain, cause=Cause((kind, summary.headline), summary.key))
 
 
 def _cause(key: Key, message: str) -> Cause:

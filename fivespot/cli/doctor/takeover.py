@@ -174,7 +174,9 @@ async def check_surplus(installation: Installation, result: CheckResult) -> None
     managers = await installation.managers()
     for account, namespaces in {manager.account: manager.namespaces for manager in managers}.items():
         granted: dict[tuple[str, str, str], list[str]] = {}
-        for right in (each._replace(namespace=namespace) for namespace in namespaces or ("",) for each in _SURPLUS):
+        makes_machines = any(each.account == account and "scheduledmachineset" in each.controllers for each in managers)
+        surplus = [each for each in _SURPLUS if not (makes_machines and each.resource.startswith(names.PLURAL))]
+        for right in (each._replace(namespace=namespace) for namespace in namespaces or ("",) for each in surplus):
             for verb in right.verbs:
                 try:
                     answer = await review(installation.session.client, account, right, verb)

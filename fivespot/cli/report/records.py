@@ -8,6 +8,7 @@ from typing import Any, Final
 
 import msgspec
 
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.console import warn
@@ -19,7 +20,7 @@ from fivespot.runtime.objects import Selector
 
 __all__ = ["KINDS", "Record", "read_records"]
 
-KINDS: Final[tuple[Resource, ...]] = (SCHEDULED_MACHINE.resource,)
+KINDS: Final[tuple[Resource, ...]] = (SCHEDULED_MACHINE.resource, SCHEDULED_CAPACITIES)
 """The kinds with ``spec.schedule`` and ``status.history``. All but the first may be missing from a cluster."""
 
 

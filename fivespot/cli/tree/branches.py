@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from fivespot.api import ConditionType
+from fivespot.cli.cluster.fleet import FLEET_KINDS, FleetObject, fleet_objects, read_fleet_object
 from fivespot.cli.cluster.kinds import MACHINE
 from fivespot.cli.cluster.schedules import find_schedule, list_schedules
 from fivespot.cli.cluster.session import Session
@@ -18,6 +19,7 @@ from fivespot.cli.cluster.summaries import (
     summarize_machine,
     summarize_schedule,
     text_at,
+    value_at,
 )
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.console import natural
@@ -59,7 +61,7 @@ class Branch:
 async def read_tree(session: Session, name: str | None, *, all_namespaces: bool) -> list[Branch]:
     """Return a branch for each schedule, also for one that machines refer to and that does not exist.
 
-    :param name: limits the tree to a machine or a schedule.
+    :param name: limits the tree to one object.
     """
     unlisted: list[Branch] = []
     by_schedule: dict[ScheduleId, list[Object]]
@@ -69,18 +71,28 @@ async def read_tree(session: Session, name: str | None, *, all_namespaces: bool)
         by_schedule = {schedule: [] for schedule in listed.objects}
         by_schedule |= await _machines_by_schedule(session, namespace)
         unlisted = [_unreadable(kind, Key(namespace or "", "*"), error) for kind, error in listed.errors.items()]
+        # Whoever may not list these kinds does not use them.
+        fleet, _ = await fleet_objects(session, namespace)
     else:
-        target, obj = await read_target(session, name)
+        target, obj = await read_target(session, name, also=FLEET_KINDS.values())
         if target.is_machine:
-            by_schedule = {summarize_machine(obj).schedule: [obj]}
+            by_schedule, fleet = {summarize_machine(obj).schedule: [obj]}, []
+        elif target.resource in FLEET_KINDS:
+            by_schedule, fleet = {}, [read_fleet_object(target.resource, obj)]
         else:
             schedule = ScheduleId(target.key.namespace, target.resource.kind, target.key.name)
             by_schedule = {schedule: (await _machines_by_schedule(session, schedule.namespace))[schedule]}
+            neighbours, _ = await fleet_objects(session, schedule.namespace)
+            fleet = [each for each in neighbours if each.summary.schedule == schedule]
+    followers: defaultdict[ScheduleId, list[Branch]] = defaultdict(list)
+    for each in fleet:
+        followers[each.summary.schedule].append(_fleet_object(each))
     now = await session.now()
     roots = []
-    for schedule in sorted(by_schedule, key=natural):
+    for schedule in sorted({*by_schedule, *followers}, key=natural):
         root = await _schedule(session, schedule, now)
-        root.children = [await _scheduled_machine(session, machine) for machine in by_schedule[schedule]]
+        machines = [await _scheduled_machine(session, machine) for machine in by_schedule.get(schedule, ())]
+        root.children = followers[schedule] + machines
         roots.append(root)
     return roots + unlisted
 
@@ -103,6 +115,19 @@ async def _schedule(session: Session, schedule: ScheduleId, now: datetime) -> Br
     summary = summarize_schedule(schedule.kind, obj)
     problem = summary.problem(now)
     return Branch(schedule.kind, *schedule.key, summary.state, not problem, problem or summary.message)
+
+
+def _fleet_object(found: FleetObject) -> Branch:
+    summary, status = found.summary, found.obj.decode(truncate=True).get("status")
+    branch = Branch(found.resource.kind, *found.obj.key, summary.phase or "no status", found.ok, summary.headline)
+    if text_at(target := value_at(status, "targetRef"), "uid"):
+        written = condition(status, "CapacityWritten")
+        ok = text_at(written, "status") == "True"
+        counts = {"in use": value_at(status, "observedDrainedValue"), "ready": value_at(status, "readyReplicas")}
+        detail = ", ".join(f"{number} {word}" for word, number in counts.items() if isinstance(number, int))
+        names = text_at(target, "kind"), summary.key.namespace, text_at(target, "name")
+        branch.children.append(Branch(*names, "scaled" if ok else "not scaled", ok, detail))
+    return branch
 
 
 async def _scheduled_machine(session: Session, obj: Object) -> Branch:

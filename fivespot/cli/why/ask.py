@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Final
 
+from fivespot.cli.cluster.fleet import FLEET_KINDS, read_fleet_object
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.server_time import server_clock
@@ -18,11 +19,12 @@ from fivespot.explanation.judge import judge
 from fivespot.runtime import METADATA, Cache, FivespotError, Selector
 from fivespot.runtime.clock import system_random
 
+from .fleet import FleetExplanation, explain_fleet_object
 from .schedule import ScheduleExplanation, explain_schedule
 
 __all__ = ["Answer", "WhyQuery"]
 
-Answer = Explanation | ScheduleExplanation
+Answer = Explanation | ScheduleExplanation | FleetExplanation
 
 _RECHECK: Final = 30.0
 """Seconds between evaluations without an event: a manager that is down changes no status."""
@@ -56,7 +58,9 @@ class WhyQuery:
         """
         clock = await server_clock(session.connection)
         for name in self.selection.names:
-            target, obj = await read_target(session, name)
+            target, obj = await read_target(session, name, also=FLEET_KINDS.values())
+            if target.resource in FLEET_KINDS:
+                return [await explain_fleet_object(session, read_fleet_object(target.resource, obj), clock.now())]
             if not target.is_machine:
                 return [await explain_schedule(session, target.resource, obj, clock.now())]
         machines = await self.selection.machines(session)
@@ -82,7 +86,7 @@ class WhyQuery:
         resource, namespace, selector = SCHEDULED_MACHINE.resource, selection.namespace(session), selection.selector
         answers = await self.ask(session)
         for name in selection.names:
-            target, _ = await read_target(session, name)
+            target, _ = await read_target(session, name, also=FLEET_KINDS.values())
             resource, namespace = target.resource, target.key.namespace
             selector = Selector(fields=f"metadata.name={target.key.name}")
         changed = asyncio.Event()
@@ -112,6 +116,8 @@ class WhyQuery:
 
 def _essence(answer: Answer) -> object:
     """The parts of an answer whose change is news; the passing of time is not."""
+    if isinstance(answer, FleetExplanation):
+        return answer.headline, answer.schedule_state
     if isinstance(answer, ScheduleExplanation):
         return answer.headline, answer.overrides, tuple(machine.phase for machine in answer.machines or ())
     return answer.headline, answer.precedence, answer.schedule, tuple(said.message for said in answer.also)

@@ -19,6 +19,7 @@ from fivespot.explanation.wording import verdict_word
 from fivespot.runtime.objects import rfc3339
 
 from .ask import Answer
+from .fleet import FleetExplanation
 from .schedule import ScheduleExplanation
 
 __all__ = ["as_json", "render", "render_all", "render_change"]
@@ -30,13 +31,16 @@ _COLOURS: Final = {Settled.AS_WANTED: "green", Settled.NOT_AS_WANTED: "yellow", 
 
 def as_json(answer: Answer) -> dict[str, Any]:
     """Convert an answer to plain values."""
-    return answer.to_json() if isinstance(answer, ScheduleExplanation) else to_json(answer)
+    return to_json(answer) if isinstance(answer, Explanation) else answer.to_json()
 
 
 def render(answer: Answer, *, width: int = WIDEST) -> str:
     """Render an answer, with styles for a terminal. The first line is never wrapped, so that scripts can take it."""
     lines = [click.style(answer.headline, bold=True, fg=_COLOURS[answer.settled]), ""]
-    lines += _of_schedule(answer, width) if isinstance(answer, ScheduleExplanation) else _of_machine(answer, width)
+    if isinstance(answer, FleetExplanation):
+        lines += _of_fleet_object(answer, width)
+    else:
+        lines += _of_machine(answer, width) if isinstance(answer, Explanation) else _of_schedule(answer, width)
     return "\n".join(line.rstrip() for line in lines) + "\n"
 
 
@@ -76,6 +80,18 @@ def _of_schedule(e: ScheduleExplanation, width: int) -> Iterator[str]:
     phases = Counter(machine.phase or "without status" for machine in e.machines or ())
     machines = ", ".join(f"{number} {phase}" for phase, number in phases.most_common()) or "none refers to it"
     yield from _wrapped(width, "Machines", machines if e.machines is not None else "cannot be listed")
+    yield from _remedies(width, e)
+
+
+def _of_fleet_object(e: FleetExplanation, width: int) -> Iterator[str]:
+    summary = e.subject.summary
+    yield from _wrapped(width, "Schedule", f"{summary.schedule.label}: {e.schedule_state}")
+    said = [
+        f"{each['type']}={each['status']} ({each['reason']})"
+        + (f": {each['message']}" if each["message"] not in e.headline else "")
+        for each in e.conditions
+    ]
+    yield from _list(width, "Reported", said)
     yield from _remedies(width, e)
 
 
