@@ -7,6 +7,7 @@ resources:
   - crds/changefreezeschedules.yaml
   - crds/scheduledcapacities.yaml
   - crds/scheduledmachines.yaml
+  - crds/scheduledmachinesets.yaml
   - crds/compositeschedules.yaml
   - crds/manualschedules.yaml
   - crds/mirroredschedules.yaml
@@ -25,6 +26,7 @@ resources:
   - rbac/prometheusschedule-controller.yaml
   - rbac/timebasedspotschedule-controller.yaml
   - rbac/scheduledcapacity-controller.yaml
+  - rbac/scheduledmachineset-controller.yaml
   - rbac/leader-election.yaml
   - rbac/metrics-auth.yaml
   - users/user-roles.yaml
@@ -33,6 +35,7 @@ resources:
   - admission/controller-policy.yaml
   - admission/controller-binding.yaml
   - admission/capacity-policies.yaml
+  - admission/set-policies.yaml
   - manager/deployment.yaml
   - manager/service.yaml
   - manager/pod-disruption-budget.yaml

@@ -37,6 +37,7 @@ REAL_ONLY: dict[str, str] = {
     ),
     **_of("test_policy.py", "admission policies"),
     **_of("test_controller_policy.py", "admission policies"),
+    **_of("test_set_admission.py", "admission policies"),
     **_of(
         "test_administrator_holds.py",
         "admission policies, and the log of the manager's process",

@@ -38,7 +38,7 @@ MACHINE_CONTROLLER = "scheduledmachine"
 CONTROLLERS = tuple(sorted((MACHINE_CONTROLLER, *map(str.lower, SHIPPED))))
 """The kinds that a manager runs by default, in lower case."""
 
-FLEET_CONTROLLERS = ("scheduledcapacity",)
+FLEET_CONTROLLERS = ("scheduledcapacity", "scheduledmachineset")
 """The kinds that run only where ``--controllers`` names them: they need definitions and rights of their own."""
 
 _DAY = 86_400

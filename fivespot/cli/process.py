@@ -199,6 +199,10 @@ def controller_factory(name: str, options: ManagerOptions, holds: Holds | None =
         from fivespot.controllers import scheduledcapacity  # noqa: PLC0415 - the default manager does without
 
         return partial(scheduledcapacity.build, groups=options.capacity_groups, holds=holds)
+    if name == "scheduledmachineset":
+        from fivespot.controllers import scheduledmachineset  # noqa: PLC0415 - as above
+
+        return partial(scheduledmachineset.build, holds=holds)
     return partial(build, settings=machine_settings(options), holds=holds)
 
 

@@ -6,6 +6,10 @@
 # of an embedded object is guessed as the lower-case kind + "s"; grant `create` on that name where a kind's plural is
 # irregular.
 #
+# The template of a ScheduledMachineSet is judged here too, by the same rules, so rules read variables.spec, never
+# object.spec. The set's controller needs no right on Machines: its author was checked, and `create` on
+# members.sets.5spot.finos.org, which no server serves, stands in for the three checks.
+#
 # To allow kinds of another group: add it to the lists below and to those of controller-policy.yaml, and grant it to the
 # controller by a ClusterRole labelled 5spot.finos.org/aggregate-to-controller: "true".
 #
@@ -25,7 +29,7 @@ spec:
       - apiGroups: [5spot.finos.org]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE]
-        resources: [scheduledmachines]
+        resources: [scheduledmachines, scheduledmachinesets]
   matchConditions:
     # The garbage collector and the controller must be able to take finalizers off; neither may create infrastructure.
     - name: not-being-deleted
@@ -37,7 +41,7 @@ spec:
     # switch and enabling again are judged, so that nobody has a machine made by stopping and starting one.
     - name: more-than-a-stop
       expression: >-
-        oldObject == null
+        oldObject == null || request.resource.resource == 'scheduledmachinesets'
         || !(object.spec.schedule == oldObject.spec.schedule
         && object.spec.clusterName == oldObject.spec.clusterName
         && object.spec.bootstrapSpec == oldObject.spec.bootstrapSpec
@@ -52,47 +56,64 @@ spec:
         && object.spec.?kata == oldObject.spec.?kata
         && (object.spec.?killSwitch == oldObject.spec.?killSwitch || object.spec.?killSwitch.orValue(false))
         && (object.spec.?enabled == oldObject.spec.?enabled || !object.spec.?enabled.orValue(true)))
+    - name: more-than-a-stop-of-a-set
+      expression: >-
+        oldObject == null || request.resource.resource != 'scheduledmachinesets'
+        || !(size(object.spec) == size(oldObject.spec)
+        && object.spec.all(field, field == 'template' || object.spec[?field] == oldObject.spec[?field])
+        && object.spec.template.?metadata == oldObject.spec.template.?metadata
+        && size(object.spec.template.spec) == size(oldObject.spec.template.spec)
+        && object.spec.template.spec.all(field, object.spec.template.spec[?field] == oldObject.spec.template.spec[?field]
+        || (field == 'killSwitch' && object.spec.template.spec.killSwitch)
+        || (field == 'enabled' && !object.spec.template.spec.enabled)))
   variables:
     # For administrators: keys that are permitted although the last rule on keys denies them. A whole key, or a prefix
     # that ends with "/", such as ['node-restriction.kubernetes.io/', 'pre-drain.delete.hook.machine.cluster.x-k8s.io/backup'].
     - name: permittedKeys
       expression: "[]"
+    - name: spec
+      expression: "request.resource.resource == 'scheduledmachinesets' ? object.spec.template.spec : object.spec"
+    - name: forASet
+      expression: >-
+        request.resource.resource == 'scheduledmachines'
+        && '5spot.finos.org/set' in object.metadata.?labels.orValue({})
+        && authorizer.group('sets.5spot.finos.org').resource('members').namespace(request.namespace).check('create').allowed()
     - name: bootstrapGroup
       expression: >-
-        object.spec.bootstrapSpec.apiVersion.contains('/') ? object.spec.bootstrapSpec.apiVersion.split('/')[0] : ''
+        variables.spec.bootstrapSpec.apiVersion.contains('/') ? variables.spec.bootstrapSpec.apiVersion.split('/')[0] : ''
     - name: bootstrapResource
-      expression: object.spec.bootstrapSpec.kind.lowerAscii() + 's'
+      expression: variables.spec.bootstrapSpec.kind.lowerAscii() + 's'
     - name: infrastructureGroup
       expression: >-
-        object.spec.infrastructureSpec.apiVersion.contains('/')
-        ? object.spec.infrastructureSpec.apiVersion.split('/')[0] : ''
+        variables.spec.infrastructureSpec.apiVersion.contains('/')
+        ? variables.spec.infrastructureSpec.apiVersion.split('/')[0] : ''
     - name: infrastructureResource
-      expression: object.spec.infrastructureSpec.kind.lowerAscii() + 's'
+      expression: variables.spec.infrastructureSpec.kind.lowerAscii() + 's'
     - name: durationPattern
       expression: >-
         '^[+]?(0|(0*[0-9]{1,5}([.][0-9]*)?h|0*[0-9]{1,9}([.][0-9]*)?m?s|0*[0-9]{1,6}([.][0-9]*)?m'
         + '|0*[0-9]{1,15}([.][0-9]*)?[nuµμ]s|[.][0-9]+([nuµμm]?s|m|h))+)$'
     - name: gracefulShutdownTimeout
-      expression: "has(object.spec.gracefulShutdownTimeout) ? object.spec.gracefulShutdownTimeout : '0s'"
+      expression: "has(variables.spec.gracefulShutdownTimeout) ? variables.spec.gracefulShutdownTimeout : '0s'"
     - name: nodeDrainTimeout
-      expression: "has(object.spec.nodeDrainTimeout) ? object.spec.nodeDrainTimeout : '0s'"
+      expression: "has(variables.spec.nodeDrainTimeout) ? variables.spec.nodeDrainTimeout : '0s'"
     - name: taints
-      expression: "has(object.spec.nodeTaints) ? object.spec.nodeTaints : []"
+      expression: "has(variables.spec.nodeTaints) ? variables.spec.nodeTaints : []"
     # Label and annotation keys of all three templates.
     - name: templateKeys
       expression: >-
-        (has(object.spec.machineTemplate) && has(object.spec.machineTemplate.labels)
-        ? object.spec.machineTemplate.labels.map(key, key) : [])
-        + (has(object.spec.machineTemplate) && has(object.spec.machineTemplate.annotations)
-        ? object.spec.machineTemplate.annotations.map(key, key) : [])
-        + (has(object.spec.bootstrapSpec.metadata) && has(object.spec.bootstrapSpec.metadata.labels)
-        ? object.spec.bootstrapSpec.metadata.labels.map(key, key) : [])
-        + (has(object.spec.bootstrapSpec.metadata) && has(object.spec.bootstrapSpec.metadata.annotations)
-        ? object.spec.bootstrapSpec.metadata.annotations.map(key, key) : [])
-        + (has(object.spec.infrastructureSpec.metadata) && has(object.spec.infrastructureSpec.metadata.labels)
-        ? object.spec.infrastructureSpec.metadata.labels.map(key, key) : [])
-        + (has(object.spec.infrastructureSpec.metadata) && has(object.spec.infrastructureSpec.metadata.annotations)
-        ? object.spec.infrastructureSpec.metadata.annotations.map(key, key) : [])
+        (has(variables.spec.machineTemplate) && has(variables.spec.machineTemplate.labels)
+        ? variables.spec.machineTemplate.labels.map(key, key) : [])
+        + (has(variables.spec.machineTemplate) && has(variables.spec.machineTemplate.annotations)
+        ? variables.spec.machineTemplate.annotations.map(key, key) : [])
+        + (has(variables.spec.bootstrapSpec.metadata) && has(variables.spec.bootstrapSpec.metadata.labels)
+        ? variables.spec.bootstrapSpec.metadata.labels.map(key, key) : [])
+        + (has(variables.spec.bootstrapSpec.metadata) && has(variables.spec.bootstrapSpec.metadata.annotations)
+        ? variables.spec.bootstrapSpec.metadata.annotations.map(key, key) : [])
+        + (has(variables.spec.infrastructureSpec.metadata) && has(variables.spec.infrastructureSpec.metadata.labels)
+        ? variables.spec.infrastructureSpec.metadata.labels.map(key, key) : [])
+        + (has(variables.spec.infrastructureSpec.metadata) && has(variables.spec.infrastructureSpec.metadata.annotations)
+        ? variables.spec.infrastructureSpec.metadata.annotations.map(key, key) : [])
     # Keys with power beyond the machine: deletion hooks hold up a deletion, a kill switch's too. Cluster API copies the
     # node labels to nodes, where workloads and admission rules trust them. Topology keys claim a Machine for one.
     - name: deniedKeys
@@ -106,7 +127,8 @@ spec:
         || (permitted.endsWith('/') && key.startsWith(permitted))))
   validations:
     - expression: >-
-        authorizer.group('cluster.x-k8s.io').resource('machines').namespace(request.namespace).check('create').allowed()
+        variables.forASet
+        || authorizer.group('cluster.x-k8s.io').resource('machines').namespace(request.namespace).check('create').allowed()
       messageExpression: >-
         'spec: you may not create machines.cluster.x-k8s.io in namespace ' + request.namespace
         + ', so a ScheduledMachine may not do it for you'
@@ -114,11 +136,11 @@ spec:
       reason: Forbidden
 
     - expression: >-
-        size(object.spec.clusterName) <= 63 && object.spec.clusterName.matches('^[A-Za-z0-9][A-Za-z0-9._-]*$')
+        size(variables.spec.clusterName) <= 63 && variables.spec.clusterName.matches('^[A-Za-z0-9][A-Za-z0-9._-]*$')
       message: >-
         spec.clusterName must be 1 to 63 letters, digits, '.', '_' and '-', beginning with a letter or digit
 
-    - expression: object.spec.schedule.apiVersion.startsWith('spotschedules.5spot.finos.org/')
+    - expression: variables.spec.schedule.apiVersion.startsWith('spotschedules.5spot.finos.org/')
       message: spec.schedule.apiVersion must be of the group spotschedules.5spot.finos.org
 
     - expression: >-
@@ -138,15 +160,15 @@ spec:
         variables.bootstrapGroup == '' || variables.bootstrapGroup in ['bootstrap.cluster.x-k8s.io', 'k0smotron.io']
       message: spec.bootstrapSpec.apiVersion must be of the group bootstrap.cluster.x-k8s.io or k0smotron.io
       reason: Forbidden
-    - expression: object.spec.bootstrapSpec.kind != ''
+    - expression: variables.spec.bootstrapSpec.kind != ''
       message: spec.bootstrapSpec.kind must not be empty
     - expression: >-
-        !has(object.spec.bootstrapSpec.metadata) || (!has(object.spec.bootstrapSpec.metadata.name)
-        && !has(object.spec.bootstrapSpec.metadata.namespace))
+        !has(variables.spec.bootstrapSpec.metadata) || (!has(variables.spec.bootstrapSpec.metadata.name)
+        && !has(variables.spec.bootstrapSpec.metadata.namespace))
       message: >-
         spec.bootstrapSpec.metadata.name and .namespace must not be set: they are the ScheduledMachine's own
     - expression: >-
-        variables.bootstrapGroup == '' || object.spec.bootstrapSpec.kind == ''
+        variables.bootstrapGroup == '' || variables.spec.bootstrapSpec.kind == '' || variables.forASet
         || authorizer.group(variables.bootstrapGroup).resource(variables.bootstrapResource)
         .namespace(request.namespace).check('create').allowed()
       messageExpression: >-
@@ -164,15 +186,15 @@ spec:
         || variables.infrastructureGroup in ['infrastructure.cluster.x-k8s.io', 'k0smotron.io']
       message: spec.infrastructureSpec.apiVersion must be of the group infrastructure.cluster.x-k8s.io or k0smotron.io
       reason: Forbidden
-    - expression: object.spec.infrastructureSpec.kind != ''
+    - expression: variables.spec.infrastructureSpec.kind != ''
       message: spec.infrastructureSpec.kind must not be empty
     - expression: >-
-        !has(object.spec.infrastructureSpec.metadata) || (!has(object.spec.infrastructureSpec.metadata.name)
-        && !has(object.spec.infrastructureSpec.metadata.namespace))
+        !has(variables.spec.infrastructureSpec.metadata) || (!has(variables.spec.infrastructureSpec.metadata.name)
+        && !has(variables.spec.infrastructureSpec.metadata.namespace))
       message: >-
         spec.infrastructureSpec.metadata.name and .namespace must not be set: they are the ScheduledMachine's own
     - expression: >-
-        variables.infrastructureGroup == '' || object.spec.infrastructureSpec.kind == ''
+        variables.infrastructureGroup == '' || variables.spec.infrastructureSpec.kind == '' || variables.forASet
         || authorizer.group(variables.infrastructureGroup).resource(variables.infrastructureResource)
         .namespace(request.namespace).check('create').allowed()
       messageExpression: >-

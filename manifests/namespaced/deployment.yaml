@@ -129,8 +129,8 @@ spec:
         image: fivespot:0.2.0
         imagePullPolicy: IfNotPresent
         command: [fivespot]
-        args: [manager, --enable-leader-election, --lease-name=5spot-fleet-leader, --controllers=scheduledcapacity, --namespaces=team-a,
-          --require-admission-policy]
+        args: [manager, --enable-leader-election, --lease-name=5spot-fleet-leader, '--controllers=scheduledcapacity,scheduledmachineset',
+          --namespaces=team-a, --require-admission-policy]
         env:
         - name: POD_NAME
           valueFrom:

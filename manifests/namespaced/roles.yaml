@@ -122,6 +122,18 @@ rules:
 - apiGroups: [spotschedules.5spot.finos.org]
   resources: ['*']
   verbs: [list, watch]
+- apiGroups: [5spot.finos.org]
+  resources: [scheduledmachinesets]
+  verbs: [list, watch, patch]
+- apiGroups: [5spot.finos.org]
+  resources: [scheduledmachinesets/status]
+  verbs: [patch]
+- apiGroups: [5spot.finos.org]
+  resources: [scheduledmachines]
+  verbs: [get, list, watch, create, patch, delete]
+- apiGroups: [sets.5spot.finos.org]
+  resources: [members]
+  verbs: [create]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -144,6 +156,10 @@ rules:
   verbs: [get, list, watch]
 - apiGroups: [admissionregistration.k8s.io]
   resourceNames: [scheduledcapacity-validation, scheduledcapacity-controller]
+  resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+  verbs: [get]
+- apiGroups: [admissionregistration.k8s.io]
+  resourceNames: [scheduledmachineset-validation, scheduledmachineset-controller]
   resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
   verbs: [get]
 ---

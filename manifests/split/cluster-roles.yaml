@@ -276,6 +276,38 @@ subjects:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
+  name: 5spot-scheduledmachineset-controller
+  labels: {app.kubernetes.io/name: fivespot}
+rules:
+- apiGroups: [5spot.finos.org]
+  resources: [scheduledmachinesets]
+  verbs: [list, watch, patch]
+- apiGroups: [5spot.finos.org]
+  resources: [scheduledmachinesets/status]
+  verbs: [patch]
+- apiGroups: [5spot.finos.org]
+  resources: [scheduledmachines]
+  verbs: [get, list, watch, create, patch, delete]
+- apiGroups: [sets.5spot.finos.org]
+  resources: [members]
+  verbs: [create]
+- apiGroups: [admissionregistration.k8s.io]
+  resourceNames: [scheduledmachineset-validation, scheduledmachineset-controller]
+  resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+  verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: 5spot-scheduledmachineset-controller
+  labels: {app.kubernetes.io/name: fivespot}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: 5spot-scheduledmachineset-controller}
+subjects:
+- {kind: ServiceAccount, name: 5spot-fleet, namespace: 5spot-system}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
   name: 5spot-timebasedspotschedule-controller
   labels: {app.kubernetes.io/name: fivespot}
 rules:

@@ -129,8 +129,8 @@ spec:
         image: fivespot:0.2.0
         imagePullPolicy: IfNotPresent
         command: [fivespot]
-        args: [manager, --enable-leader-election, --lease-name=5spot-fleet-leader, --controllers=scheduledcapacity, --require-admission-policy,
-          --metrics-secure]
+        args: [manager, --enable-leader-election, --lease-name=5spot-fleet-leader, '--controllers=scheduledcapacity,scheduledmachineset',
+          --require-admission-policy, --metrics-secure]
         env:
         - name: POD_NAME
           valueFrom:

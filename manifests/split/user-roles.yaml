@@ -6,7 +6,7 @@ metadata:
   labels: {app.kubernetes.io/name: fivespot, rbac.authorization.k8s.io/aggregate-to-admin: 'true'}
 rules:
 - apiGroups: [5spot.finos.org]
-  resources: [scheduledcapacities, scheduledmachines]
+  resources: [scheduledcapacities, scheduledmachines, scheduledmachinesets]
   verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 - apiGroups: [spotschedules.5spot.finos.org]
   resources: [capitalmarketsschedules, changefreezeschedules, compositeschedules, manualschedules, mirroredschedules, prometheusschedules,
@@ -23,7 +23,7 @@ metadata:
   labels: {app.kubernetes.io/name: fivespot, rbac.authorization.k8s.io/aggregate-to-edit: 'true'}
 rules:
 - apiGroups: [5spot.finos.org]
-  resources: [scheduledcapacities, scheduledmachines]
+  resources: [scheduledcapacities, scheduledmachines, scheduledmachinesets]
   verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 - apiGroups: [spotschedules.5spot.finos.org]
   resources: [capitalmarketsschedules, changefreezeschedules, compositeschedules, manualschedules, mirroredschedules, prometheusschedules,
@@ -49,7 +49,7 @@ metadata:
   labels: {app.kubernetes.io/name: fivespot, rbac.authorization.k8s.io/aggregate-to-view: 'true'}
 rules:
 - apiGroups: [5spot.finos.org]
-  resources: [scheduledcapacities, scheduledmachines]
+  resources: [scheduledcapacities, scheduledmachines, scheduledmachinesets]
   verbs: [get, list, watch]
 - apiGroups: [spotschedules.5spot.finos.org]
   resources: [capitalmarketsschedules, changefreezeschedules, compositeschedules, manualschedules, mirroredschedules, prometheusschedules,

@@ -11,6 +11,7 @@ spec:
     count/machines.cluster.x-k8s.io: "50"
     count/scheduledmachines.5spot.finos.org: "50"
     count/scheduledcapacities.5spot.finos.org: "20"
+    count/scheduledmachinesets.5spot.finos.org: "10"
     count/capitalmarketsschedules.spotschedules.5spot.finos.org: "20"
     count/changefreezeschedules.spotschedules.5spot.finos.org: "20"
     count/compositeschedules.spotschedules.5spot.finos.org: "20"

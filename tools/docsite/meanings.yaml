@@ -86,6 +86,7 @@ reasons:
   UnknownFields: A template has a field that its kind does not have. The object is created without it.
   VersionInvalid: The Machine's Kubernetes version is incomplete, or missing where a provider needs one.
   WaitingForDeletion: Objects of the previous machine still have the name.
+  WaitingForTurn: As many hosts of its set are starting as `maxStarting` allows.
 
   # Common to schedules
   AnotherWriter: Something else keeps overwriting the object's status.
@@ -103,6 +104,19 @@ reasons:
   TooManySchedules: The references reach more than 128 schedules.
   Unreadable: An object that the schedule needs cannot be read.
   WindowSkipped: A window lies in the hour that a clock change skips.
+
+  # ScheduledMachineSet
+  EditsReplaced: The set changed a host whose ScheduledMachine somebody had edited.
+  HostsAdopted: Existing ScheduledMachines became members.
+  HostsChanging: Hosts are starting, stopping or being written.
+  HostsInTrouble: Hosts need attention; `status.trouble` names them.
+  HostsReleased: Members were let go, because `whenRemoved` is `Keep`.
+  HostsRemoved: Members that are off the list were disabled.
+  HostsSettled: Every host is as wanted.
+  MemberEdited: The spec of a member was edited, and differs from the set's.
+  MemberKept: A member is off the list and down, and is kept because somebody stopped, held or reclaimed it.
+  MemberNameTaken: A ScheduledMachine that is no member has the host's name. Also a Warning.
+  MemberRefused: A write to a member failed. Also a Warning.
 
   # Single kinds
   AboveThreshold: The value makes the schedule active.

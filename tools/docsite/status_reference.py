@@ -53,6 +53,7 @@ def written_names() -> dict[str, dict[str, str]]:
     """Return kind -> condition or reason -> the type of its own event, or "" if it has none."""
     sources = {
         names.KIND: ["controllers/scheduledmachine/**/*.py", "contract/*.py"],
+        names.SET_KIND: [f"controllers/scheduledmachineset/{module}.py" for module in ("status", "reconciler")],
         _ANY_SCHEDULE: ["providers/*.py", "providers/sdk/*.py"],
     }
     sources |= {kind: [f"providers/{module.split('.')[-2]}/*.py"] for kind, module in SHIPPED.items()}

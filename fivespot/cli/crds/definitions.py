@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import yaml
 
-from fivespot.api import scheduledcapacity, scheduledmachine
+from fivespot.api import scheduledcapacity, scheduledmachine, scheduledmachineset
 from fivespot.providers.grants import grant_definition
 from fivespot.providers.registry import shipped_providers
 from fivespot.providers.sdk import Provider, rbac_manifests
@@ -36,6 +36,7 @@ def definitions(providers: Sequence[Provider[Any]] = ()) -> list[dict[str, Any]]
     return [
         scheduledmachine.definition(),
         scheduledcapacity.definition(),
+        scheduledmachineset.definition(),
         *(provider.definition() for provider in shipped_providers()),
         grant_definition(),
     ]

@@ -10,6 +10,7 @@ resources:
 - crds/prometheusschedules.yaml
 - crds/scheduledcapacities.yaml
 - crds/scheduledmachines.yaml
+- crds/scheduledmachinesets.yaml
 - crds/schedulegrants.yaml
 - crds/timebasedspotschedules.yaml
 - admission/binding.yaml
@@ -17,3 +18,4 @@ resources:
 - admission/controller-binding.yaml
 - admission/controller-policy.yaml
 - admission/policy.yaml
+- admission/set-policies.yaml

@@ -72,7 +72,7 @@ def test_no_new_provider_takes_a_kind_of_ours(kind: str) -> None:
 
 def test_every_definition_is_a_manifest_and_is_installed() -> None:
     files = {path.stem for path in (MANIFESTS / "crds").glob("*.yaml")}
-    assert files == {*PLURALS, "scheduledcapacities", "scheduledmachines", "schedulegrants"}
+    assert files == {*PLURALS, "scheduledcapacities", "scheduledmachines", "scheduledmachinesets", "schedulegrants"}
     installed = documents(MANIFESTS / "kustomization.yaml")[0]["resources"]
     assert {f"crds/{plural}.yaml" for plural in files} <= set(installed)
 

@@ -322,6 +322,10 @@ def _create(s: Snapshot, verdict: EffectiveVerdict, want: Want, replaced: Replac
     if braked is not None:
         message = f"replacement {replaced.count} is created at {rfc3339(braked)}; each loss doubles the delay"
         return replace(base, reason="ReplacementDelayed", message=message, wake=braked)
+    if names.ANNOTATION_AWAIT_TURN in s.head.annotations and (owner := s.head.labels.get(names.LABEL_SET)):
+        # D5
+        message = f"waiting for its turn: {names.SET_KIND} {owner} limits how many hosts start at once (maxStarting)"
+        return replace(base, reason=Reason.WAITING_FOR_TURN, message=message)
     if s.creation_hold is not None:
         return _held(s.creation_hold, base)
     missing = tuple(slot for slot in Slot if slot not in {child.slot for child in ready})

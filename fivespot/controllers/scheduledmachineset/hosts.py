@@ -1,0 +1,128 @@
+"""Reads the spec of a set, and expands it into the ScheduledMachine that each host should have. Pure."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping
+from typing import Any, Final
+
+import msgspec
+
+from fivespot.api import names
+from fivespot.api.scheduledmachineset import PLURAL, VERSION
+from fivespot.runtime.objects import Resource
+
+__all__ = ["SETS", "STOPS", "Host", "SetSpec", "digest", "expand", "may_set", "read_set", "stops_of", "without_stops"]
+
+SETS: Final = Resource(names.GROUP, VERSION, PLURAL, names.SET_KIND)
+
+STOPS: Final = {"enabled": False, "killSwitch": True}
+"""The fields that stop a machine, with the value that does. The set takes back only a stop that it made itself."""
+
+_DEFAULT_PRIORITY: Final = 50
+_canonical = msgspec.json.Encoder(order="deterministic")
+
+
+class Host(msgspec.Struct, frozen=True):
+    """The ScheduledMachine that a host should have.
+
+    :param spec: without the fields of :data:`STOPS`.
+    :param spec_hash: of ``spec``.
+    :param revision: a hash of labels, annotations and spec.
+    """
+
+    name: str
+    labels: Mapping[str, str]
+    annotations: Mapping[str, str]
+    spec: Mapping[str, Any]
+    spec_hash: str
+    revision: str
+
+    @property
+    def priority(self) -> int:
+        return int(self.spec.get("priority", _DEFAULT_PRIORITY))
+
+
+class SetSpec(msgspec.Struct, frozen=True, kw_only=True):
+    """The spec of a set.
+
+    :param hosts: by name, in the order in which they start: by priority, then as listed.
+    :param stops: the fields of :data:`STOPS` by which the template stops all hosts.
+    :param keep: members that are no longer listed are let go instead of deleted.
+    """
+
+    name: str
+    hosts: Mapping[str, Host]
+    stops: frozenset[str] = frozenset()
+    max_starting: int | None = None
+    adopt: bool = False
+    keep: bool = False
+
+
+def read_set(name: str, spec: Mapping[str, Any]) -> SetSpec:
+    """Read a spec that the schema has accepted."""
+    template = spec["template"]
+    hosts = sorted((_host(name, template, entry) for entry in spec["hosts"]), key=lambda host: -host.priority)
+    return SetSpec(
+        name=name,
+        hosts={host.name: host for host in hosts},
+        stops=stops_of(template["spec"]),
+        max_starting=spec.get("maxStarting"),
+        adopt=spec.get("adopt", False),
+        keep=spec.get("whenRemoved") == "Keep",
+    )
+
+
+def expand(spec: SetSpec, host: Host) -> dict[str, Any]:
+    """Return the manifest of a host's ScheduledMachine, without a namespace."""
+    return {
+        "apiVersion": names.API_VERSION,
+        "kind": names.KIND,
+        "metadata": {"name": host.name, "labels": dict(host.labels), "annotations": dict(host.annotations)},
+        "spec": {**host.spec, **{field: STOPS[field] for field in spec.stops}},
+    }
+
+
+def stops_of(spec: Mapping[str, Any]) -> frozenset[str]:
+    """Return the fields by which the spec of a ScheduledMachine stops its machine."""
+    return frozenset(field for field, value in STOPS.items() if spec.get(field) is value)
+
+
+def without_stops(spec: Mapping[str, Any]) -> dict[str, Any]:
+    return {field: value for field, value in spec.items() if field not in STOPS}
+
+
+def may_set(key: str) -> bool:
+    """Whether a label or annotation may come from a set's author: holds, reclaims and the set's own marks may not."""
+    return key in names.SETTABLE_KEYS or not key.startswith(names.RESERVED_PREFIXES)
+
+
+def digest(value: object) -> str:
+    return hashlib.sha256(_canonical.encode(value)).hexdigest()[:16]
+
+
+def _host(owner: str, template: Mapping[str, Any], entry: Mapping[str, Any]) -> Host:
+    spec = without_stops(template["spec"])
+    for field in ("bootstrap", "infrastructure"):
+        embedded = spec[f"{field}Spec"]
+        spec[f"{field}Spec"] = {**embedded, "spec": _merged(_merged({}, embedded["spec"]), entry.get(field) or {})}
+    if entry.get("priority") is not None:
+        spec["priority"] = entry["priority"]
+    metadata = template.get("metadata") or {}
+    given = {**(metadata.get("labels") or {}), **(entry.get("labels") or {})}
+    labels = {key: value for key, value in given.items() if may_set(key)} | {names.LABEL_SET: owner}
+    annotations, spec_hash = metadata.get("annotations") or {}, digest(spec)
+    return Host(entry["name"], labels, annotations, spec, spec_hash, digest([labels, annotations, spec_hash]))
+
+
+def _merged(base: object, over: object) -> Any:
+    """Apply a JSON merge patch (RFC 7386)."""
+    if not isinstance(over, dict):
+        return over
+    merged = dict(base) if isinstance(base, dict) else {}
+    for field, value in over.items():
+        if value is None:
+            merged.pop(field, None)
+        else:
+            merged[field] = _merged(merged.get(field), value)
+    return merged

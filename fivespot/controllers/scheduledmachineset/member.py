@@ -1,0 +1,186 @@
+"""What a set needs to know of one of its ScheduledMachines, read once per change. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+from enum import Enum
+from typing import Any, Final
+
+import msgspec
+
+from fivespot.api import ConditionType, Phase, Reason, names
+from fivespot.contract import clean
+from fivespot.contract.reclaim import read_reclaim
+from fivespot.controllers.scheduledmachine import read_instant, read_pause
+from fivespot.runtime.objects import UNDECODABLE, Object
+from fivespot.schedule.durations import whole_seconds
+
+from .hosts import digest, stops_of, without_stops
+
+__all__ = ["Applied", "Member", "Note", "Stage", "read_member"]
+
+_MESSAGE_BYTES: Final = 400
+_READY_TIMEOUT: Final = 30 * 60
+_DOWN: Final = (Phase.DISABLED, Phase.TERMINATED, Phase.INACTIVE)
+
+
+class Applied(msgspec.Struct, frozen=True, omit_defaults=True):
+    """What the set last wrote to a member, kept in an annotation there.
+
+    :param spec: the hash of the spec, without its stops.
+    :param labels: keys; ``annotations`` too.
+    :param stops: the fields by which the set, and nobody before it, stopped the machine.
+    """
+
+    revision: str = ""
+    spec: str = ""
+    labels: tuple[str, ...] = ()
+    annotations: tuple[str, ...] = ()
+    stops: tuple[str, ...] = ()
+
+    def encode(self) -> str:
+        return msgspec.json.encode(self).decode()
+
+
+class Note(msgspec.Struct, frozen=True):
+    """Why a host needs attention."""
+
+    reason: str
+    message: str
+
+
+class Stage(Enum):
+    """Where a member stands with respect to ``maxStarting``."""
+
+    IDLE = "idle"
+    """It would start as soon as its schedule opens."""
+    DUE = "due"
+    """It is wanted and has no Machine yet."""
+    STARTING = "starting"
+    """It has a Machine whose node is not ready, wanted or not."""
+    ASIDE = "aside"
+    """It needs no turn now: it is ready, stopped, paused or failing."""
+
+
+class Member(msgspec.Struct, frozen=True, kw_only=True):
+    """A ScheduledMachine of a set.
+
+    :param gated: it may not start before it is given a turn.
+    :param start_limit: the instant from which a start that goes on no longer counts against ``maxStarting``.
+    :param settled: its status is current, and says that it is as wanted.
+    :param down: its status is current, and says that nothing is left of its machine.
+    :param outdated: its Machine was made from an earlier spec.
+    """
+
+    obj: Object
+    applied: Applied
+    spec_hash: str
+    schedule: object
+    stops: frozenset[str]
+    gated: bool
+    stage: Stage
+    start_limit: datetime | None
+    wanted: bool
+    ready: bool
+    waiting: bool
+    settled: bool
+    down: bool
+    late: bool
+    outdated: bool
+    launchable: bool
+    trouble: Note | None
+
+    @property
+    def name(self) -> str:
+        return self.obj.head.name
+
+    @property
+    def edited(self) -> bool:
+        """Whether somebody has changed its spec since the set wrote it; stops do not count."""
+        return self.applied.spec not in ("", self.spec_hash)
+
+    def held_until(self, now: datetime) -> datetime | None:
+        """Return the end of a hold or reclaim that is in force; for one without an end, a day from now."""
+        annotations = self.obj.head.annotations
+        claims = (read_pause(annotations), read_reclaim(annotations))
+        ends = [claim.until or now + timedelta(days=1) for claim in claims if claim is not None]
+        return max((end for end in ends if end > now), default=None)
+
+
+def read_member(obj: Object) -> Member:
+    """Read a ScheduledMachine that the schema has accepted."""
+    body, head = obj.decode(truncate=True), obj.head
+    spec, status = body.get("spec") or {}, body.get("status") or {}
+    conditions = {entry.get("type"): entry for entry in status.get("conditions") or ()}
+
+    def says(type_: str, value: str = "True") -> bool:
+        return bool(conditions.get(type_, {}).get("status") == value)
+
+    current = status.get("observedGeneration") == head.generation
+    wanted, created = says(ConditionType.SCHEDULED), read_instant(status.get("lastScheduledTime"))
+    patience = timedelta(seconds=whole_seconds(spec.get("readyTimeout") or "") or _READY_TIMEOUT)
+    # Ready has the schedule's trouble for its reason while there is any.
+    reason = conditions.get(ConditionType.RECONCILING, {}).get("reason")
+    gated = names.ANNOTATION_AWAIT_TURN in head.annotations
+    return Member(
+        obj=obj,
+        applied=_applied(head.annotations.get(names.ANNOTATION_SET_APPLIED, "{}")),
+        spec_hash=digest(without_stops(spec)),
+        schedule=spec.get("schedule"),
+        stops=stops_of(spec),
+        gated=gated,
+        stage=Stage.ASIDE if head.deleting else _stage(status, conditions, reason, gated=gated),
+        start_limit=created + patience if created is not None else None,
+        wanted=wanted,
+        ready=wanted and status.get("ready") is True,
+        waiting=reason == Reason.WAITING_FOR_TURN,
+        settled=current and says(ConditionType.READY) and not head.deleting,
+        down=current and status.get("phase") in _DOWN and not status.get("machineRef"),
+        late=says(ConditionType.LATE),
+        outdated=says(ConditionType.UP_TO_DATE, "False"),
+        launchable=not says(ConditionType.LAUNCHABLE, "False"),
+        trouble=_trouble(status, conditions),
+    )
+
+
+def _applied(text: str) -> Applied:
+    try:
+        return msgspec.json.decode(text, type=Applied)
+    except UNDECODABLE:
+        return Applied()
+
+
+def _stage(status: Mapping[str, Any], conditions: Mapping[str, Any], reason: str | None, *, gated: bool) -> Stage:
+    scheduled = conditions.get(ConditionType.SCHEDULED)
+    if scheduled is None:
+        return Stage.IDLE
+    blocked = (conditions.get(type_, {}).get("status") for type_ in (ConditionType.PAUSED, ConditionType.STALLED))
+    if "True" in blocked or status.get("phase") == Phase.ERROR:
+        return Stage.ASIDE
+    kept = status.get("phase") == Phase.ACTIVE or reason in (Reason.GRACE_PERIOD_ACTIVE, Reason.DELETION_RATE_LIMITED)
+    if status.get("machineRef") and kept and not status.get("ready"):
+        return Stage.STARTING
+    if scheduled.get("status") != "True":
+        resolved = (status.get("spotSchedule") or {}).get("resolved")
+        return Stage.IDLE if resolved and scheduled.get("reason") == Reason.SCHEDULE_INACTIVE else Stage.ASIDE
+    if status.get("machineRef"):
+        return Stage.ASIDE
+    # Behind the gate it asks for a turn once nothing else holds it back. With a turn it may meet a limit of the
+    # administrator, which is consulted last; it keeps the turn then, or would ask for it again at once.
+    due = reason == Reason.WAITING_FOR_TURN if gated else reason != Reason.WAITING_FOR_DELETION
+    return Stage.DUE if due else Stage.ASIDE
+
+
+def _trouble(status: Mapping[str, Any], conditions: Mapping[str, Any]) -> Note | None:
+    bad = (
+        (ConditionType.LATE, "True"),
+        (ConditionType.STALLED, "True"),
+        *([(ConditionType.READY, "False")] if status.get("phase") == Phase.ERROR else []),
+        (ConditionType.LAUNCHABLE, "False"),
+        (ConditionType.SPOT_SCHEDULE_RESOLVED, "False"),
+    )
+    for type_, value in bad:
+        if (found := conditions.get(type_, {})).get("status") == value:
+            return Note(clean(found.get("reason") or type_, 64), clean(found.get("message") or "", _MESSAGE_BYTES))
+    return None

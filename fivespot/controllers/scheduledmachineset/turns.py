@@ -1,0 +1,53 @@
+"""Decides which hosts may start (contract D5). Pure.
+
+Members wait behind an annotation, and the set takes it off those whose turn it is. Turns are given ahead of the
+opening, so that the first hosts start without the set, and the order does not depend on whose status arrives first.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Mapping
+from datetime import datetime
+
+from .hosts import Host, SetSpec
+from .member import Member, Stage
+
+__all__ = ["next_change", "turns"]
+
+
+def turns(spec: SetSpec, members: Mapping[str, Member], blocked: Container[str], now: datetime) -> set[str]:
+    """Return the hosts that should be free to create a Machine.
+
+    :param blocked: hosts whose turn cannot be written at present.
+    """
+    if spec.max_starting is None:
+        return set(spec.hosts)
+    starting = {name for name, member in members.items() if _starting(member, now)}
+    ungated = {name for name, member in members.items() if not member.gated and not member.obj.head.deleting}
+    taken = {name for name in ungated if name in spec.hosts and members[name].stage is Stage.DUE}
+    line = [
+        name
+        for name, host in spec.hosts.items()
+        if name not in taken and name not in blocked and _in_line(host, members.get(name))
+    ]
+    first = line[: max(0, spec.max_starting - len(starting | taken))]
+    # A turn that is being taken back may be used in the same instant, so it is passed on only afterwards.
+    new = [name for name in first if name not in ungated][: max(0, spec.max_starting - len(starting | ungated))]
+    return taken | ungated.intersection(first) | set(new)
+
+
+def next_change(members: Mapping[str, Member], now: datetime) -> datetime | None:
+    """Return the instant at which the next start stops counting because it takes too long."""
+    limits = (member.start_limit for member in members.values() if _starting(member, now))
+    return min(filter(None, limits), default=None)
+
+
+def _starting(member: Member, now: datetime) -> bool:
+    return member.stage is Stage.STARTING and member.start_limit is not None and now < member.start_limit
+
+
+def _in_line(host: Host, member: Member | None) -> bool:
+    if member is None or member.stage is Stage.DUE:
+        return True
+    # One that was edited to follow another schedule would keep its turn while the others wait.
+    return member.stage is Stage.IDLE and member.schedule == host.spec["schedule"]

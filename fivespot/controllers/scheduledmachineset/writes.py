@@ -1,0 +1,88 @@
+"""The bodies of a set's writes to its ScheduledMachines. Pure; patches are JSON merge patches."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from fivespot.api import names
+from fivespot.runtime.objects import merge_diff, replace
+
+from .decide import Action, Step
+from .hosts import STOPS, Host, SetSpec, expand, may_set, without_stops
+from .member import Applied, Member
+
+__all__ = ["adoption", "creation", "patch", "why_not_adopted"]
+
+
+def creation(spec: SetSpec, step: Step) -> dict[str, Any]:
+    """Return the ScheduledMachine of a host that has none."""
+    host = spec.hosts[step.name]
+    body = expand(spec, host)
+    body["metadata"]["annotations"][names.ANNOTATION_SET_APPLIED] = _applied(host, spec.stops).encode()
+    if step.gated:
+        body["metadata"]["annotations"][names.ANNOTATION_AWAIT_TURN] = ""
+    return body
+
+
+def why_not_adopted(spec: SetSpec, found: Member) -> str:
+    """Return why a ScheduledMachine with a host's name cannot become a member; "" if it can."""
+    head, cluster = found.obj.head, found.obj.decode(truncate=True)["spec"].get("clusterName")
+    if (other := head.labels.get(names.LABEL_SET, spec.name)) != spec.name:
+        return f"belongs to {names.SET_KIND} {other}; take the host off one of the two lists"
+    if head.controller is not None:
+        return f"is controlled by {head.controller.kind} {head.controller.name}; rename the host"
+    if head.deleting:
+        return "is being deleted; a new one is created once it is gone"
+    if cluster != spec.hosts[found.name].spec["clusterName"]:
+        return f"belongs to Cluster {cluster}, which cannot be changed; delete it, or rename the host"
+    return "" if spec.adopt else "exists already; set spec.adopt to true to take it over, or rename the host"
+
+
+def adoption(spec: SetSpec, step: Step, found: Member) -> dict[str, Any]:
+    """Return the patch that makes a ScheduledMachine a member. Its stops stay its own."""
+    change = _update(spec, replace(found, applied=Applied()))
+    change["metadata"]["annotations"][names.ANNOTATION_AWAIT_TURN] = "" if step.gated else None
+    return change
+
+
+def patch(spec: SetSpec, step: Step, member: Member) -> dict[str, Any]:
+    """Return the patch of a step that changes a member."""
+    match step.action:
+        case Action.STOP:
+            applied = replace(member.applied, stops=tuple(sorted(step.stops.union(member.applied.stops))))
+            annotations = {names.ANNOTATION_SET_APPLIED: applied.encode()}
+            return {"metadata": {"annotations": annotations}, "spec": {field: STOPS[field] for field in step.stops}}
+        case Action.GATE | Action.TURN:
+            value = "" if step.action is Action.GATE else None
+            return {"metadata": {"annotations": {names.ANNOTATION_AWAIT_TURN: value}}}
+        case Action.RELEASE:
+            marks = dict.fromkeys((names.ANNOTATION_SET_APPLIED, names.ANNOTATION_AWAIT_TURN))
+            return {"metadata": {"labels": {names.LABEL_SET: None}, "annotations": marks}}
+        case _:
+            return _update(spec, member)
+
+
+def _update(spec: SetSpec, member: Member) -> dict[str, Any]:
+    host, before = spec.hosts[member.name], member.applied
+    annotations: dict[str, str | None] = {
+        names.ANNOTATION_SET_APPLIED: _applied(host, spec.stops.intersection(before.stops)).encode()
+    }
+    change: dict[str, Any] = {"metadata": {"annotations": annotations}, "spec": {}}
+    if before.revision != host.revision:
+        annotations |= _replacing(before.annotations, host.annotations)
+        change["metadata"]["labels"] = _replacing(before.labels, host.labels)
+        change["spec"] = merge_diff(without_stops(member.obj.decode(truncate=True)["spec"]), host.spec)
+    # D4
+    change["spec"] |= {field: not STOPS[field] for field in STOPS if field in before.stops and field not in spec.stops}
+    return change
+
+
+def _applied(host: Host, stops: Iterable[str]) -> Applied:
+    labels = tuple(sorted(filter(may_set, host.labels)))
+    return Applied(host.revision, host.spec_hash, labels, tuple(sorted(host.annotations)), tuple(sorted(stops)))
+
+
+def _replacing(before: Iterable[str], now: Mapping[str, str]) -> dict[str, str | None]:
+    # Whoever may edit a member may edit its record, so the keys in it are not trusted.
+    return {**dict.fromkeys(filter(may_set, before)), **now}

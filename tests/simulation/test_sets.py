@@ -1,0 +1,270 @@
+"""What a ScheduledMachineSet does to its hosts, on the whole system in virtual time."""
+
+import asyncio
+from datetime import timedelta
+from itertools import pairwise
+
+import pytest
+
+from fivespot.api import names
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
+from fivespot.controllers.scheduledmachine import Holds
+from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.runtime import Key
+from fivespot.runtime.client import Propagation
+from fivespot.testing.clusterapi import SIMULATED
+from fivespot.testing.faults import Fail, Rule
+
+from .fleet import SCHEDULED_MACHINES, add_machine
+from .lab import GRACE, KEY, hosts, manifest, running_lab, template
+
+STOPS = {
+    "a": {"enabled": False},
+    "b": {"killSwitch": True},
+    "c": {"annotations": {ANNOTATION_RECLAIM: "{}"}},
+    "d": {"annotations": {names.ANNOTATION_PAUSED: ""}},
+}
+
+
+@pytest.fixture
+async def lab(fivespot_cluster):
+    async with running_lab(fivespot_cluster) as running:
+        yield running
+
+
+@pytest.mark.contract("D1")
+async def test_each_host_gets_the_template_with_its_own_entry_over_it(lab):
+    shared = template() | {"metadata": {"labels": {"rack": "1", "team": "x"}, "annotations": {"note": "hi"}}}
+    shared["spec"]["infrastructureSpec"]["spec"] = {"failure": "no", "node": {"labels": {"p": "1"}, "ready": True}}
+    own = {
+        "name": "b",
+        "priority": 90,
+        "labels": {"rack": "2", names.LABEL_SET: "other"},
+        "bootstrap": {"createAfterSeconds": 1, "kind": "Secret"},
+        "infrastructure": {"failure": None, "node": {"labels": {"q": "2"}}},
+    }
+    await lab.create([{"name": "a"}, own], template=shared)
+    a, b = lab.members["a"], lab.members["b"]
+    assert a["spec"]["infrastructureSpec"] == shared["spec"]["infrastructureSpec"]
+    assert b["spec"]["infrastructureSpec"]["spec"] == {"node": {"labels": {"p": "1", "q": "2"}, "ready": True}}
+    assert (a["spec"]["priority"], b["spec"]["priority"]) == (50, 90)
+    assert b["spec"]["bootstrapSpec"]["kind"] == SIMULATED.bootstrap.kind
+    assert b["metadata"]["labels"] == {"rack": "2", "team": "x", names.LABEL_SET: "lab"}
+    assert b["metadata"]["annotations"]["note"] == "hi"
+    assert (lab.status["message"], lab.condition("Ready")) == ("2 of 2 ready", "True")
+
+    await lab.change("a", labels={"mine": "yes"})
+    await lab.edit(template={"metadata": {"labels": {"team": None}, "annotations": None}})
+    assert lab.members["a"]["metadata"]["labels"] == {"rack": "1", "mine": "yes", names.LABEL_SET: "lab"}
+    assert "note" not in lab.members["a"]["metadata"]["annotations"]
+
+
+@pytest.mark.contract("D2", "D6")
+async def test_an_edit_writes_only_what_it_changes_and_waits_for_the_next_activation(lab):
+    await lab.create(hosts("abc"))
+    running, versions = dict(lab.machines), {k: v["metadata"]["resourceVersion"] for k, v in lab.members.items()}
+    await lab.edit(hosts=[{"name": "c"}, {"name": "b", "infrastructure": {"failure": "new"}}, {"name": "a"}])
+    await lab.managers.kill("fleet")
+    await lab.managers.start("fleet")
+    await asyncio.sleep(600)
+    assert [k for k, v in lab.members.items() if v["metadata"]["resourceVersion"] != versions[k]] == ["b"]
+    assert (lab.machines, lab.status["outdated"]) == (running, 1)
+    await lab.turn(on=False)
+    assert (lab.status["wanted"], lab.status["ready"], lab.condition("Ready")) == (0, 0, "True")
+    await lab.turn(on=True)
+    assert (await lab.client.get(SIMULATED.machine, Key("default", "b"))).decode()["spec"]["failure"] == "new"
+    assert (lab.status["ready"], lab.status["outdated"]) == (3, 0)
+
+
+@pytest.mark.contract("D2")
+async def test_an_edit_of_a_member_is_shown_and_lasts_until_the_set_changes_that_host(lab):
+    await lab.create(hosts("ab"))
+    await lab.change("a", priority=7)
+    await lab.edit(hosts=[{"name": "a"}, {"name": "b", "priority": 1}], wait=600)
+    assert (lab.members["a"]["spec"]["priority"], lab.trouble) == (7, {"a": "MemberEdited"})
+    await lab.change("a", annotations={names.ANNOTATION_SET_APPLIED: None})
+    await asyncio.sleep(5)
+    assert (lab.members["a"]["spec"]["priority"], lab.trouble) == (50, {})
+    await lab.change("a", priority=7)
+    await lab.edit(template={"spec": {"nodeDrainTimeout": "1m"}})
+    assert lab.members["a"]["spec"]["priority"] == 50
+
+
+@pytest.mark.contract("D3")
+async def test_a_truncated_list_takes_hosts_down_with_grace_and_within_the_limit(fivespot_cluster):
+    async with running_lab(fivespot_cluster, max_deletions_per_minute=1) as lab:
+        await lab.create(hosts("abcd"))
+        cut = lab.cluster.elapsed
+        await lab.edit(hosts=hosts("a"))
+        assert (lab.status["removing"], lab.condition("Ready")) == (3, "False")
+        await asyncio.sleep(600)
+        times = sorted(lab.deleted.values())
+        assert times[0] >= cut + GRACE - 1
+        assert all(later - earlier >= 59 for earlier, later in pairwise(times))
+        assert (list(lab.members), list(lab.machines), lab.cut_short) == (["a"], ["a"], [])
+
+
+@pytest.mark.contract("D3")
+async def test_a_list_that_returns_within_grace_touches_no_machine(lab):
+    await lab.create(hosts("abc"))
+    running = dict(lab.machines)
+    await lab.edit(hosts=[], wait=GRACE / 2)
+    await lab.edit(hosts=hosts("abc"), wait=600)
+    assert (lab.machines, lab.deleted) == (running, {})
+
+
+@pytest.mark.contract("D3")
+@pytest.mark.parametrize("propagation", [Propagation.BACKGROUND, Propagation.FOREGROUND])
+async def test_deleting_the_set_gives_the_same_grace_and_applies_no_later_edit(lab, propagation):
+    await lab.create(hosts("ab"))
+    begun = lab.cluster.elapsed
+    await lab.delete(propagation=propagation)
+    await lab.edit(hosts=hosts("abz"), template={"spec": {"gracefulShutdownTimeout": "0s"}})
+    await asyncio.sleep(300)
+    assert min(lab.deleted.values()) >= begun + GRACE - 1
+    assert (lab.checker.objects(SETS), lab.members, lab.cut_short, lab.created) == ([], {}, [], ["a", "b"])
+
+
+@pytest.mark.contract("D3")
+async def test_hosts_that_are_kept_go_on_without_the_set(lab):
+    await lab.create(hosts("ab"), whenRemoved="Keep", maxStarting=1)
+    running = dict(lab.machines)
+    await lab.delete()
+    await asyncio.sleep(300)
+    assert (lab.checker.objects(SETS), lab.machines, lab.set_of("a")) == ([], running, None)
+    await lab.turn(on=False)
+    await lab.turn(on=True)
+    assert lab.machines.keys() == running.keys()
+
+
+async def test_a_namespace_with_a_set_can_be_deleted(lab):
+    await lab.cluster.namespace("team")
+    await lab.client.create(SETS, manifest(hosts("ab"), "team"))
+    await asyncio.sleep(30)
+    assert len(lab.members) == 2
+    await lab.client.raw("DELETE", "/api/v1/namespaces/team")
+    await asyncio.sleep(60)
+    assert (lab.checker.objects(SETS), lab.members) == ([], {})
+
+
+@pytest.mark.contract("D1")
+async def test_a_set_that_is_restored_with_another_uid_finds_its_members(lab):
+    await lab.create(hosts("ab"))
+    running, written = dict(lab.machines), len(lab.spec_writes)
+    await lab.managers.kill("fleet")
+    await lab.client.raw(
+        "PATCH",
+        f"/apis/{SETS.api_version}/namespaces/default/{SETS.plural}/{KEY.name}",
+        body=b'{"metadata": {"finalizers": null}}',
+        headers={"Content-Type": "application/merge-patch+json"},
+    )
+    await lab.delete()
+    await lab.create(hosts("ab"))
+    await lab.managers.start("fleet")
+    await asyncio.sleep(300)
+    assert (lab.machines, len(lab.spec_writes), lab.status["ready"]) == (running, written, 2)
+
+
+@pytest.mark.contract("D4")
+async def test_nothing_that_the_set_does_undoes_a_stop_on_a_member(fivespot_cluster):
+    async with running_lab(fivespot_cluster, on=False) as lab:
+        await lab.create(hosts("abcde"))
+        for name, stop in STOPS.items():
+            await lab.change(name, **stop)
+        await lab.turn(on=True)
+        await lab.edit(template={"spec": {"enabled": False, "killSwitch": True}}, wait=300)
+        assert lab.machines == {}
+        await lab.edit(template={"spec": {"enabled": True, "killSwitch": False, "priority": 1}}, wait=300)
+        await lab.edit(hosts=[], wait=600)
+        assert lab.trouble == dict.fromkeys("abcd", "MemberKept")
+        await lab.edit(hosts=hosts("abcde"), wait=300)
+        assert lab.created == ["e", "e", "e"]
+        await lab.change("d", annotations={names.ANNOTATION_PAUSED: None})
+        await lab.delete()
+        await asyncio.sleep(600)
+        assert lab.members == {}
+
+
+@pytest.mark.contract("D4")
+async def test_a_removed_host_goes_when_its_reclaim_ends(lab):
+    await lab.create(hosts("a"))
+    reclaim = Reclaim(until=lab.cluster.clock.now() + timedelta(hours=1))
+    await lab.change("a", annotations={ANNOTATION_RECLAIM: reclaim.encode()})
+    await lab.edit(hosts=[], wait=3500)
+    assert list(lab.members) == ["a"]
+    await asyncio.sleep(200)
+    assert lab.members == {}
+
+
+@pytest.mark.contract("D7")
+async def test_an_existing_machine_is_adopted_only_when_asked_and_keeps_running(lab):
+    for name, spec in {"a": {}, "b": {"enabled": False}, "c": {"clusterName": "other"}}.items():
+        await add_machine(lab.system, name, "nights", kind="ManualSchedule", **spec)
+    await lab.client.create(SETS, manifest(hosts("d"), name="other"))
+    await asyncio.sleep(120)
+    running = dict(lab.machines)
+    await lab.create(hosts("abcde"))
+    [status] = [each["status"] for each in lab.checker.objects(SETS) if each["metadata"]["name"] == "lab"]
+    assert [(note["name"], note["reason"]) for note in status["trouble"]] == [(n, "MemberNameTaken") for n in "abcd"]
+    assert (status["ready"], status["notLaunchable"], lab.set_of("a")) == (1, 4, None)
+    await lab.edit(adopt=True, wait=300)
+    assert [lab.set_of(name) for name in "abcd"] == ["lab", "lab", None, "other"]
+    assert lab.members["a"]["spec"]["gracefulShutdownTimeout"] == f"{GRACE}s"
+    assert (running.items() <= lab.machines.items(), "b" in lab.machines, lab.deleted) == (True, False, {})
+
+
+@pytest.mark.contract("D5")
+async def test_hosts_start_a_few_at_a_time_by_priority_at_every_opening(fivespot_cluster):
+    async with running_lab(fivespot_cluster, on=False) as lab:
+        await lab.create([{"name": name, "priority": rank} for rank, name in enumerate("abcdef")], maxStarting=2)
+        for _ in range(2):
+            lab.created.clear()
+            await lab.turn(on=True, wait=10)
+            assert (lab.status["wanted"], lab.status["waiting"]) == (6, 4)
+            await asyncio.sleep(300)
+            assert [set(lab.created[at : at + 2]) for at in (0, 2, 4)] == [set("fe"), set("dc"), set("ba")]
+            await lab.turn(on=False)
+        assert lab.most_starting == 2
+        await lab.edit(maxStarting=None)
+        await lab.turn(on=True)
+        assert lab.most_starting == 6
+
+
+@pytest.mark.contract("D5", "D6")
+@pytest.mark.parametrize(("failure", "within"), [("Invalid", 200), ("Fail", 400), ("Never", 900)])
+async def test_a_host_that_fails_does_not_hold_the_others_up(lab, failure, within):
+    broken = {"name": "a", "priority": 200, "infrastructure": {"create": failure}}
+    lab.failing = {"a"}
+    await lab.create([broken, *hosts("bc")], maxStarting=1, template=template(readyTimeout="10m"), wait=within)
+    assert (lab.status["wanted"], lab.status["ready"], lab.most_starting) == (3, 2, 1)
+    assert failure == "Never" or list(lab.trouble) == ["a"]
+
+
+@pytest.mark.contract("D6")
+async def test_a_refused_edit_is_reported_without_its_values_and_does_not_block_the_kill_switch(lab):
+    class RefuseEdits:
+        async def apply(self, request, handler):
+            refusal = Fail(403, message="hunter2 is a bad password")
+            return await (refusal.apply(request, handler) if b"hunter2" in request.body else handler(request))
+
+    await lab.create(hosts("ab"))
+    lab.cluster.faults.add(Rule(RefuseEdits(), verb="patch", resource=SCHEDULED_MACHINES.plural))
+    await lab.edit(hosts=[{"name": "a", "bootstrap": {"failure": "hunter2"}}, {"name": "b"}])
+    assert (lab.trouble, lab.condition("Stalled")) == ({"a": "MemberRefused"}, "True")
+    assert "hunter2" not in str(lab.status)
+    await lab.edit(template={"spec": {"killSwitch": True}}, wait=60)
+    assert lab.machines == {}
+    lab.cluster.faults.clear()
+    await asyncio.sleep(120)
+    assert (lab.trouble, lab.condition("Ready")) == ({}, "True")
+
+
+async def test_a_stop_holds_back_all_but_the_kill_switch(fivespot_cluster):
+    holds = Holds()
+    async with running_lab(fivespot_cluster, holds=holds) as lab:
+        await lab.create(hosts("ab"))
+        holds.stopped = "stopped by the administrator"
+        await lab.edit(hosts=hosts("az"), wait=300)
+        assert (list(lab.members), list(lab.machines)) == (["a", "b"], ["a", "b"])
+        await lab.edit(template={"spec": {"killSwitch": True}}, wait=60)
+        assert lab.machines == {}
