@@ -202,6 +202,10 @@ def test_every_field_is_explained(definition: dict[str, Any]) -> None:
     assert silent == [".metadata"]
 
 
+def bounded_by_rule(member: dict[str, Any]) -> bool:
+    return any(each["rule"].startswith("size(self) <= ") for each in member.get("x-kubernetes-validations", ()))
+
+
 @pytest.mark.parametrize("definition", definitions(), ids=lambda definition: definition["spec"]["names"]["plural"])
 def test_every_string_and_list_of_a_spec_is_bounded(definition: dict[str, Any]) -> None:
     """The server estimates the cost of rules from these bounds, and a user's typing error cannot fill the store."""
@@ -210,7 +214,7 @@ def test_every_string_and_list_of_a_spec_is_bounded(definition: dict[str, Any]) 
         path
         for path, member in fields(spec, "spec")
         if (member.get("type") == "string" and not {"maxLength", "enum"} & set(member))
-        or (member.get("type") == "array" and "maxItems" not in member)
+        or (member.get("type") == "array" and "maxItems" not in member and not bounded_by_rule(member))
     ]
     assert unbounded == []
 
