@@ -2,7 +2,8 @@
 
 ``record FILE FOLDER ARGUMENT...`` runs ``_pod`` and appends each request to the file. The caller adds an empty line
 before each flip. ``replay FILE FOLDER`` opens the same watches, repeats both flips and prints their cost as JSON. It
-encodes all bodies beforehand, and decodes neither responses nor watch events.
+encodes all bodies beforehand, and decodes neither responses nor watch events. Followed by a concurrency and a
+number, it sends only the writes of so many machines, the most urgent first, and prints how long they took.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from fivespot.runtime.objects import replace
 
 from . import _pod
 
-_WORKERS = 16
+_WORKERS = 32
 """As many as the machine controller has."""
 _QUIET = 1.0
 """Seconds without a watch event after which all have arrived."""
@@ -65,7 +66,15 @@ def _by_machine(requests: list[Request]) -> list[list[Request]]:
             metadata["name"] += f".{time.time_ns():x}"
         machine = request.name or body.get("regarding", metadata)["name"]
         found[machine].append(replace(request, body=msgspec.json.encode(body)))
-    return list(found.values())
+    return [found[machine] for machine in sorted(found)]
+
+
+def _by_urgency(requests: list[Request]) -> tuple[list[Request], list[Request], list[Request]]:
+    """Split a machine's writes: those of the run that creates or deletes its Machine, later ones, and Events."""
+    events = [request for request in requests if request.path.endswith("/events")]
+    others = [request for request in requests if request not in events]
+    end = next((at + 1 for at, request in enumerate(others) if request.method == "DELETE"), len(others))
+    return others[:end], others[end:], events
 
 
 class Replay:
@@ -74,6 +83,7 @@ class Replay:
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
         self._events = 0
+        self._last_machine = 0.0
 
     async def watch(self, request: Request) -> None:
         """Read a watch until cancelled, from the server's current state on."""
@@ -95,12 +105,21 @@ class Replay:
             "watch events": self._events / len(machines),
         }
 
+    async def race(self, machines: list[list[Request]], concurrency: int) -> dict[str, float]:
+        """Send the writes of all machines as fast as the server takes them; return the wall times."""
+        stages, begun = zip(*map(_by_urgency, machines), strict=True), time.monotonic()
+        for waiting in map(iter, stages):
+            await asyncio.gather(*(self._work(waiting) for _ in range(concurrency)))
+        return {"last Machine s": self._last_machine - begun, "whole flip s": time.monotonic() - begun}
+
     async def _work(self, machines: Iterator[list[Request]]) -> None:
         for requests in machines:
             for request in requests:
                 response = await self._transport.request(request)
                 if response.status >= 300:
                     raise RuntimeError(f"{request.description}: {response.body.decode()}")
+                if "/machines" in request.path:
+                    self._last_machine = time.monotonic()
 
     async def _settle(self) -> None:
         seen = None
@@ -109,16 +128,18 @@ class Replay:
             await asyncio.sleep(_QUIET)
 
 
-async def replay(recording: bytes) -> dict[str, float]:
-    """Repeat the flips of a recording, and return their figures."""
+async def replay(recording: bytes, concurrency: int | None = None, count: int | None = None) -> dict[str, float]:
+    """Repeat the flips of a recording, and return their figures: with a concurrency the limit, else the cost."""
     start, on, off = map(msgspec.json.Decoder(Request).decode_lines, recording.split(b"\n\n"))
-    watches = {request.path: request for request in (*start, *on) if "watch" in request.query}
+    watches = {} if concurrency else {each.path: each for each in (*start, *on) if "watch" in each.query}
     found: dict[str, float] = {}
     async with await connection.connect() as server, asyncio.TaskGroup() as tasks:
         program = Replay(server.transport)
         readers = [tasks.create_task(program.watch(request)) for request in watches.values()]
         for flip, requests in (("on", on), ("off", off)):
-            found |= {f"{flip}: {name}": value for name, value in (await program.flip(_by_machine(requests))).items()}
+            machines = _by_machine(requests)[:count]
+            figures = await (program.race(machines, concurrency) if concurrency else program.flip(machines))
+            found |= {f"{flip}: {name}": value for name, value in figures.items()}
         for reader in readers:
             reader.cancel()
     return found
@@ -130,7 +151,7 @@ def main() -> None:
         record(file)
     else:
         connection.SERVICE_ACCOUNT = Path(sys.argv[1])
-        json.dump(asyncio.run(replay(file.read_bytes())), sys.stdout)
+        json.dump(asyncio.run(replay(file.read_bytes(), *map(int, sys.argv[2:]))), sys.stdout)
 
 
 if __name__ == "__main__":

@@ -4,6 +4,8 @@ Each cycle starts a manager as in a pod, with leader election, and turns all mac
 checkouts take turns on the same server. Requests and wall times are read from the server's audit log.
 
 With --floor, a program that only repeats the manager's requests and reads its watches takes turns with them.
+With --limit, one that only sends the writes does, at the concurrency that suits the server best: first those of the
+runs that create or delete Machines, then the others, and Events last.
 """
 
 from __future__ import annotations
@@ -12,6 +14,7 @@ import json
 import subprocess
 import time
 from collections import Counter
+from collections.abc import Callable, Mapping
 from functools import partial
 from statistics import median
 from typing import Any
@@ -26,11 +29,15 @@ from harness.wait import eventually
 from ._cluster import SCHEDULED_MACHINE, add_namespace, installed, scheduled_machine
 from ._manager import Account, Build, MeasuredManager, add_build_options, builds, pod, running
 from ._process import PATIENCE
-from ._report import Row, parser, progress, report
+from ._report import Row, parser, positive, progress, report
 
 _NAMESPACES = [f"bench-{number}" for number in range(10)]
 _SINGLE = "bench-single"
 _ARGUMENTS = ("--enable-leader-election", "--controllers=scheduledmachine")
+_CONCURRENCIES = (8, 32, 128)
+_SAMPLE = 256
+_FLIPS = ("on", "off")
+_WALL_TIMES = [f"{flip}: {name}" for flip in _FLIPS for name in ("last Machine s", "whole flip s")]
 
 Json = dict[str, Any]
 Figures = dict[str, float]
@@ -39,27 +46,34 @@ Figures = dict[str, float]
 class Machines:
     """Inactive machines in ten namespaces with a schedule each, and one machine with a schedule of its own."""
 
-    def __init__(self, plane: ControlPlane, account: Account, count: int) -> None:
+    def __init__(self, plane: ControlPlane, account: Account) -> None:
         self._plane = plane
         self._account = account
-        self._count = count
+        self._count = 0
         self._provider = ProviderKind(plane.api, "Benched")
         self._recording = plane.folder / "requests.jsonl"
-
-    def create(self) -> None:
-        """Create the objects, and let a manager add finalizers and statuses."""
         self._provider.install()
         for namespace in [*_NAMESPACES, _SINGLE]:
-            add_namespace(self._plane, namespace)
+            add_namespace(plane, namespace)
             self._provider.create(namespace, active=False)
-        schedule = self._provider.reference()
-        self._plane.api.create(scheduled_machine("single", _SINGLE, schedule))
+        plane.api.create(scheduled_machine("single", _SINGLE, self._provider.reference()))
+
+    def grow(self, count: int) -> None:
+        """Create machines until there are so many, and let a manager add finalizers and statuses."""
+        progress(f"creating {count - self._count} machines")
         self._plane.api.create_many(
-            scheduled_machine(f"m{number}", _NAMESPACES[number % len(_NAMESPACES)], schedule)
-            for number in range(self._count)
+            scheduled_machine(f"m{number}", _NAMESPACES[number % len(_NAMESPACES)], self._provider.reference())
+            for number in range(self._count, count)
         )
+        self._count = count
+        with running(Build(), self._account, *_ARGUMENTS) as manager:
+            manager.settle("Inactive", count + 1)
+
+    def idle_memory(self) -> float:
+        """Return the MiB of a manager that has just started."""
         with running(Build(), self._account, *_ARGUMENTS) as manager:
             manager.settle("Inactive", self._count + 1)
+            return manager.memory()
 
     def cycle(self, build: Build, flips: int) -> Figures:
         """Start a manager, flip all machines on and off, then flip the single one ``flips`` times."""
@@ -84,12 +98,24 @@ class Machines:
                     file.write("\n")
                 self._flip_all(manager, active=active)
 
-    def replay(self, build: Build) -> Figures:
-        """Send the recorded requests again, with no manager."""
+    def replay(self, build: Build, *limit: int) -> Figures:
+        """Send the recorded requests again, with no manager.
+
+        :param limit: a concurrency and a number of machines, to send their writes alone.
+        """
         with pod(build, self._account) as (folder, environ):
-            command = [build.python, "-m", "benchmarks._replay", "replay", str(self._recording), str(folder)]
+            command = [build.python, "-m", "benchmarks._replay", "replay", *map(str, (self._recording, folder, *limit))]
             found: Figures = json.loads(subprocess.check_output(command, env=environ, timeout=PATIENCE))
         return found
+
+    def best_concurrency(self, build: Build) -> int:
+        """Return the concurrency at which a sample of the recorded writes takes the least time."""
+        seconds = {}
+        for concurrency in _CONCURRENCIES:
+            found = self.replay(build, concurrency, _SAMPLE)
+            seconds[concurrency] = sum(found[f"{flip}: whole flip s"] for flip in _FLIPS)
+            progress(f"{concurrency} writes at a time: {seconds[concurrency]:.1f} s for both flips")
+        return min(seconds, key=seconds.__getitem__)
 
     def _flip_all(self, manager: MeasuredManager, *, active: bool) -> Figures:
         mark, before = self._plane.audit_log.mark(), manager.cpu
@@ -97,9 +123,11 @@ class Machines:
             self._provider.status(namespace, active=active)
         after = manager.settle("Active", self._count) if active else manager.settle("Inactive", self._count + 1)
         requests = self._requests(mark)
-        times = [_received(event) for event in requests if event["objectRef"]["resource"] != "events"]
+        verdict = min(map(_received, select(self._plane.audit(since=mark), verbs="patch", resource="bencheds")))
         counts = Counter(f"{event['verb']} {event['objectRef']['resource']}" for event in requests)
-        found = {"CPU s per 1000": (after - before) * 1000 / self._count, "wall s": max(times) - min(times)}
+        found = {"CPU s per 1000": (after - before) * 1000 / self._count}
+        found["last Machine s"] = max(map(_answered, select(requests, verbs=WRITES, resource="machines"))) - verdict
+        found["whole flip s"] = max(map(_answered, requests)) - verdict
         found["requests"] = len(requests) / self._count
         found |= {request: count / self._count for request, count in sorted(counts.items())}
         return {f"{'on' if active else 'off'}: {name}": value for name, value in found.items()}
@@ -132,8 +160,31 @@ def _received(event: Json) -> float:
     return parse_rfc3339(event["requestReceivedTimestamp"]).timestamp()
 
 
-def _median(name: str, cycles: list[Figures]) -> float | str:
-    return median(cycle.get(name, 0) for cycle in cycles) if any(name in cycle for cycle in cycles) else ""
+def _answered(event: Json) -> float:
+    return parse_rfc3339(event["stageTimestamp"]).timestamp()
+
+
+def _growth(small: Figures, large: Figures, base: float, factor: int) -> Figures:
+    """Return the factors by which the costs of a flip grow with the number of machines.
+
+    :param base: the MiB of a manager without them.
+    """
+    found = {name: large[name] / small[name] for name in _WALL_TIMES}
+    found |= {name: factor * large[name] / small[name] for name in small if name.endswith("CPU s per 1000")}
+    return found | {"peak MiB": (large["peak MiB"] - base) / (small["peak MiB"] - base)}
+
+
+def _alternate(programs: Mapping[str, Callable[[], Figures]], cycles: int) -> dict[str, Figures]:
+    """Run the programs in turns, and return the medians of each."""
+    found: dict[str, list[Figures]] = {program: [] for program in programs}
+    for number in range(cycles):
+        for program in reversed(found) if number % 2 else found:
+            progress(f"cycle {number + 1} of {cycles}: {program}")
+            found[program].append(programs[program]())
+    return {
+        program: {name: median(run.get(name, 0) for run in runs) for run in runs for name in run}
+        for program, runs in found.items()
+    }
 
 
 def main() -> None:
@@ -142,27 +193,34 @@ def main() -> None:
     options.add_argument("--flips", type=int, default=20, metavar="N", help="single flips to time in each cycle")
     options.add_argument("--cycles", type=int, default=3, metavar="N")
     options.add_argument("--floor", action="store_true", help="also measure the requests and watches alone")
+    options.add_argument("--limit", action="store_true", help="also measure the writes alone, and give the ratios")
+    options.add_argument("--grow", type=positive, metavar="FACTOR", help="at last, run a cycle with more machines")
     add_build_options(options)
     given = options.parse_args()
     measured = builds(given)
     with installed() as (plane, account):
-        progress(f"creating {given.machines} machines")
-        machines = Machines(plane, account, given.machines)
-        machines.create()
+        machines = Machines(plane, account)
+        base = machines.idle_memory()
+        machines.grow(given.machines)
         programs = {str(build): partial(machines.cycle, build, given.flips) for build in measured}
-        if given.floor:
+        if given.floor or given.limit:
             progress("recording requests")
             machines.record(measured[0])
+        if given.floor:
             programs["floor"] = partial(machines.replay, measured[0])
-        found: dict[str, list[Figures]] = {program: [] for program in programs}
-        for number in range(given.cycles):
-            for program in reversed(found) if number % 2 else found:
-                found[program].append(figures := programs[program]())
-                cpu = " / ".join(f"{figures[f'{flip}: CPU s per 1000']:.2f}" for flip in ("on", "off"))
-                progress(f"cycle {number + 1} of {given.cycles}: {program}: {cpu} CPU s per 1000")
-    names = dict.fromkeys(name for cycles in found.values() for cycle in cycles for name in cycle)
+        if given.limit:
+            concurrency = machines.best_concurrency(measured[0])
+            programs["limit"] = partial(machines.replay, measured[0], concurrency, given.machines)
+        columns = _alternate(programs, given.cycles)
+        for build in map(str, measured) if given.limit else ():
+            columns[f"{build} / limit"] = {name: columns[build][name] / columns["limit"][name] for name in _WALL_TIMES}
+        if given.grow:
+            machines.grow(given.machines * given.grow)
+            columns["grown"] = large = machines.cycle(measured[0], 0)
+            columns["growth"] = _growth(columns[str(measured[0])], large, base, given.grow)
+    names = dict.fromkeys(name for figures in columns.values() for name in figures)
     rows: list[Row] = [
-        {"what": name} | {program: _median(name, cycles) for program, cycles in found.items()} for name in names
+        {"what": name} | {column: figures.get(name, "") for column, figures in columns.items()} for name in names
     ]
     report(given, f"{given.machines} machines, medians of {given.cycles} cycles; requests are per machine", rows)
 
