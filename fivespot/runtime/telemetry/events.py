@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 from typing import Any, Final, Protocol
 
 import structlog
@@ -35,8 +36,13 @@ EVENTS = Resource("events.k8s.io", "v1", "events", "Event")
 
 _LEAST_WAIT: Final = 0.001
 """Seconds. A clock that stands still during a shorter wait would have the writers ask for ever."""
-_WRITERS = 4
+_WRITERS = 16
 """Concurrent writes, so that the events of a fleet that flips together are written in seconds at 20 ms a write."""
+_BURST: Final = 32
+_QUIET: Final = 0.25
+"""So many events, each within so many seconds of the one before, are a burst."""
+_LONGEST_YIELD: Final = 30.0
+"""Seconds for which an event waits for the end of a burst."""
 
 _RETRY = Backoff(base=2.0, cap=60.0, jitter=0.5)
 """Between tries of one write."""
@@ -61,6 +67,9 @@ class EventRecorder:
 
     Memory and writes are bounded by :class:`EventLimits`; further events are dropped and counted in
     ``fivespot_events_dropped_total{reason}``. :meth:`event` must be called on the loop's thread.
+
+    A burst of events shows that controllers are working through many objects. Their requests go first: events wait
+    until the burst ends, for 30 seconds at most, or until half of ``limits.pending`` wait.
 
     Guaranteed: :meth:`event` never blocks and never raises because of the server, and a ``once`` token is written at
     most once, across restarts, as long as the server keeps the Event (an hour by default).
@@ -91,6 +100,8 @@ class EventRecorder:
         self._correlator = Correlator(limits or EventLimits())
         self._wake = asyncio.Event()
         self._settled = asyncio.Event()
+        self._in_a_row = self._flushes = 0
+        self._quiet_from = -math.inf
         self._log_limiter = LogLimiter(_LOG_INTERVAL, size=64)
         self._dropped = metrics.counter("fivespot_events_dropped_total", "Events that were not written.", ("reason",))
         self._in_progress = metrics.gauge("fivespot_event_writes_in_progress", "Writes of events under way.").child()
@@ -115,9 +126,11 @@ class EventRecorder:
             the process, because the name of the Event is derived from it.
         :param controller: ``reportingController``, in place of the recorder's own.
         """
-        now = self._clock.now()
+        now, at = self._clock.now(), self._clock.monotonic()
+        self._in_a_row = self._in_a_row + 1 if at < self._quiet_from else 1
+        self._quiet_from = at + _QUIET
         fresh = Fresh(regarding, type, reason, message, action, once, controller)
-        outcome = self._correlator.seen(fresh, self._clock.monotonic(), now, self._unique)
+        outcome = self._correlator.seen(fresh, at, now, self._unique)
         if self._client is None:
             self._log_only(fresh, outcome)
         elif outcome in {Correlation.SPAM, Correlation.FULL}:
@@ -134,35 +147,62 @@ class EventRecorder:
 
     async def run(self) -> None:
         """Write until cancelled."""
+        writing: set[asyncio.Task[None]] = set()
+
+        def ended(writer: asyncio.Task[None]) -> None:
+            writing.remove(writer)
+            self._wake.set()
+
         async with asyncio.TaskGroup() as writers:
-            for number in range(_WRITERS):
-                writers.create_task(self._write_all(), name=f"events/{number}")
+            while True:
+                self._wake.clear()
+                now = self._clock.monotonic()
+                due = self._due() if len(writing) < _WRITERS else None
+                if due is None:
+                    await self._wake.wait()
+                elif due <= now:
+                    writer = writers.create_task(self._write_due(self._correlator.take(now)), name="events")
+                    writing.add(writer)
+                    writer.add_done_callback(ended)
+                else:
+                    timer = asyncio.get_running_loop().call_later(max(_LEAST_WAIT, due - now), self._wake.set)
+                    try:
+                        await self._wake.wait()
+                    finally:
+                        timer.cancel()
 
     async def flush(self, limit: float) -> None:
         """Wait up to ``limit`` seconds until every pending event has been written once."""
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(limit):
-                while self._client is not None and self._correlator.unwritten:
-                    self._settled.clear()
-                    await self._settled.wait()
-
-    async def _write_all(self) -> None:
-        while True:
-            self._wake.clear()
-            record = self._correlator.take(self._clock.monotonic())
-            if record is not None:
-                await self._write(record)
-                if not self._correlator.unwritten:
-                    self._settled.set()
-                continue
-            due = self._correlator.next_due()
-            if due is None:
-                await self._wake.wait()
-                continue
-            wait = max(_LEAST_WAIT, due - self._clock.monotonic())
+        self._flushes += 1
+        self._wake.set()
+        try:
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(wait):
-                    await self._wake.wait()
+                async with asyncio.timeout(limit):
+                    while self._client is not None and self._correlator.unwritten:
+                        self._settled.clear()
+                        await self._settled.wait()
+        finally:
+            self._flushes -= 1
+
+    def _due(self) -> float | None:
+        """Return the instant of the next write, or None when nothing waits."""
+        correlator = self._correlator
+        due = correlator.next_due()
+        if due is None or self._in_a_row < _BURST or self._flushes:
+            return due
+        if 2 * correlator.waiting >= correlator.limits.pending:
+            return due
+        return max(due, min(self._quiet_from, due + _LONGEST_YIELD))
+
+    async def _write_due(self, record: EventRecord | None) -> None:
+        """Write a record, and further ones while they are due."""
+        while record is not None:
+            await self._write(record)
+            now = self._clock.monotonic()
+            due = self._due()
+            record = self._correlator.take(now) if due is not None and due <= now else None
+        if not self._correlator.unwritten:
+            self._settled.set()
 
     async def _write(self, record: EventRecord) -> None:
         count = record.count

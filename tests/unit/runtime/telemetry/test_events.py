@@ -282,3 +282,36 @@ async def test_an_unforeseen_error_ends_the_recorder_instead_of_losing_events_in
     bench.event()
     with pytest.raises(ExceptionGroup, match="unhandled errors"):
         await task
+
+
+async def flip(bench: Bench, objects: range, interval: float) -> None:
+    for number in objects:
+        bench.event(ref=ObjectRef("v1", "Pod", "prod", f"p{number}", f"u{number}"))
+        await asyncio.sleep(interval)
+
+
+async def test_the_events_of_a_burst_wait_for_its_end() -> None:
+    server = FakeServer(latency=0.02)
+    bench = Bench(server)
+    async with bench.running():
+        await flip(bench, range(1000), 0.01)
+        assert server.writes < 50
+        await asyncio.sleep(2)
+        assert len(server.creates) == 1000
+
+
+async def test_a_burst_without_end_delays_an_event_by_half_a_minute() -> None:
+    server = FakeServer()
+    bench = Bench(server)
+    async with bench.running():
+        await flip(bench, range(1000), 0.1)
+        assert len(server.creates) == pytest.approx(700, abs=2)
+
+
+async def test_a_burst_loses_no_event_to_the_limit_or_to_a_shutdown() -> None:
+    server = FakeServer()
+    bench = Bench(server, EventLimits(pending=100))
+    async with bench.running():
+        await flip(bench, range(500), 0.01)
+        await bench.recorder.flush(0.1)
+        assert len(server.creates) == 500
