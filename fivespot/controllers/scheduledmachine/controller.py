@@ -40,13 +40,15 @@ def build(
     controller = context.controller(
         CONTROLLER,
         reconciler,
-        workers=16,
+        workers=32,
         backoff=RETRIES,
         priority=reconciler.priority,
         order=1,
         start_within=timings.start_limit,
         records=reconciler.records,
     )
+    # A slow webhook in one namespace leaves half of the workers to the others (B5.4).
+    controller.queue.per_turn = 16
     inputs.add_sources(controller)
     controller.at_start(reconciler.begin_term)
     holds.subscribe(inputs.enqueue_all)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from functools import partial
 from typing import Any, Final
 
 import structlog
@@ -29,7 +28,6 @@ from .dependencies import Dependencies
 from .long_turns import LongTurns
 from .object_state import ObjectState
 from .reconciler import ProviderReconciler
-from .worker_quota import WorkerQuota
 
 __all__ = ["build_controller", "build_optional_controller"]
 
@@ -101,7 +99,7 @@ class _ProviderController(Controller):
         self._loaded: ProviderReconciler[Any] | None = None
         self._dependencies: Dependencies | None = None
         self._poller: Poller | None = None
-        self._quota: WorkerQuota | None = None
+        self._pauses = False
         self._turns = LongTurns(self.enqueue)
         self._has_poller = asyncio.Event()
         self._reconciling = 0
@@ -117,7 +115,7 @@ class _ProviderController(Controller):
         if self._loaded is None:
             provider, context = self._load(), self._manager_context
             if provider.pauses:
-                self._quota = WorkerQuota(_WORKERS_PER_NAMESPACE, self.enqueue)
+                self._pauses, self.queue.per_turn = True, _WORKERS_PER_NAMESPACE
             if provider.poller is not None:
                 self._poller = provider.poller(context, self.enqueue)
                 self._has_poller.set()
@@ -134,16 +132,14 @@ class _ProviderController(Controller):
         self._reconciling += 1
         try:
             reconcile = self.reconciler().reconcile
-            if self._quota is None:
-                return await reconcile(key)
-            return await self._quota.run(key, partial(self._turns.run, reconcile=reconcile))
+            return await (self._turns.run(key, reconcile) if self._pauses else reconcile(key))
         finally:
             self._reconciling -= 1
 
     @property
     def first_pass_done(self) -> bool:
         """Whether machines can go by the verdicts, which also takes the runs that other kinds' first passes cause."""
-        if (self._dependencies or self._quota) and (self._reconciling or len(self.queue)):
+        if (self._dependencies or self._pauses) and (self._reconciling or len(self.queue)):
             return False
         if self._dependencies is not None and self._dependencies.loading:
             return False

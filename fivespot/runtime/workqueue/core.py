@@ -80,13 +80,17 @@ class _Failed(msgspec.Struct, gc=False, eq=False):
 
 
 class _Turn(Generic[K]):
-    """The ready keys of one namespace: a heap of (-priority, seq, entry) that may hold outdated items."""
+    """The ready keys of one namespace: a heap of (-priority, seq, entry) that may hold outdated items.
 
-    __slots__ = ("heap", "live")
+    :ivar parked: it is out of the rotation until one of its running keys is done.
+    """
+
+    __slots__ = ("heap", "live", "parked")
 
     def __init__(self) -> None:
         self.heap: list[tuple[int, int, _Entry[K]]] = []
         self.live = 0
+        self.parked = False
 
 
 class QueueCore(Generic[K]):
@@ -100,6 +104,7 @@ class QueueCore(Generic[K]):
         self._entries: dict[K, _Entry[K]] = {}
         self._turns: dict[Hashable, _Turn[K]] = {}
         self._rotation: deque[Hashable] = deque()
+        self._running_of: dict[Hashable, int] = {}
         self._delayed: list[tuple[float, int, _Entry[K]]] = []
         self._delayed_live = 0
         self._failures: dict[K, _Failed] = {}
@@ -179,12 +184,20 @@ class QueueCore(Generic[K]):
             count += 1
         return count
 
-    def take(self, now: float) -> tuple[K, float] | None:
-        """Take the next key, which runs until :meth:`done`; return it and the seconds it has been wanted, or None."""
-        if not self.ready:
+    def take(self, now: float, per_turn: float = math.inf) -> tuple[K, float] | None:
+        """Take the next key, which runs until :meth:`done`; return it and the seconds it has been wanted, or None.
+
+        :param per_turn: a turn with so many running keys is passed over.
+        """
+        while self._rotation:
+            token = self._rotation.popleft()
+            turn, running = self._turns[token], self._running_of.get(token, 0)
+            if running < per_turn:
+                break
+            turn.parked = True
+        else:
             return None
-        token = self._rotation.popleft()
-        turn = self._turns[token]
+        self._running_of[token] = running + 1
         while True:
             item = heapq.heappop(turn.heap)
             if self._current(item):
@@ -213,6 +226,13 @@ class QueueCore(Generic[K]):
             raise ValueError(f"{key!s} was not taken from the queue")
         entry.running = False
         self.running -= 1
+        token = entry.turn
+        self._running_of[token] -= 1
+        if not self._running_of[token]:
+            del self._running_of[token]
+        if token in self._turns and self._turns[token].parked:
+            self._turns[token].parked = False
+            self._rotation.append(token)
         if entry.wanted:
             self._push_ready(entry)
         elif entry.due is None:

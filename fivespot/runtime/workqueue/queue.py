@@ -96,9 +96,12 @@ class WorkQueue(Generic[K]):
     :param clock: its monotonic clock must be the running loop's, as timers are.
     :param rng: for the jitter of the back-off.
     :param turn: groups keys that share one place in the rotation.
+    :ivar per_turn: how many keys of one turn may run at once, so that slow ones leave workers for the other turns;
+        by default there is no limit.
     """
 
     name: str
+    per_turn: float
 
     def __init__(
         self,
@@ -111,6 +114,7 @@ class WorkQueue(Generic[K]):
         metrics: QueueMetrics | None = None,
     ) -> None:
         self.name = name
+        self.per_turn = math.inf
         self._clock = clock
         self._rng = rng
         self._backoff = backoff or Backoff()
@@ -201,7 +205,7 @@ class WorkQueue(Generic[K]):
         """
         while not self._closed:
             now = self._clock.monotonic()
-            taken = self._core.take(now)
+            taken = self._core.take(now, self.per_turn)
             if taken is not None:
                 if self._metrics is not None:
                     self._metrics.picked(taken[1])

@@ -428,3 +428,21 @@ async def test_getters_that_time_out_on_an_idle_queue_do_not_pile_up() -> None:
     with pytest.raises(TimeoutError):
         await asyncio.wait_for(queue.get(), 1)
     assert not queue._waiters
+
+
+async def test_a_turn_at_its_limit_is_passed_over_and_goes_on_in_order_when_a_key_is_done() -> None:
+    queue = make()
+    queue.per_turn = 1
+    urgent = Key("one", "urgent")
+    for key in (A, B, C):
+        queue.add(key)
+    assert [await queue.get(), await queue.get()] == [A, C]
+    getter = asyncio.ensure_future(queue.get())
+    queue.add(urgent, priority=1)
+    queue.done(C)
+    await asyncio.sleep(1)
+    assert not getter.done()
+    queue.done(A)
+    assert await getter == urgent
+    queue.done(urgent)
+    assert await queue.get() == B
