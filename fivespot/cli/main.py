@@ -29,6 +29,7 @@ _COMMANDS = {
         "fivespot.cli.timeline.command:timeline",
         "Show when a schedule is active, from a file or the cluster.",
     ),
+    "hosts": ("fivespot.cli.hosts.command:hosts", "Write the hosts of a ScheduledMachineSet from a CSV file."),
     "exchanges": ("fivespot.cli.exchanges:exchanges", "List the exchange calendars that come with fivespot."),
     "override": ("fivespot.cli.override.command:override", "Switch a schedule on or off by hand, for a time."),
     "why": ("fivespot.cli.why.command:why", "Explain a machine or a schedule, and what comes next."),

@@ -20,7 +20,7 @@ from .migration import MigratedObject, migrate_objects
 from .time_spans import Dialect
 from .yaml_text import dump, edit
 
-__all__ = ["migrate"]
+__all__ = ["migrate", "read_utf8", "write_atomically"]
 
 
 @click.command()
@@ -80,23 +80,21 @@ def _edit_files(migrated: Sequence[MigratedObject]) -> None:
         raise ConfigError("one file is given under two names; name it once")
     try:
         # All edits come first, so that a file that is refused leaves the others unchanged.
-        texts = {file: edit(_read_utf8(file), file, objects) for file, objects in by_file.items()}
+        texts = {file: edit(read_utf8(file), file, objects) for file, objects in by_file.items()}
         for file, text in texts.items():
-            _write_atomically(Path(file).resolve(), text)
+            write_atomically(Path(file).resolve(), text)
     except OSError as error:
         raise ConfigError(f"cannot edit in place: {error}") from error
 
 
-def _read_utf8(file: str) -> str:
+def read_utf8(file: str) -> str:
     try:
         return Path(file).read_bytes().decode()
     except UnicodeDecodeError:
-        raise ConfigError(
-            f"{file}: only UTF-8 can be edited in place; run without --in-place. No file was changed"
-        ) from None
+        raise ConfigError(f"{file}: only UTF-8 can be edited in place; save it as that. No file was changed") from None
 
 
-def _write_atomically(path: Path, text: str) -> None:
+def write_atomically(path: Path, text: str) -> None:
     with tempfile.TemporaryDirectory(dir=path.parent, prefix=".fivespot-") as folder:
         draft = Path(folder, path.name)
         draft.write_bytes(text.encode())

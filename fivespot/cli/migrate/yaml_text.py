@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 import yaml
@@ -14,7 +16,7 @@ from fivespot.runtime import ConfigError
 from .conversion import Json
 from .migration import MigratedObject
 
-__all__ = ["dump", "edit"]
+__all__ = ["dump", "edit", "flow_line", "replace_list"]
 
 _AMBIGUOUS: Final = re.compile(r"[-+.0-9]+([:_eEoOxX].*)?|[yYnN]")
 """Strings that PyYAML may leave unquoted, and that another parser reads as a number or a boolean."""
@@ -92,6 +94,31 @@ def edit(text: str, file: str, migrated: Sequence[MigratedObject]) -> str:
     if not intact:
         raise refusal
     return mark + text
+
+
+def flow_line(entry: Json) -> str:
+    """Return an object as one line of YAML."""
+    return yaml.dump(entry, Dumper=_Dumper, sort_keys=False, default_flow_style=True, width=math.inf).strip()
+
+
+def replace_list(text: str, file: str, source: Json, field: str, entries: Sequence[Json]) -> str:
+    """Return the text with a list in the spec of one of its objects replaced, one entry to a line.
+
+    :raises ConfigError: the layout of the text does not allow it, or the edit would change anything else.
+    """
+    mark, text = "\ufeff" * text.startswith("\ufeff"), text.removeprefix("\ufeff")
+    newline = "\r\n" if "\r\n" in text else "\n"
+    with suppress(yaml.YAMLError, ConfigError, ValueError, TypeError):
+        documents = load_documents(text, file)
+        index = documents.index(source)
+        [spec] = [value for key, value in list(compose_documents(text))[index].value if key.value == "spec"]
+        [(key, old)] = [pair for pair in spec.value if pair[0].value == field]
+        lines = "".join(f"{newline}{' ' * key.start_mark.column}  - {flow_line(entry)}" for entry in entries)
+        text = f"{text[: key.start_mark.index]}{field}:{lines}{text[_end(old) :]}"
+        documents[index] = source | {"spec": source["spec"] | {field: entries}}
+        if load_documents(text, file) == documents:
+            return mark + text
+    raise ConfigError(f"{file}: is unchanged; editing needs YAML in block style with spec.{field}, such as {field}: []")
 
 
 def _replace(node: yaml.Node, path: Sequence[str], fields: Json) -> Iterator[_Replacement]:

@@ -18,6 +18,7 @@ from fivespot.cli.timeline.live import read_live
 from fivespot.cli.timeline.period import read_period, read_zone
 from fivespot.cli.timeline.report import TimelineInputs, TimelineReport
 from fivespot.cli.timeline.samples import read_samples
+from fivespot.cli.timeline.sets import with_members
 from fivespot.cli.timeline.text import ASCII, UNICODE
 from fivespot.forecast.schedules import ProviderKinds, followed_exchanges, listed, select, zone_name
 from fivespot.forecast.simulate import prepare
@@ -83,7 +84,7 @@ def timeline(
     fivespot timeline team-a/tbss/hours     from the cluster
     fivespot timeline web-1                 the schedule of a machine
 
-    For a machine with a deadline or a reclaim, also one in the files, it shows when it is drained and gone.
+    For a set, or a machine with a deadline or a reclaim, also in the files, it shows when they are drained and gone.
 
     T is an instant (2027-03-28T01:00:00Z), a date or a time of day in the zone (2027-03-28, 2027-03-28T02:30), now, or
     a distance (+7d, +1h30m; s, m, h, d or w).
@@ -101,7 +102,7 @@ def timeline(
         objects, now, reported = live.bodies, live.now, live.reported
         exchanges = exchanges or followed_exchanges(objects)
     else:
-        objects, now, reported = read_files(filenames, zone), SystemClock().now(), ""
+        objects, now, reported = with_members(read_files(filenames, zone)), SystemClock().now(), ""
     known = ProviderKinds(own, exchanges)
     inputs = TimelineInputs(objects, known, recordings)
     if target is not None:

@@ -11,6 +11,7 @@ import click
 
 from fivespot.api import names
 from fivespot.cli.cluster.summaries import text_at, value_at
+from fivespot.cli.console import count
 from fivespot.cli.timeline.formats import length, moment
 from fivespot.contract.reclaim import Reclaim, reclaim_in_force
 from fivespot.controllers.scheduledmachine import Pause, read_pause, read_shortest_grace, read_spec
@@ -36,11 +37,13 @@ class _Situation:
 
     :param away: the reclaim or else the hold in force.
     :param off: the field that keeps it down.
+    :param set_name: the set that it is a member of.
     """
 
     terms: ShutdownTerms
     away: Reclaim | Pause | None
     off: str
+    set_name: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +65,9 @@ class MachineTimeline:
     def lines(self, zone: Zone) -> Iterator[str]:
         """Yield the text, with styles for a terminal."""
         more = f" and {len(self.names) - _NAMED} more" if len(self.names) > _NAMED else ""
-        title = click.style(f"{names.KIND} {', '.join(self.names[:_NAMED])}{more}", bold=True)
+        owner = self.situation.set_name
+        kind = f"{names.SET_KIND} {owner}, {count(len(self.names), 'host')}:" if owner else names.KIND
+        title = click.style(f"{kind} {', '.join(self.names[:_NAMED])}{more}", bold=True)
         if (handback := self.situation.terms.handback) is not None:
             title += f": gone {f'{length(handback.deadline)} after' if handback.deadline else 'at'} the close"
         yield title
@@ -79,7 +84,7 @@ class MachineTimeline:
 def machine_timelines(
     objects: Sequence[Mapping[str, Any]], schedule: Schedule, forecast: Forecast, period: Period, now: datetime
 ) -> list[MachineTimeline]:
-    """Return the timelines of the objects that follow a schedule and have a deadline or a reclaim.
+    """Return the timelines of the objects that follow a schedule and have a deadline, a reclaim or a set.
 
     :raises ConfigError: a deadline is invalid.
     """
@@ -109,7 +114,8 @@ def _situation(body: Mapping[str, Any], now: datetime) -> _Situation | None:
     written = section(section(body, "metadata"), "annotations")
     annotations = {name: value for name, value in written.items() if isinstance(value, str)}
     reclaim, pause = reclaim_in_force(annotations, now), read_pause(annotations)
-    if reclaim is None and value_at(body, "spec", "handback") is None:
+    owner = text_at(body, "metadata", "labels", names.LABEL_SET)
+    if reclaim is None and not owner and value_at(body, "spec", "handback") is None:
         return None
     spec = read_spec(body)
     if problems := [each for each in spec.problems if each.startswith(_TIMEOUTS)]:
@@ -117,7 +123,7 @@ def _situation(body: Mapping[str, Any], now: datetime) -> _Situation | None:
     terms = ShutdownTerms(spec.grace, spec.drain_timeout, read_shortest_grace(section(body, "status")), spec.handback)
     off = "down while spec.killSwitch is on" if spec.kill_switch else ""
     off = off or ("" if spec.enabled else "down while spec.enabled is false")
-    return _Situation(terms, reclaim or (pause if pause is not None and pause.in_force(now) else None), off)
+    return _Situation(terms, reclaim or (pause if pause is not None and pause.in_force(now) else None), off, owner)
 
 
 def _row(lending: Lending, zone: Zone) -> str:

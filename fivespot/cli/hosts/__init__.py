@@ -1,0 +1,1 @@
+"""``fivespot hosts``: the hosts of a ScheduledMachineSet from an inventory."""

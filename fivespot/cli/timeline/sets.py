@@ -1,0 +1,46 @@
+"""Expands the ScheduledMachineSets of files into their members, as their controller would."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from fivespot.api import InvalidObject, names, validate
+from fivespot.api.scheduledmachineset import ScheduledMachineSetSpec
+from fivespot.cli.cluster.summaries import text_at
+from fivespot.controllers.scheduledmachineset import expand, read_set
+from fivespot.forecast.schedules import find_schedules
+from fivespot.runtime import ConfigError
+
+__all__ = ["with_members"]
+
+Json = dict[str, Any]
+
+
+def with_members(objects: Sequence[Json]) -> list[Json]:
+    """Return the objects, and after them a ScheduledMachine for each host of their sets.
+
+    :raises ConfigError: a set is invalid, or no schedule is among the objects.
+    """
+    sets = [body for body in objects if body["kind"] == names.SET_KIND]
+    members = [member for body in sets for member in _members(body)]
+    if sets and not find_schedules(objects):
+        schedule = sets[0]["spec"]["template"]["spec"]["schedule"]
+        raise ConfigError(
+            f"{names.SET_KIND}/{text_at(sets[0], 'metadata', 'name')} follows {schedule['kind']}/{schedule['name']}, "
+            "which is not in the files: add its file with another -f"
+        )
+    return [*objects, *members]
+
+
+def _members(body: Json) -> Iterator[Json]:
+    name = text_at(body, "metadata", "name")
+    try:
+        validate(ScheduledMachineSetSpec, body.get("spec"))
+    except InvalidObject as error:
+        raise ConfigError(f"{names.SET_KIND}/{name}: {error}") from None
+    spec = read_set(name, body["spec"])
+    for host in spec.hosts.values():
+        member = expand(spec, host)
+        member["metadata"]["namespace"] = text_at(body, "metadata", "namespace")
+        yield member

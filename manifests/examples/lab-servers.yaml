@@ -1,0 +1,46 @@
+# Several servers that join over SSH at night, two at a time, and are back at 07:00: k0smotron 2.0 or newer.
+# It needs a Cluster "prod" and the Secret "lab-ssh", whose key "value" holds the private key.
+apiVersion: spotschedules.5spot.finos.org/v1alpha1
+kind: TimeBasedSpotSchedule
+metadata:
+  name: lab-nights
+spec:
+  timezone: Europe/London
+  windows:
+    - days: [mon-fri]
+      start: "19:00"
+      end: "07:00"
+---
+apiVersion: 5spot.finos.org/v1alpha1
+kind: ScheduledMachineSet
+metadata:
+  name: lab
+spec:
+  maxStarting: 2
+  template:
+    spec:
+      clusterName: prod
+      schedule:
+        apiVersion: spotschedules.5spot.finos.org/v1alpha1
+        kind: TimeBasedSpotSchedule
+        name: lab-nights
+      handback:
+        deadline: 0s
+      bootstrapSpec:
+        apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
+        kind: K0sWorkerConfig
+        spec:
+          version: v1.34.4+k0s.0
+      infrastructureSpec:
+        apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+        kind: RemoteMachine
+        spec:
+          port: 22
+          user: admin
+          useSudo: true
+          sshKeyRef:
+            name: lab-ssh
+  hosts:
+    - {name: lab-1, labels: {rack: a}, infrastructure: {address: 192.0.2.41}, priority: 90}
+    - {name: lab-2, labels: {rack: a}, infrastructure: {address: 192.0.2.42}}
+    - {name: lab-3, labels: {rack: b}, infrastructure: {address: 192.0.2.43, port: 2222}}

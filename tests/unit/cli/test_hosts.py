@@ -1,0 +1,119 @@
+"""``fivespot hosts`` on inventories as spreadsheets save them, and ``timeline -f`` on the set that results."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+import yaml
+from click.testing import CliRunner
+
+from fivespot.cli.main import cli
+from fivespot.runtime import ConfigError
+
+EXAMPLE = Path(__file__).parents[3] / "manifests" / "examples" / "lab-servers.yaml"
+PLAIN = """name,priority,labels.rack,infrastructure.address,infrastructure.port
+lab-1,90,7,192.0.2.1,22
+lab-2,,8,192.0.2.2,
+"""
+HOSTS = [
+    {"name": "lab-1", "priority": 90, "labels": {"rack": "7"}, "infrastructure": {"address": "192.0.2.1", "port": 22}},
+    {"name": "lab-2", "labels": {"rack": "8"}, "infrastructure": {"address": "192.0.2.2"}},
+]
+
+
+def run(*arguments, given=None):
+    return CliRunner().invoke(cli, list(map(str, arguments)), input=given, catch_exceptions=False)
+
+
+def read(given, *flags):
+    return yaml.safe_load(run("hosts", "-", *flags, given=given).stdout)["spec"]["hosts"]
+
+
+@pytest.mark.parametrize(
+    "saved",
+    [
+        PLAIN.encode(),
+        ("Server;;;;\n;;;;\n" + PLAIN.replace(",", ";") + ";;;;\n").replace("\n", "\r\n").encode("utf-8-sig"),
+        ("sep=;\nGeräte, Stand März\n" + PLAIN.replace(",", ";")).encode("cp1252"),
+        PLAIN.replace(",", "\t").encode("utf-16"),
+        PLAIN.replace("\n", "\r").encode(),
+        PLAIN.replace("name", "Host Name").replace("lab-1", '"LAB-1\xa0"').replace(",", " , ").encode(),
+        (PLAIN.replace(",90,7", ',90.0,="7"') + PLAIN.splitlines()[0] + "\n# spare\nTotal,2,,,\n").encode(),
+    ],
+)
+def test_every_way_of_saving_gives_the_same_hosts(saved):
+    assert read(saved) == HOSTS
+
+
+def test_columns_with_other_titles_are_mapped_or_left_out_with_a_warning():
+    given = 'Asset,Rechner,IP address,Serial,Sudo,Args,Notes\n#1,a,192.0.2.1,007,TRUE,"[""-v""]","two\nlines"\n'
+    fields = {"Rechner": "name", "ip ADDRESS": "infrastructure.ssh.address", "Serial": "bootstrap.serial:text"}
+    fields |= {"Sudo": "infrastructure.useSudo", "Args": "bootstrap.args:json", "Asset": ""}
+    result = run("hosts", "-", "-o", "json", *(f"--column={k}={v}" for k, v in fields.items()), given=given)
+    infrastructure = {"ssh": {"address": "192.0.2.1"}, "useSudo": True}
+    host = {"name": "a", "infrastructure": infrastructure, "bootstrap": {"serial": "007", "args": ["-v"]}}
+    assert json.loads(result.stdout) == {"spec": {"hosts": [host]}}
+    assert ("Notes" in result.stderr, "Asset" in result.stderr) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("given", "named"),
+    [
+        ("name\na\nb\nA\n", "line 4: a is in line 2"),
+        ("name\n" + "".join(f"h{number}\n" for number in range(2001)), "line 2002: h2000"),
+        ("name\nlab_1\n", 'line 2: name: "lab_1"'),
+        ("name,priority\n,3\n", "line 2"),
+        ("name,priority\na,300\n", "line 2: priority"),
+        ("name,labels.rack\na,row 7\n", "line 2: labels.rack"),
+        ("name,labels.5spot.finos.org/set\na,x\n", "reserved"),
+        ("name,bootstrap.version\na,1.30\n", ":text"),
+        ("name,infrastructure.port\na,22\nb,n/a\n", "line 3"),
+        ("name,infrastructure.address\na,#REF!\n", "formula"),
+        ("NAME,INFRASTRUCTURE.ADDRESS\na,b\n", "INFRASTRUCTURE.ADDRESS"),
+        ("name,infrastructure.a,infrastructure.a.b\na,b,c\n", "the same field"),
+        ('name,notes\na,"old\nb,\nc,\n', "quote is not closed"),
+        ("name,notes\na,b,c\n", "line 2"),
+        ("name,priority\n", "no host"),
+        ("a,1\n", '"name"'),
+        ("PK\x03\x04", "workbook"),
+    ],
+    ids=lambda text: text[:30],
+)
+def test_what_is_wrong_or_ambiguous_is_refused_with_its_place(given, named):
+    with pytest.raises(ConfigError) as caught:
+        read(given)
+    assert named in str(caught.value)
+
+
+def test_a_manifest_gets_the_list_and_keeps_all_else_and_can_be_previewed(tmp_path):
+    manifest = Path(shutil.copy(EXAMPLE, tmp_path))
+    before = manifest.read_text()
+    manifest.write_text(before + "  adopt: true  # why not\n")
+    assert "lab-3" in run("hosts", "-", "--into", manifest, given=PLAIN).stderr
+    after = manifest.read_text()
+    assert after.startswith(before.partition("  hosts:")[0])
+    assert after.endswith("  adopt: true  # why not\n")
+    assert list(yaml.safe_load_all(after))[1]["spec"]["hosts"] == HOSTS
+
+    preview = run("timeline", "-f", manifest, "--from=2027-01-04T12:00", "--to=2027-01-05T12:00", "-o", "json")
+    [machines] = json.loads(preview.stdout)["machines"]
+    assert machines["names"] == ["lab-1", "lab-2"]
+    assert [(w["start"], w["goneBy"]) for w in machines["windows"]] == [
+        ("2027-01-04T19:00:00Z", "2027-01-05T07:00:00Z")
+    ]
+
+
+def test_a_manifest_that_cannot_be_edited_stays_as_it_is(tmp_path):
+    manifest = tmp_path / "set.json"
+    manifest.write_text(text := json.dumps(list(yaml.safe_load_all(EXAMPLE.read_text()))[1]))
+    with pytest.raises(ConfigError, match="block style"):
+        run("hosts", "-", "--into", manifest, given=PLAIN)
+    assert manifest.read_text() == text
+
+
+def test_a_preview_names_a_duplicate_host_and_a_missing_schedule():
+    with pytest.raises(ConfigError, match="lab-2 is there twice"):
+        run("timeline", "-f", "-", given=EXAMPLE.read_text().replace("lab-3", "lab-2"))
+    with pytest.raises(ConfigError, match="TimeBasedSpotSchedule/lab-nights"):
+        run("timeline", "-f", "-", given=EXAMPLE.read_text().partition("---")[2])
