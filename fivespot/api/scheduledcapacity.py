@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final
 
 from pydantic import Field
 
+from fivespot.api.history import StatusHistory
 from fivespot.api.names import CLUSTER_API_GROUP, GROUP, LABEL_CLUSTERCTL, LABEL_CLUSTERCTL_MOVE_HIERARCHY
 from fivespot.api.scheduledmachine import ObjectReference, ScheduleReference, SpotScheduleStatus
 from fivespot.api.types import (
@@ -178,8 +179,8 @@ class ScheduledCapacitySpec(ApiModel):
             check=lambda spec: (spec.target is None) == (spec.template is None) == (spec.capacity.field is None),
         ),
         Cel(
-            "has(self.scaleTargetRef) || (!has(self.capacity.inactiveValue) && !has(self.readyTimeout))",
-            "capacity.inactiveValue and readyTimeout need scaleTargetRef",
+            "has(self.scaleTargetRef) || !has(self.capacity.inactiveValue)",
+            "capacity.inactiveValue needs scaleTargetRef: that of an owned target is 0",
         ),
         Cel(
             "!has(self.capacity.activeRange)"
@@ -207,7 +208,8 @@ class ScheduledCapacitySpec(ApiModel):
     handback: CapacityHandback | None = None
     """How to tell that the capacity is back."""
     ready_timeout: Duration | None = None
-    """Time after an opening by which the target's status.readyReplicas has to reach the active capacity."""
+    """Time for which the target's ready replicas may stay below the active capacity before condition Late says so. The
+    default is the manager's --ready-timeout."""
     node_name: Annotated[str, Field(min_length=1, max_length=253)] | None = None
     """The Node whose capacity this is. While it belongs to a ScheduledMachine of the namespace, none is lent."""
 
@@ -239,12 +241,16 @@ class ScheduledCapacityStatus(ApiModel):
     """What is in use: the value at handback.drainedPath, or the replicas that the target's scale reports."""
     ready_replicas: int | None = None
     """With scaleTargetRef: the target's status.readyReplicas."""
+    start_requested_time: Timestamp | None = None
+    """Time from which the active capacity has been wanted and not ready."""
     handback_deadline: Timestamp | None = None
     """Time by which the handback that is under way should be complete."""
     observed_generation: int | None = None
     """The metadata.generation that this status was computed for."""
     spot_schedule: SpotScheduleStatus | None = None
     """The schedule's verdict."""
+    history: StatusHistory | None = None
+    """The last periods of the active capacity, and monthly totals."""
 
 
 class ScheduledCapacity(ApiModel):

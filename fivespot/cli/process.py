@@ -198,7 +198,12 @@ def controller_factory(name: str, options: ManagerOptions, holds: Holds | None =
     if name == "scheduledcapacity":
         from fivespot.controllers import scheduledcapacity  # noqa: PLC0415 - the default manager does without
 
-        return partial(scheduledcapacity.build, groups=options.capacity_groups, holds=holds)
+        return partial(
+            scheduledcapacity.build,
+            groups=options.capacity_groups,
+            holds=holds,
+            ready_timeout=timedelta(seconds=options.ready_timeout),
+        )
     if name == "scheduledmachineset":
         from fivespot.controllers import scheduledmachineset  # noqa: PLC0415 - as above
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from enum import StrEnum
+from typing import Final
 
 __all__ = ["Want", "want_of"]
 
@@ -12,21 +13,41 @@ class Want(StrEnum):
 
     KILLED = "KillSwitchActivated"
     CLUSTER_DELETING = "ClusterDeleting"
+    RECLAIMED = "Reclaimed"
     DISABLED = "ScheduleDisabled"
     INACTIVE = "ScheduleInactive"
+    HANDING_BACK = "HandingBack"
     ACTIVE = "ScheduleActive"
 
     @property
     def down(self) -> bool:
         return self is not Want.ACTIVE
 
+    @property
+    def by_schedule(self) -> bool:
+        """Whether the schedule decides, because nothing outranks it."""
+        return self in _BY_SCHEDULE
 
-def want_of(*, kill_switch: bool, enabled: bool, active: bool, cluster_deleting: bool = False) -> Want:
-    """Return the first source that decides."""
+    @property
+    def graceful(self) -> bool:
+        """Whether the machine goes with grace and drain, or stays."""
+        return self not in _AT_ONCE
+
+
+_BY_SCHEDULE: Final = frozenset({Want.ACTIVE, Want.INACTIVE, Want.HANDING_BACK})
+_AT_ONCE: Final = frozenset({Want.KILLED, Want.CLUSTER_DELETING})
+
+
+def want_of(
+    *, kill_switch: bool, enabled: bool, active: bool, cluster_deleting: bool = False, reclaimed: bool = False
+) -> Want:
+    """Return the first source that decides. Whether a deadline ends ``ACTIVE`` early is left to the caller."""
     if kill_switch:
         return Want.KILLED
     if cluster_deleting:
         return Want.CLUSTER_DELETING
+    if reclaimed:
+        return Want.RECLAIMED
     if not enabled:
         return Want.DISABLED
     return Want.ACTIVE if active else Want.INACTIVE

@@ -238,8 +238,8 @@ spec:
                       rule: "self.matches('^[+]?(0|(0*[0-9]{1,5}([.][0-9]*)?h|0*[0-9]{1,9}([.][0-9]*)?m?s|0*[0-9]{1,6}([.][0-9]*)?m|0*[0-9]{1,15}([.][0-9]*)?[nu\xB5\
                         \u03BC]s|[.][0-9]+([nu\xB5\u03BCm]?s|m|h))+)$') && duration(self) <= duration('24h')"
               readyTimeout:
-                description: Time after an opening by which the target's status.readyReplicas has to reach the active
-                  capacity.
+                description: Time for which the target's ready replicas may stay below the active capacity before
+                  condition Late says so. The default is the manager's --ready-timeout.
                 type: string
                 maxLength: 32
                 x-kubernetes-validations:
@@ -269,8 +269,8 @@ spec:
               rule: has(self.target) == has(oldSelf.target)
             - message: target, template and capacity.field go together, and not with scaleTargetRef
               rule: has(self.target) == has(self.template) && has(self.target) == has(self.capacity.field)
-            - message: capacity.inactiveValue and readyTimeout need scaleTargetRef
-              rule: has(self.scaleTargetRef) || (!has(self.capacity.inactiveValue) && !has(self.readyTimeout))
+            - message: 'capacity.inactiveValue needs scaleTargetRef: that of an owned target is 0'
+              rule: has(self.scaleTargetRef) || !has(self.capacity.inactiveValue)
             - message: ranges need a scaleTargetRef of the group cluster.x-k8s.io, whose annotations the autoscaler
                 reads
               rule: '!has(self.capacity.activeRange) || (has(self.scaleTargetRef) && self.scaleTargetRef.apiVersion.startsWith(''cluster.x-k8s.io/''))'
@@ -371,6 +371,11 @@ spec:
               readyReplicas:
                 description: 'With scaleTargetRef: the target''s status.readyReplicas.'
                 type: integer
+              startRequestedTime:
+                description: Time from which the active capacity has been wanted and not ready.
+                type: string
+                format: date-time
+                maxLength: 64
               handbackDeadline:
                 description: Time by which the handback that is under way should be complete.
                 type: string
@@ -420,6 +425,65 @@ spec:
                     type: string
                     format: date-time
                     maxLength: 64
+              history:
+                description: The last periods of the active capacity, and monthly totals.
+                type: object
+                properties:
+                  since:
+                    description: Time from which the totals count. A move or a restore that loses status starts
+                      them again.
+                    type: string
+                    format: date-time
+                    maxLength: 64
+                  updated:
+                    description: Time of the last change.
+                    type: string
+                    format: date-time
+                    maxLength: 64
+                  current:
+                    description: The period that has not ended yet.
+                    type: object
+                    properties:
+                      wanted:
+                        description: Time at which it began.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      ready:
+                        description: Time at which it was first ready.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      unwanted:
+                        description: Time from which it has not been wanted.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      lateStart:
+                        description: Whether it was not ready in time.
+                        type: boolean
+                      lateHandback:
+                        description: Whether its hand-back is late.
+                        type: boolean
+                      readySince:
+                        description: Beginning of the time ready that the months do not include yet.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      teardown:
+                        description: Time from which its removal has not been waiting for a drain.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                  periods:
+                    description: 'Up to 14 past periods, one a line: the time wanted; the seconds from then until
+                      ready, unwanted and gone, or a dash for never; late-start and late-handback where they apply.'
+                    type: string
+                  months:
+                    description: 'Up to 13 months in UTC, one a line: the month, seconds ready, activations, late
+                      starts, hand-backs, late hand-backs, and the seconds of the longest start and of the longest
+                      teardown.'
+                    type: string
         required:
         - spec
     subresources:

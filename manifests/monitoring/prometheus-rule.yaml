@@ -108,6 +108,15 @@ spec:
         summary: A machine is held past the close of its schedule.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is kept by a hold, a pause or a stop.
         runbook: docs/runbooks.md#fivespotmachineheldpastclose
+    - alert: FivespotCapacityLate
+      expr: max by (job, namespace, name, reason) (label_replace(max_over_time(fivespot_capacity_late[2m]), "namespace", "$1",
+        "exported_namespace", "(.+)"))
+      labels:
+        severity: warning
+      annotations:
+        summary: A capacity is not ready, or not given back, in time.
+        description: ScheduledCapacity {{ $labels.namespace }}/{{ $labels.name }} is late ({{ $labels.reason }}).
+        runbook: docs/runbooks.md#fivespotcapacitylate
     - alert: FivespotScheduleUnresolved
       expr: max by (job, namespace, kind, reason) (fivespot_scheduled_machines_unresolved) > 0
       for: 10m

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 
 from controlplane import select
@@ -14,14 +16,17 @@ from support.environment import POLL, Environment
 SHIPPED = ("--controllers=scheduledcapacity", "--require-admission-policy", "--enable-leader-election")
 
 
-def add_templates(environment: Environment, namespace: str) -> list[dict]:
-    """Create templates of the simulated kinds; return the references to them."""
+def add_templates(environment: Environment, namespace: str, request: pytest.FixtureRequest) -> list[dict]:
+    """Create templates of the simulated kinds, until the test ends; return the references to them."""
     references = []
     for made in (environment.family.bootstrap, environment.family.machine):
         resource = Resource(made.group, made.version, f"{made.kind.lower()}templates", f"{made.kind}Template")
         definition = pool_crd(resource, scale=False)
         definition["metadata"]["labels"] = {f"cluster.x-k8s.io/{environment.family.contract}": made.version}
         environment.plane.install_crds([definition])
+        request.addfinalizer(
+            partial(environment.api.delete, definition["apiVersion"], definition["kind"], resource.qualified)
+        )
         type_ = {"apiVersion": resource.api_version, "kind": resource.kind}
         metadata = {"name": "pool", "namespace": namespace}
         environment.api.create({**type_, "metadata": metadata, "spec": {"template": {"spec": {}}}})
@@ -31,11 +36,13 @@ def add_templates(environment: Environment, namespace: str) -> list[dict]:
 
 
 @pytest.mark.contract("E1", "E3", "E6")
-def test_a_machine_deployment_goes_from_0_to_5_and_back_drained(environment: Environment) -> None:
+def test_a_machine_deployment_goes_from_0_to_5_and_back_drained(
+    environment: Environment, request: pytest.FixtureRequest
+) -> None:
     api, namespace = environment.api, environment.namespace("capacity")
     deployments = Resource("cluster.x-k8s.io", environment.core_version, "machinedeployments", "MachineDeployment")
     deployment = (deployments.api_version, deployments.kind, "pool", namespace)
-    bootstrap, infrastructure = add_templates(environment, namespace)
+    bootstrap, infrastructure = add_templates(environment, namespace, request)
     machine = {"clusterName": "prod", "bootstrap": {"configRef": bootstrap}, "infrastructureRef": infrastructure}
     spec = {"clusterName": "prod", "replicas": 0, "selector": {"matchLabels": {"pool": "a"}}}
     spec["template"] = {"metadata": {"labels": {"pool": "a"}}, "spec": machine}

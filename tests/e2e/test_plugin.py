@@ -12,7 +12,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.cli.doctor.checks import CHECK_NAMES
-from harness import MANIFESTS, ManagerProcess
+from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess
 from support.environment import Environment
 from support.machines import machine, reference, schedule
 from support.transcript import replay, shell, shell_environment
@@ -126,7 +126,13 @@ def test_doctor_finds_a_fault_of_each_sort(own_environment: Callable[..., Enviro
     environment = own_environment()
     alice = user(environment, tmp_path)
     populate(environment, alice)
-    run("kubectl fivespot doctor --strict", alice)
+    assert findings("--check manager", alice) == {"manager": ["ManagerDown"]}
+    shipped = environment.api.get("apps/v1", "Deployment", FLEET_ACCOUNT, SYSTEM_NAMESPACE)["spec"]["template"]["spec"]
+    arguments = [each for each in shipped["containers"][0]["args"][1:] if each != "--metrics-secure"]
+    with ManagerProcess(environment.plane, *arguments, account=FLEET_ACCOUNT):
+        run(f"kubectl -n {SYSTEM_NAMESPACE} wait --for=create lease/5spot-fleet-leader", alice)
+        run("kubectl fivespot doctor --strict", alice)
+    run(f"kubectl -n {SYSTEM_NAMESPACE} scale deployment/{FLEET_ACCOUNT} --replicas=0", alice)
 
     environment.manager.stop()
     (tmp_path / "sitecustomize.py").write_text(SLOW_CLOCK)
@@ -138,6 +144,7 @@ def test_doctor_finds_a_fault_of_each_sort(own_environment: Callable[..., Enviro
             "crds": ["CrdOutdated"],
             "takeover": [],
             "manager": ["Stopped"],
+            "namespaces": [],
             "rights": ["RightMissing"],
             "surplus": [],
             "policies": ["PolicyNotInForce"],

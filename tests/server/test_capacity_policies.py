@@ -132,7 +132,7 @@ def test_the_account_changes_only_the_scale_and_the_range_of_what_it_does_not_ow
         (scaling(scaleTargetRef=None), "either scaleTargetRef"),
         (scaling(template={"a": 1}), "go together"),
         (owning(capacity={"activeValue": 1}), "go together"),
-        (owning(capacity={"field": "a", "activeValue": 2, "inactiveValue": 1}), "need scaleTargetRef"),
+        (owning(capacity={"field": "a", "activeValue": 2, "inactiveValue": 1}), "needs scaleTargetRef"),
         (owning(capacity={"field": "a[0]", "activeValue": 2}), "field names"),
         (scaling(capacity={"activeValue": 1, "inactiveValue": 2}), "must not exceed the active"),
         (scaling(capacity={"activeRange": RANGES["activeRange"]}), "both activeRange and inactiveRange"),

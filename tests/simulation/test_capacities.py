@@ -12,6 +12,7 @@ import pytest
 
 from fivespot.api import scheduledcapacity, scheduledmachine
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
+from fivespot.contract.history import read_history
 from fivespot.controllers.scheduledcapacity import build
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Holds
 from fivespot.providers.registry import shipped_resource
@@ -113,6 +114,34 @@ async def test_the_replicas_follow_the_schedule_and_the_switches_and_stay_when_t
         await w.says(active=False)
         await asyncio.sleep(POLL)
         assert await w.replicas() == 5
+
+
+@pytest.mark.contract("E9")
+async def test_a_late_start_and_a_late_handback_are_reported_and_recorded():
+    async def late():
+        return (await w.state(condition="Late"))[1]
+
+    async with running(scaling(readyTimeout="20m")) as w:
+        await w.change(POOLS, status={"replicas": 5, "readyReplicas": 4})
+        await asyncio.sleep(1180)
+        assert await late() is None
+        await asyncio.sleep(20)
+        assert await late() == "NotReadyInTime"
+        await w.change(POOLS, status={"readyReplicas": 5})
+        await asyncio.sleep(3600)
+        assert await late() is None
+        await w.says(active=False)
+        await asyncio.sleep(600)
+        assert await late() == "HandbackOverdue"
+        await w.change(POOLS, status={"replicas": 0, "readyReplicas": 0})
+        await asyncio.sleep(POLL)
+        assert await late() is None
+        [totals] = read_history((await w.status())["history"]).totals(w.cluster.clock.now()).values()
+        assert totals[1:5] == (1, 1, 1, 1)
+        assert totals.ready_seconds == pytest.approx(3600, abs=POLL)
+        events = await w.client.list(Resource("events.k8s.io", "v1", "events", "Event"))
+        warnings = sorted(event["reason"] for each in events if (event := each.decode())["type"] == "Warning")
+        assert warnings == ["HandbackOverdue", "HandbackTimedOut", "NotReadyInTime"]
 
 
 @pytest.mark.contract("E1")
@@ -327,6 +356,8 @@ async def test_the_administrators_holds_apply():
         holds.stopped = "stopped"
         await w.says(active=False)
         assert (await w.replicas(), await w.state()) == (5, ("Pending", "Stopped"))
+        await asyncio.sleep(600)
+        assert await w.state(condition="Late") == ("Pending", "HeldPastClose")
         holds.policies_observed({"policy": "deleted"})
         await w.change(SCHEDULED_CAPACITIES, spec={"killSwitch": True})
         assert await w.replicas() == 0

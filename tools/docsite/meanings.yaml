@@ -19,8 +19,28 @@ conditions:
   CalendarChanged: New exchange data removed or shortened a future session. Comes with a Warning event.
   FeedWarnings: An event of a feed has no length, time zones disagree, or a filter selects nothing.
   MemberWarnings: A composite has a change freeze under `not`, so its machines run only during the freeze. Comes with a Warning event.
+  TargetResolved: The capacity's target exists, or can be created, and may be written.
+  CapacityWritten: The target has the wanted number.
+  HandbackComplete: Nothing above the inactive capacity is in use.
+  HostGovernanceConflict: A ScheduledMachine has the Node that `spec.nodeName` names.
 
 reasons:
+  # ScheduledCapacity
+  AlsoGovernedByScheduledMachine: No capacity is lent, because a ScheduledMachine has the Node.
+  Drained: The target reports no more in use than the inactive capacity.
+  HandbackTimedOut: More than the inactive capacity is in use after `handback.timeout`. Nothing is forced.
+  NoDrainSignalConfigured: The handback counts as complete, because there is no `handback.drainedPath`.
+  ScaledByAnother: Something else sets the number, so the target is left alone. The message names it.
+  SoleGovernor: No ScheduledMachine of the namespace has the Node.
+  TargetCRDNotInstalled: The API server does not serve the target's kind.
+  TargetGroupNotAllowed: The manager's `--capacity-groups` lacks the group of `spec.target`.
+  TargetNotFound: The object of `spec.scaleTargetRef` does not exist.
+  TargetNotOwned: An object that the capacity does not control has its name.
+  TargetNotWritable: The API server refuses to read or write the target, or it has no scale subresource.
+  TargetUnreachable: Requests for the target have been failing for 30 seconds.
+  WaitingForDrain: The number is lowered, and more than that is still in use.
+  Written: The target has the wanted number.
+
   # ScheduledMachine
   ActivationRateLimited: The creation waits for an administrator's limit on activations per hour.
   AdmissionPolicyMissing: Nothing is created until the admission policies are in force.

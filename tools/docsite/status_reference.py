@@ -16,7 +16,9 @@ from pathlib import Path
 import yaml
 
 import fivespot
-from fivespot.api import names
+from fivespot.api import names, scheduledcapacity
+from fivespot.contract import late
+from fivespot.contract.precedence import Want
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime.status_writer import ANOTHER_WRITER
 
@@ -54,6 +56,7 @@ def written_names() -> dict[str, dict[str, str]]:
     sources = {
         names.KIND: ["controllers/scheduledmachine/**/*.py", "contract/*.py"],
         names.SET_KIND: [f"controllers/scheduledmachineset/{module}.py" for module in ("status", "reconciler")],
+        "ScheduledCapacity": ["controllers/scheduledcapacity/*.py", "contract/resolution.py"],
         _ANY_SCHEDULE: ["providers/*.py", "providers/sdk/*.py"],
     }
     sources |= {kind: [f"providers/{module.split('.')[-2]}/*.py"] for kind, module in SHIPPED.items()}
@@ -109,6 +112,12 @@ def _strings(expression: ast.expr, constants: Mapping[str, str]) -> list[str]:
             return [constants[name]]
         case ast.Attribute(ast.Name("Reason" | "ProviderReason" | "ConditionType" as enum), member):
             return [getattr(names, enum)[member].value]
+        case ast.Attribute(ast.Name("CapacityReason" | "CapacityCondition" as enum), member):
+            return [getattr(scheduledcapacity, enum)[member].value]
+        case ast.Attribute(ast.Name("Want"), member):
+            return [Want[member].value]
+        case ast.Attribute(ast.Name("late"), member) if member.isupper():
+            return [getattr(late, member)]
         case ast.IfExp(_, first, second) | ast.BoolOp(_, [first, second]) | ast.Tuple([first, second]):
             return _strings(first, constants) + _strings(second, constants)
         case ast.JoinedStr([ast.Constant(str(prefix)), ast.FormattedValue()]):

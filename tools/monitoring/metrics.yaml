@@ -190,6 +190,20 @@ Lending:
         summary: A machine is held past the close of its schedule.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is kept by a hold, a pause or a stop.
 
+  - name: fivespot_capacity_late
+    type: gauge
+    labels: [namespace, name, reason]
+    leader: true
+    meaning: 1 for each ScheduledCapacity with `Late=True`; the series exists only while it is late.
+    panels:
+      - {title: Late capacities by name, style: stack, queries: {"{{namespace}}/{{name}}: {{reason}}": $metric}}
+    alerts:
+      - name: FivespotCapacityLate
+        expr: max by (job, namespace, name, reason) (label_replace(max_over_time($metric[2m]), $own_namespace))
+        severity: warning
+        summary: A capacity is not ready, or not given back, in time.
+        description: ScheduledCapacity {{ $labels.namespace }}/{{ $labels.name }} is late ({{ $labels.reason }}).
+
   - name: fivespot_machine_ready_seconds_total
     type: counter
     labels: [namespace]

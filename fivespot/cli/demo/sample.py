@@ -7,12 +7,15 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
 
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import Key, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi import SIMULATED, KindFamily
 from fivespot.testing.clusterapi.core import MACHINES
+
+from .pool import POOLS
 
 __all__ = [
     "HOURS",
@@ -75,7 +78,7 @@ class OperatorAction:
 
 
 def bodies() -> list[tuple[Resource, Json]]:
-    """Build three schedules, and six machines that refer to them; two must be gone when New York closes."""
+    """Build three schedules, a capacity, and six machines of which two must be gone when New York closes."""
     return [
         _body(
             HOURS,
@@ -91,6 +94,16 @@ def bodies() -> list[tuple[Resource, Json]]:
             },
         ),
         _body(MANUAL, "build-farm", {"enabled": False}),
+        _body(POOLS, "risk", {"replicas": 0}),
+        _body(
+            SCHEDULED_CAPACITIES,
+            "risk",
+            {
+                "schedule": {"apiVersion": MARKET.api_version, "kind": MARKET.kind, "name": "new-york"},
+                "scaleTargetRef": {"apiVersion": POOLS.api_version, "kind": POOLS.kind, "name": "risk"},
+                "capacity": {"activeValue": 5},
+            },
+        ),
         _machine("ci-1", MANUAL, "build-farm", grace="2m", seconds=60),
         _machine("pricing-1", MARKET, "new-york", grace="10m", seconds=120, handback={"deadline": "0s"}),
         _machine("pricing-2", MARKET, "new-york", grace="10m", seconds=150, handback={"deadline": "0s"}),

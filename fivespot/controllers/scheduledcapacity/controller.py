@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
+from datetime import timedelta
 from typing import Any, Final
 
 import structlog
 
-from fivespot.api import ConditionType, InvalidObject, Reason, names, validate
+from fivespot.api import InvalidObject, Reason, names, validate
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, CapacityPhase, CapacityReason, ScheduledCapacitySpec
 from fivespot.contract import UNREADABLE_PATIENCE, Reference, Unreadable, due_wait
+from fivespot.contract.late import READY_TIMEOUT, late_reason
 from fivespot.controllers.scheduledmachine import Holds
 from fivespot.runtime import (
     DONE,
@@ -23,19 +25,18 @@ from fivespot.runtime import (
     Records,
     Result,
     TransportError,
-    find_condition,
     not_written_by,
 )
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.errors import ProtocolError, StaleReadError
 from fivespot.runtime.status_writer import StatusRecord, StatusRules, StatusWriter
-from fivespot.runtime.telemetry import EventNote
 
 from .access import TargetAccess
 from .decide import Plan, Snapshot, decide, refused
 from .inputs import CapacityInputs
-from .status import build_status, invalid_status
+from .status import build_status, invalid_status, status_events
 from .target import Target, Unusable
+from .timeliness import Timeliness, timeliness
 
 __all__ = ["build"]
 
@@ -53,19 +54,23 @@ _log = structlog.get_logger("fivespot.scheduledcapacity")
 
 
 def build(
-    context: ManagerContext, groups: Collection[str] = names.CAPACITY_GROUPS, holds: Holds | None = None
+    context: ManagerContext,
+    groups: Collection[str] = names.CAPACITY_GROUPS,
+    holds: Holds | None = None,
+    ready_timeout: timedelta = READY_TIMEOUT,
 ) -> Controller:
     """Return the controller of ScheduledCapacities.
 
     :param groups: the API groups in which it may create targets.
     :param holds: the administrator's holds, if any.
+    :param ready_timeout: the default of ``spec.readyTimeout``.
     """
 
     def enqueue(key: Key) -> None:
         controller.enqueue(key)
 
     inputs, holds = CapacityInputs(context.cache, enqueue), holds or Holds()
-    reconciler = _Reconciler(context, inputs, TargetAccess(context.client, groups), holds)
+    reconciler = _Reconciler(context, inputs, TargetAccess(context.client, groups), holds, ready_timeout)
     # B5.6: after the schedule providers of this process.
     controller = context.controller(
         _CONTROLLER, reconciler, backoff=Backoff(base=0.1, cap=30.0), order=1, records=reconciler.records
@@ -87,10 +92,18 @@ class _Record:
     status: StatusRecord = field(default_factory=StatusRecord)
     unsure_since: float | None = None
     due_since: float | None = None
+    late: str = ""
 
 
 class _Reconciler:
-    def __init__(self, context: ManagerContext, inputs: CapacityInputs, access: TargetAccess, holds: Holds) -> None:
+    def __init__(
+        self,
+        context: ManagerContext,
+        inputs: CapacityInputs,
+        access: TargetAccess,
+        holds: Holds,
+        ready_timeout: timedelta,
+    ) -> None:
         self.records = Records(_Record, dropped=lambda key, _: context.plans.forget(_CONTROLLER, key))
         self._context = context
         self._clock = context.clock
@@ -98,7 +111,15 @@ class _Reconciler:
         self._access = access
         self._holds = holds
         self._writer = StatusWriter(context, SCHEDULED_CAPACITIES, inputs.capacities.get, _STATUS)
+        self._ready_timeout = ready_timeout
         self._leading_since = 0.0
+        context.metrics.reading(
+            "fivespot_capacity_late",
+            "1 for each ScheduledCapacity that is late, while it is.",
+            ("namespace", "name", "reason"),
+            lambda: [((*key, record.late), 1.0) for key, record in self.records.items() if record.late],
+            leader_only=True,
+        )
 
     def begin_term(self) -> None:
         self._leading_since = self._clock.monotonic()
@@ -128,8 +149,9 @@ class _Reconciler:
         try:
             plan, uid = await self._act(key, s, plan)
         except _TRANSIENT as error:
-            failure, plan = error, refused(s, plan, _unreachable(error))
-        status = build_status(s, plan, uid)
+            failure, plan = error, refused(plan, _unreachable(error))
+        times = timeliness(s, plan)
+        status = build_status(s, plan, times, uid)
         # A restart, a conflict or a short outage is not worth a report (A15).
         unsure = failure is not None or isinstance(s.resolution, Unreadable) or s.governor is None
         patience = self._patience(record, unsure=unsure)
@@ -137,7 +159,7 @@ class _Reconciler:
             await self._report(obj, record, stored, status)
         if failure is not None:
             raise failure
-        wait = _next_run(s, plan, patience)
+        wait = _next_run(s, times, patience)
         if record.status.due is not None:
             wait = min(wait, record.status.due - self._clock.monotonic())
         return Result(requeue_after=wait, phase=status["phase"])
@@ -166,6 +188,7 @@ class _Reconciler:
             governor=self._inputs.governor(namespace, spec.node_name) if spec.node_name else "",
             stopped=self._holds.stopped,
             unguarded=hold.message if (hold := self._holds.creation) else "",
+            ready_timeout=self._ready_timeout,
         )
 
     async def _act(self, key: Key, s: Snapshot, plan: Plan) -> tuple[Plan, str]:
@@ -180,7 +203,7 @@ class _Reconciler:
             return plan, ""
         written = await self._access.write(s, plan)
         if isinstance(written, Unusable):
-            return refused(s, plan, written), ""
+            return refused(plan, written), ""
         if plan.changes:
             _log.info("capacity written", **change)
         return plan, written
@@ -194,11 +217,8 @@ class _Reconciler:
 
     async def _report(self, obj: Object, record: _Record, stored: Mapping[str, Any], status: Mapping[str, Any]) -> None:
         written = await self._writer.write(obj, record.status, stored, status, interval=lambda: 0.0)
-        before, after = (find_condition(each.get("conditions"), ConditionType.READY) or {} for each in (stored, status))
-        changed = (stored.get("phase"), before.get("reason")) != (status["phase"], after["reason"])
-        if written.answer is not None and changed:
-            warning = after["status"] != "True" and status["phase"] != CapacityPhase.HANDING_BACK
-            note = EventNote(reason=after["reason"], message=after["message"], warning=warning)
+        record.late = late_reason(status)
+        for note in status_events(stored, status) if written.answer is not None else ():
             self._context.events.note(ObjectRef.of(SCHEDULED_CAPACITIES, obj), note)
 
 
@@ -206,11 +226,8 @@ def _unreachable(error: Exception) -> Unusable:
     return Unusable(CapacityReason.TARGET_UNREACHABLE, f"will be retried: {error}")
 
 
-def _next_run(s: Snapshot, plan: Plan, patience: float) -> float:
+def _next_run(s: Snapshot, times: Timeliness, patience: float) -> float:
     waits = [_POLL, s.due_wait, patience]
-    starting = plan.up and isinstance(s.target, Target) and s.target.ready is not None and s.target.ready < plan.low
-    if starting or (plan.handback_deadline is not None and s.now < plan.handback_deadline):
-        waits.append(_POLL_IN_TRANSITION)
-    if plan.handback_deadline is not None:
-        waits.append((plan.handback_deadline - s.now).total_seconds())
+    if times.deadline is not None and not times.late:
+        waits += [_POLL_IN_TRANSITION, (times.deadline - s.now).total_seconds()]
     return min(wait for wait in waits if wait > 0)

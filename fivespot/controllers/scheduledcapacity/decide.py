@@ -7,17 +7,16 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from fivespot.api import ConditionType, Reason, duration_seconds
+from fivespot.api import ConditionType, Reason
 from fivespot.api.scheduledcapacity import (
     CapacityCondition,
-    CapacityHandback,
     CapacityPhase,
     CapacityReason,
     ScheduledCapacitySpec,
 )
 from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective_verdict
+from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.precedence import Want, want_of
-from fivespot.contract.provider import strict_instant
 from fivespot.contract.verdict_status import held_verdict
 from fivespot.runtime import Head, find_condition
 
@@ -39,6 +38,7 @@ class Snapshot:
     :param governor: the ScheduledMachine that has ``spec.nodeName``; "" for none, None while that is not known.
     :param stopped: the administrator's stop.
     :param unguarded: why the admission policies, which the manager requires, are not in force.
+    :param ready_timeout: the default of ``spec.readyTimeout``.
     """
 
     now: datetime
@@ -52,6 +52,7 @@ class Snapshot:
     governor: str | None = ""
     stopped: str = ""
     unguarded: str = ""
+    ready_timeout: timedelta = READY_TIMEOUT
 
     @property
     def reference(self) -> Reference:
@@ -84,7 +85,6 @@ class Plan:
     :param low: the least number that is wanted, and ``high`` the greatest; they differ only under an autoscaler.
     :param value: the number for the target.
     :param changes: the number or the range is not as wanted. ``write`` is also true for an outdated template.
-    :param back: nothing above the inactive capacity is asked for or in use; None where that is not known.
     """
 
     verdict: EffectiveVerdict
@@ -97,8 +97,6 @@ class Plan:
     write: bool = False
     obstacle: Obstacle | None = None
     corrections: int = 0
-    back: bool | None = None
-    handback_deadline: datetime | None = None
 
 
 def decide(s: Snapshot) -> Plan:
@@ -111,7 +109,7 @@ def decide(s: Snapshot) -> Plan:
     plan = Plan(verdict=verdict, want=want, up=up, low=low, high=high, value=low)
     plan = replace(plan, corrections=s.stored.get("corrections", 0) if _same_task(s, plan) else 0)
     if isinstance(target, Unusable):
-        return refused(s, plan, target)
+        return refused(plan, target)
     value = min(max(target.value or 0, low), high)
     moved = spec.capacity.active_range is not None and target.range != (str(low), str(high))
     changes = moved or value != target.value
@@ -120,13 +118,12 @@ def decide(s: Snapshot) -> Plan:
         plan = replace(plan, write=False, obstacle=obstacle)
     elif changes and _same_task(s, plan) and _was(s, CapacityCondition.CAPACITY_WRITTEN, "True"):
         plan = replace(plan, corrections=plan.corrections + 1)
-    return _with_handback(s, plan)
+    return plan
 
 
-def refused(s: Snapshot, plan: Plan, why: Unusable) -> Plan:
+def refused(plan: Plan, why: Unusable) -> Plan:
     """Return the plan for a target that could not be read, or whose write failed."""
-    obstacle = Obstacle(CapacityPhase.PENDING, why.reason, why.message)
-    return _with_handback(s, replace(plan, write=False, obstacle=obstacle))
+    return replace(plan, write=False, obstacle=Obstacle(CapacityPhase.PENDING, why.reason, why.message))
 
 
 def _bounds(spec: ScheduledCapacitySpec, *, up: bool) -> tuple[int, int]:
@@ -155,7 +152,7 @@ def _obstacle(s: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
         return Obstacle(
             CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, f"{s.target_name} is left alone: {other}"
         )
-    by_schedule = plan.want in (Want.ACTIVE, Want.INACTIVE) and not s.governor
+    by_schedule = plan.want.by_schedule and not s.governor
     if by_schedule and not plan.verdict.known and target.head is not None:
         # Unlike a machine, the target was there before: a mistyped reference must not empty it.
         problem = f"{s.target_name} is left alone until {s.reference} gives a verdict"
@@ -182,24 +179,3 @@ def _obstacle(s: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
         )
         return Obstacle(CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, problem)
     return None
-
-
-def _with_handback(s: Snapshot, plan: Plan) -> Plan:
-    if plan.up or (plan.want is Want.INACTIVE and not plan.verdict.known):
-        return plan
-    handback, target = s.spec.handback or CapacityHandback(), s.target
-    deadline = strict_instant(s.stored.get("handbackDeadline"))
-    back: bool | None
-    if isinstance(target, Unusable):
-        gone = target.reason in (CapacityReason.TARGET_NOT_FOUND, CapacityReason.TARGET_CRD_NOT_INSTALLED)
-        back = True if gone else None
-        if back or (deadline is None and s.stored.get("writtenValue", 0) <= plan.high):
-            return replace(plan, back=back, handback_deadline=None)
-    elif plan.obstacle is not None and (target.value or 0) > plan.high:
-        back = False
-    elif target.head is None or (s.spec.target is not None and handback.drained_path is None):
-        back = True
-    else:
-        back = target.in_use is not None and target.in_use <= plan.high
-    deadline = deadline or s.now.replace(microsecond=0) + timedelta(seconds=duration_seconds(handback.timeout))
-    return replace(plan, back=back, handback_deadline=None if back else deadline)

@@ -9,33 +9,47 @@ from typing import Any, Final
 from fivespot.api import ConditionType, Reason
 from fivespot.api.scheduledcapacity import CapacityCondition, CapacityPhase, CapacityReason
 from fivespot.contract import RESOLVED, clean
+from fivespot.contract.history import Facts, advance
 from fivespot.contract.precedence import Want
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
-from fivespot.runtime import Condition, Head, set_conditions
+from fivespot.runtime import Condition, Head, find_condition, set_conditions
 from fivespot.runtime.objects import rfc3339
+from fivespot.runtime.telemetry import EventNote
 
 from .decide import Plan, Snapshot
 from .target import Target, target_of
+from .timeliness import Timeliness
 
-__all__ = ["build_status", "invalid_status"]
+__all__ = ["build_status", "invalid_status", "status_events"]
 
 _MESSAGE_BYTES: Final = 1024
-_OPTIONAL: Final = (CapacityCondition.HANDBACK_COMPLETE, CapacityCondition.HOST_GOVERNANCE_CONFLICT)
+_OPTIONAL: Final = (
+    ConditionType.RECONCILING,
+    ConditionType.STALLED,
+    ConditionType.LATE,
+    CapacityCondition.HANDBACK_COMPLETE,
+    CapacityCondition.HOST_GOVERNANCE_CONFLICT,
+)
 _AT_REST: Final = {Want.INACTIVE: CapacityPhase.INACTIVE, Want.DISABLED: CapacityPhase.DISABLED}
 _SETTLED: Final = (CapacityPhase.ACTIVE, CapacityPhase.TERMINATED, *_AT_REST.values())
 
 
-def build_status(s: Snapshot, plan: Plan, created_uid: str = "") -> dict[str, Any]:
+def build_status(s: Snapshot, plan: Plan, times: Timeliness, created_uid: str = "") -> dict[str, Any]:
     """Return the whole status.
 
     :param created_uid: of an owned target that the plan has just created.
     """
-    phase, reason, message = _phase(s, plan)
+    phase, reason, message = _phase(s, plan, times)
     message = clean(message, _MESSAGE_BYTES)
     target = s.target if isinstance(s.target, Target) else Target()
     type_, name = target_of(s.spec, s.head.name)
     uid = target.head.uid if target.head else created_uid or s.stored.get("targetRef", {}).get("uid")
-    conditions = [*_summary(s, phase, reason, message), *_about_schedule(s, plan), *_about_target(s, plan)]
+    conditions = [
+        *_summary(s, phase, reason, message),
+        *_about_schedule(s, plan),
+        *_about_target(s, plan),
+        *_about_time(s, plan, times),
+    ]
     absent = [each for each in _OPTIONAL if all(condition.type != each for condition in conditions)]
     status = {
         **s.stored,
@@ -48,7 +62,8 @@ def build_status(s: Snapshot, plan: Plan, created_uid: str = "") -> dict[str, An
         "governedNode": s.spec.node_name,
         "observedDrainedValue": target.in_use,
         "readyReplicas": target.ready,
-        "handbackDeadline": plan.handback_deadline and rfc3339(plan.handback_deadline),
+        "handbackDeadline": rfc3339(times.deadline) if times.deadline and not plan.up else None,
+        "startRequestedTime": times.requested and rfc3339(times.requested),
         "observedGeneration": s.head.generation,
         "spotSchedule": shown_verdict(s.resolution, plan.verdict, s.reference),
         "conditions": set_conditions(
@@ -59,22 +74,49 @@ def build_status(s: Snapshot, plan: Plan, created_uid: str = "") -> dict[str, An
         status["writtenValue"] = plan.value
         if plan.changes:
             status["lastWriteTime"] = rfc3339(s.now)
-    return {field: value for field, value in status.items() if value is not None}
+    status = {field: value for field, value in status.items() if value is not None}
+    return status if status == s.stored else {**status, "history": _history(s, plan, times)}
 
 
 def invalid_status(head: Head, stored: Mapping[str, Any], problem: str, now: datetime) -> dict[str, Any]:
     """Return the status of an object whose spec was stored under another schema."""
     message = clean(f"the target is left alone, because the spec is invalid: {problem}", _MESSAGE_BYTES)
     wanted = [
-        Condition(type_, "True" if type_ is ConditionType.STALLED else "False", Reason.REFERENCES_INVALID, message)
-        for type_ in (ConditionType.READY, ConditionType.RECONCILING, ConditionType.STALLED)
+        Condition(ConditionType.READY, "False", Reason.REFERENCES_INVALID, message),
+        Condition(ConditionType.STALLED, "True", Reason.REFERENCES_INVALID, message),
     ]
     conditions = set_conditions(stored.get("conditions"), wanted, generation=head.generation, now=now)
     shown = {"phase": CapacityPhase.ERROR, "message": message, "ready": False, "conditions": conditions}
     return {**stored, **shown, "observedGeneration": head.generation}
 
 
-def _phase(s: Snapshot, plan: Plan) -> tuple[CapacityPhase, str, str]:
+def status_events(stored: Mapping[str, Any], status: Mapping[str, Any]) -> Iterator[EventNote]:
+    """Yield an event for a new reason of Ready, and a Warning for a new reason of Late."""
+    for type_ in (ConditionType.READY, ConditionType.LATE):
+        old, new = (find_condition(each.get("conditions"), type_) or {} for each in (stored, status))
+        if new and new["reason"] != old.get("reason"):
+            usual = new["status"] == "True" or new["reason"] == CapacityReason.WAITING_FOR_DRAIN
+            yield EventNote(
+                reason=new["reason"], message=new["message"], warning=type_ is ConditionType.LATE or not usual
+            )
+
+
+def _history(s: Snapshot, plan: Plan, times: Timeliness) -> dict[str, Any]:
+    leaving = not plan.up and times.deadline is not None
+    facts = Facts(
+        now=s.now,
+        wanted=plan.up,
+        ready=times.ready,
+        exists=leaving or (plan.up and (plan.obstacle is None or times.ready is not False)),
+        late=times.late,
+        # A target is polled, so that a handback which is first seen complete after its deadline may have kept it.
+        deadline=None,
+        leaving=leaving and plan.obstacle is None,
+    )
+    return advance(s.stored.get("history"), facts)
+
+
+def _phase(s: Snapshot, plan: Plan, times: Timeliness) -> tuple[CapacityPhase, str, str]:
     if s.governor:
         problem = f"Node {s.spec.node_name} belongs to ScheduledMachine {s.governor}, so no capacity of it is lent"
         also = f"; {plan.obstacle.message}" if plan.obstacle else ""
@@ -84,11 +126,13 @@ def _phase(s: Snapshot, plan: Plan) -> tuple[CapacityPhase, str, str]:
     size = f"{s.target_name} is at {plan.value}"
     if s.spec.capacity.active_range is not None:
         size += f", in the autoscaler's range of {plan.low} to {plan.high}"
-    if plan.up or plan.want is Want.KILLED:
-        return CapacityPhase.ACTIVE if plan.up else CapacityPhase.TERMINATED, plan.want, size
-    if plan.handback_deadline is None:
+    if plan.up:
+        return CapacityPhase.ACTIVE, Want.ACTIVE, size
+    if plan.want is Want.KILLED:
+        return CapacityPhase.TERMINATED, plan.want, size
+    if times.deadline is None:
         return _AT_REST[plan.want], plan.want, size
-    handback = _handback(s, plan)
+    handback = _handback(s, times)
     timed_out = handback.reason == CapacityReason.HANDBACK_TIMED_OUT
     phase = CapacityPhase.HANDBACK_TIMED_OUT if timed_out else CapacityPhase.HANDING_BACK
     return phase, handback.reason, f"{size}; {handback.message}"
@@ -101,9 +145,10 @@ def _summary(s: Snapshot, phase: CapacityPhase, reason: str, message: str) -> It
         yield Condition(ConditionType.READY, resolved.status, resolved.reason, resolved.message)
     else:
         yield Condition(ConditionType.READY, "True" if phase in _SETTLED else "False", reason, message)
-    stalled = phase in (CapacityPhase.ERROR, CapacityPhase.HANDBACK_TIMED_OUT)
-    yield Condition(ConditionType.STALLED, "True" if stalled else "False", reason)
-    yield Condition(ConditionType.RECONCILING, "False" if stalled or phase in _SETTLED else "True", reason)
+    if phase in (CapacityPhase.ERROR, CapacityPhase.HANDBACK_TIMED_OUT):
+        yield Condition(ConditionType.STALLED, "True", reason, message)
+    elif phase not in _SETTLED:
+        yield Condition(ConditionType.RECONCILING, "True", reason, message)
 
 
 def _about_schedule(s: Snapshot, plan: Plan) -> Iterator[Condition]:
@@ -126,18 +171,25 @@ def _about_target(s: Snapshot, plan: Plan) -> Iterator[Condition]:
             resolved = Condition(resolved.type, "False", written.reason, written.message)
     yield resolved
     yield written
-    if plan.back or plan.handback_deadline is not None:
-        yield _handback(s, plan)
 
 
-def _handback(s: Snapshot, plan: Plan) -> Condition:
+def _about_time(s: Snapshot, plan: Plan, times: Timeliness) -> Iterator[Condition]:
+    if not plan.up and (times.back or times.deadline is not None):
+        yield _handback(s, times)
+    if times.late and times.deadline is not None:
+        wanted = f"at least {plan.low} ready" if plan.up else f"at most {plan.high} in use"
+        message = f"{s.target_name} was to have {wanted} by {rfc3339(times.deadline)}"
+        yield Condition(ConditionType.LATE, "True", times.late, message)
+
+
+def _handback(s: Snapshot, times: Timeliness) -> Condition:
     type_, path = CapacityCondition.HANDBACK_COMPLETE, s.spec.handback and s.spec.handback.drained_path
-    if plan.handback_deadline is None:
+    if times.deadline is None:
         unseen = s.spec.target is not None and not path
         return Condition(type_, "True", CapacityReason.NO_DRAIN_SIGNAL if unseen else CapacityReason.DRAINED)
     in_use = s.target.in_use if isinstance(s.target, Target) else None
     left = f"{in_use} still in use" if in_use is not None else f"{path or 'what is in use'} cannot be read as a number"
-    if s.now >= plan.handback_deadline:
-        message = f"{left} after the deadline, {rfc3339(plan.handback_deadline)}; nothing is forced"
+    if times.late:
+        message = f"{left} after the deadline, {rfc3339(times.deadline)}; nothing is forced"
         return Condition(type_, "False", CapacityReason.HANDBACK_TIMED_OUT, message)
     return Condition(type_, "False", CapacityReason.WAITING_FOR_DRAIN, left)

@@ -183,3 +183,10 @@
   quiet: [5, 8]
   fires: {6: CapitalMarketsSchedule team/x gives no verdict beyond its data.}
   labels: {job: fivespot, kind: CapitalMarketsSchedule, namespace: team, name: x}
+
+- alert: FivespotCapacityLate
+  series:
+    fivespot_capacity_late{namespace="a",name="pool",reason="HandbackOverdue"}: _x4 1x5 stale
+  labels: {job: fivespot, namespace: a, name: pool, reason: HandbackOverdue}
+  quiet: [2, 20]
+  fires: {6: ScheduledCapacity a/pool is late (HandbackOverdue).}

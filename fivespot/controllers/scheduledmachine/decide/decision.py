@@ -18,6 +18,7 @@ from fivespot.contract import (
     Unresolved,
     effective_verdict,
 )
+from fivespot.contract.precedence import want_of
 from fivespot.runtime.objects import replace
 
 from ..observe.cluster_api import Known
@@ -87,17 +88,14 @@ def _effective(s: Snapshot) -> EffectiveVerdict:
 
 
 def _want(s: Snapshot, verdict: EffectiveVerdict) -> Want:
-    if s.spec.kill_switch:
-        return Want.KILLED
-    if s.world.cluster.deleting:
-        return Want.CLUSTER_DELETING
-    if s.reclaim is not None:
-        return Want.RECLAIMED
-    if not s.spec.enabled:
-        return Want.DISABLED
-    if not verdict.active:
-        return Want.INACTIVE
-    return Want.HANDING_BACK if goes_early(s) else Want.ACTIVE
+    want = want_of(
+        kill_switch=s.spec.kill_switch,
+        cluster_deleting=s.world.cluster.deleting,
+        reclaimed=s.reclaim is not None,
+        enabled=s.spec.enabled,
+        active=verdict.active,
+    )
+    return Want.HANDING_BACK if want is Want.ACTIVE and goes_early(s) else want
 
 
 def _await_hand_back(s: Snapshot, plan: Plan) -> Plan:

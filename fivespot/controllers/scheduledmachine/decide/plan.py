@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from datetime import datetime
-from enum import StrEnum
-from typing import Final
 
 import msgspec
 
-from fivespot.api import Phase, Reason
+from fivespot.api import Phase
 from fivespot.contract import EffectiveVerdict
+from fivespot.contract.precedence import Want
 from fivespot.runtime import Head
 from fivespot.runtime.telemetry import EventNote
 
@@ -30,36 +29,6 @@ __all__ = [
     "StepResults",
     "Want",
 ]
-
-
-class Want(StrEnum):
-    """The source of a decision, in order of precedence; ``down`` is the decision itself."""
-
-    KILLED = Reason.KILL_SWITCH_ACTIVATED.value
-    CLUSTER_DELETING = Reason.CLUSTER_DELETING.value
-    RECLAIMED = Reason.RECLAIMED.value
-    DISABLED = Reason.SCHEDULE_DISABLED.value
-    INACTIVE = Reason.SCHEDULE_INACTIVE.value
-    HANDING_BACK = Reason.HANDING_BACK.value
-    ACTIVE = Reason.SCHEDULE_ACTIVE.value
-
-    @property
-    def down(self) -> bool:
-        return self is not Want.ACTIVE
-
-    @property
-    def by_schedule(self) -> bool:
-        """Whether the schedule decides, because nothing outranks it."""
-        return self in _BY_SCHEDULE
-
-    @property
-    def graceful(self) -> bool:
-        """Whether the machine goes with grace and drain, or stays."""
-        return self not in _AT_ONCE
-
-
-_BY_SCHEDULE: Final = frozenset({Want.ACTIVE, Want.INACTIVE, Want.HANDING_BACK})
-_AT_ONCE: Final = frozenset({Want.KILLED, Want.CLUSTER_DELETING})
 
 
 class CreateChildren(msgspec.Struct, frozen=True):

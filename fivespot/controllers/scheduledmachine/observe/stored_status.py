@@ -13,7 +13,8 @@ from typing import Any, TypedDict
 import msgspec
 
 from fivespot.api import ConditionType
-from fivespot.contract import HeldVerdict, Reference
+from fivespot.contract import HeldVerdict
+from fivespot.contract.verdict_status import held_verdict
 from fivespot.runtime import Condition, GroupKind, Object, find_condition
 from fivespot.runtime.objects import group_of
 
@@ -112,7 +113,7 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
     return StoredStatus(
         raw=status,
         phase=_text(status.get("phase")),
-        schedule=_schedule(status.get("spotSchedule")),
+        schedule=held_verdict(status.get("spotSchedule")),
         reference_changed=read_instant(_mapping(status.get("spotSchedule")).get("referenceChangedTime")),
         machine_uid=_text(_mapping(status.get("machineRef")).get("uid")),
         bootstrap=_child(status.get("bootstrapRef")),
@@ -147,18 +148,6 @@ def _replaced(value: object) -> ReplacementCount:
     if not isinstance(count, int) or not 0 < count < 1_000_000 or last is None:
         return ReplacementCount()
     return ReplacementCount(count, last, _text(replaced.get("uid")))
-
-
-def _schedule(value: object) -> HeldVerdict | None:
-    remembered = _mapping(value)
-    if not remembered:
-        return None
-    active = remembered.get("active")
-    reference = _mapping(remembered.get("reference"))
-    whose = None
-    if reference:
-        whose = Reference(_text(reference.get("kind")), _text(reference.get("name")))
-    return HeldVerdict(active if isinstance(active, bool) else None, whose)
 
 
 def _child(value: object) -> ChildRef | None:

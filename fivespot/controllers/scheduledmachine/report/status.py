@@ -7,12 +7,11 @@ from typing import Any, Final
 from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import (
     PROVIDER_UNREADABLE,
-    RESOLVED,
-    Display,
     Resolved,
     Unreadable,
     Unresolved,
 )
+from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.runtime import Condition, find_condition, set_conditions
 from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
 
@@ -140,35 +139,10 @@ def _spot_schedule(s: Snapshot, plan: Plan) -> dict[str, Any] | None:
     resolution, before = s.world.resolution, s.stored.raw.get("spotSchedule")
     if _quiet(s):
         return before if isinstance(before, dict) else None
-    shown: dict[str, Any] = {
-        "resolved": isinstance(resolution, Resolved),
-        "reason": _resolution_reason(s),
-        "reference": {"kind": s.spec.schedule.kind, "name": s.spec.schedule.name},
-    }
-    if plan.verdict.known:
-        shown["active"] = plan.verdict.active
-    elif (changed := reference_changed(s)) is not None:
+    shown = shown_verdict(resolution, plan.verdict, s.spec.schedule)
+    if not plan.verdict.known and (changed := reference_changed(s)) is not None:
         shown["referenceChangedTime"] = rfc3339(changed)
-    if isinstance(resolution, Unreadable):
-        shown["message"] = resolution.why[:MESSAGE_LIMIT]
-        return shown
-    display: Display = resolution.display
-    if isinstance(resolution, Unresolved):
-        shown["message"] = resolution.message[:MESSAGE_LIMIT]
-    elif display.reason or display.message:
-        shown["message"] = f"{display.reason}: {display.message}" if display.message else display.reason
-    if display.observed_generation is not None:
-        shown["providerGeneration"] = display.observed_generation
-    if display.last_transition_time:
-        shown["lastTransitionTime"] = display.last_transition_time
     return shown
-
-
-def _resolution_reason(s: Snapshot) -> str:
-    resolution = s.world.resolution
-    if isinstance(resolution, Resolved):
-        return RESOLVED
-    return resolution.reason if isinstance(resolution, Unresolved) else PROVIDER_UNREADABLE
 
 
 def _conditions(s: Snapshot, plan: Plan, unreadable: str, late: Condition | None) -> list[dict[str, Any]]:
@@ -205,19 +179,9 @@ def _conditions(s: Snapshot, plan: Plan, unreadable: str, late: Condition | None
 def _schedule_conditions(s: Snapshot, plan: Plan) -> list[Condition]:
     resolution = s.world.resolution
     existing = s.stored.raw.get("conditions")
-    conditions = []
-    if isinstance(resolution, Resolved):
-        conditions.append(Condition(ConditionType.SPOT_SCHEDULE_RESOLVED, "True", RESOLVED))
-    elif isinstance(resolution, Unresolved):
-        conditions.append(
-            Condition(ConditionType.SPOT_SCHEDULE_RESOLVED, "False", resolution.reason, resolution.message)
-        )
-    elif not _quiet(s):
-        conditions.append(
-            Condition(ConditionType.SPOT_SCHEDULE_RESOLVED, "Unknown", PROVIDER_UNREADABLE, resolution.why)
-        )
-    else:
-        conditions += _kept(existing, ConditionType.SPOT_SCHEDULE_RESOLVED)
+    conditions = (
+        _kept(existing, ConditionType.SPOT_SCHEDULE_RESOLVED) if _quiet(s) else [resolved_condition(resolution)]
+    )
     if plan.want is Want.HANDING_BACK:
         who = early_message(s, plan.verdict)
     elif not isinstance(resolution, Resolved) and plan.want.by_schedule:

@@ -1,0 +1,125 @@
+"""ScheduledCapacities in the commands that read a cluster, and ``doctor`` on several managers."""
+
+from __future__ import annotations
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+
+from fivespot.api import scheduledcapacity
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
+from fivespot.cli.board.informers import BoardInformers
+from fivespot.cli.board.model import Board
+from fivespot.cli.cluster.session import Session
+from fivespot.cli.demo.pool import POOLS, build_pools, pool_definition
+from fivespot.cli.doctor.coverage import check_namespaces
+from fivespot.cli.doctor.findings import CheckResult
+from fivespot.cli.doctor.installation import DeployedManager, Installation
+from fivespot.controllers.scheduledcapacity import build
+from fivespot.runtime import Cache, Key
+from fivespot.testing.system import EmbeddedSystem
+from simulation.fleet import SWITCHES, add_machine
+from support.capacities import scaling
+
+HOURS = {"apiVersion": SWITCHES.api_version, "kind": SWITCHES.kind, "name": "hours"}
+
+
+@pytest.fixture(scope="module")
+def fleet(running):
+    runner, system = running
+    stop = asyncio.Event()
+
+    async def host():
+        async with system.cluster.manager(build, build_pools, name="fleet"):
+            await stop.wait()
+
+    runner.run(system.cluster.install(scheduledcapacity.definition(), pool_definition()))
+    task = runner.get_loop().create_task(host())
+    yield
+    stop.set()
+    runner.get_loop().run_until_complete(task)
+
+
+@pytest.fixture
+def lent(fleet, terminal):
+    """A capacity ``web`` that is up, beside the machine of that name, and a second one for its target."""
+    terminal.create(POOLS, "pool", {"replicas": 0})
+    for name in ("web", "rival"):
+        terminal.create(SCHEDULED_CAPACITIES, name, scaling("pool", of=POOLS, schedule=HOURS)["spec"])
+        terminal.wait(200)
+    return terminal
+
+
+def test_why_explains_a_capacity_and_its_exit_code_says_whether_it_is_as_wanted(lent):
+    assert lent.run("why scap/web").exit_code == 0
+    assert lent.json("why scap/web")["phase"] == "Active"
+    answer = lent.run("why scheduledcapacity/rival")
+    assert answer.exit_code == 1
+    assert "older ScheduledCapacity web" in answer.stdout.splitlines()[0]
+
+
+def test_tree_shows_capacities_with_their_targets_below_their_schedule(lent):
+    [root] = lent.json("tree")
+    found = {(each["kind"], each["name"]): each for each in root["children"]}
+    assert {name: each["ok"] for name, each in found.items()} == {
+        ("ScheduledCapacity", "rival"): False,
+        ("ScheduledCapacity", "web"): True,
+        ("ScheduledMachine", "web"): True,
+    }
+    [target] = found["ScheduledCapacity", "web"]["children"]
+    assert (target["kind"], target["name"], target["detail"]) == ("MachineDeployment", "pool", "5 in use, 5 ready")
+    assert [each["name"] for each in lent.json("tree scap/rival")[0]["children"]] == ["rival"]
+    assert len(lent.json("tree ms/hours")[0]["children"]) == 3
+
+
+def test_doctor_and_report_include_capacities(lent):
+    [check] = lent.json(f"doctor -n {lent.namespace} --check machines")["checks"]
+    assert [(each["code"], each["command"]) for each in check["findings"]] == [
+        ("FleetObjectInTrouble", f"fivespot why {lent.namespace}/scap/rival")
+    ]
+    assert "ScheduledCapacity/web" in lent.run("report").stdout
+
+
+def test_the_board_has_a_row_and_a_line_for_each_capacity(lent):
+    lines = []
+    board = Board(lambda about, text: lines.append((about, text.split()[0])), str)
+
+    async def watch():
+        cluster = lent.system.cluster
+        session = Session(cluster.connect())
+        async with Cache(session.client, clock=cluster.clock, rng=cluster.rng) as cache:
+            await BoardInformers(board, cache, lent.namespace).discover(session)
+            await asyncio.sleep(1)
+
+    lent.do(watch())
+    assert {row.key.name: row.failed for row in board.fleet.values()} == {"scap/web": False, "scap/rival": True}
+    assert ("ScheduledCapacity/web", "Active") in lines
+
+
+def manager(name, *namespaces, **more):
+    return DeployedManager(Key("5spot-system", name), name, namespaces=namespaces, **{"lease": name, **more})
+
+
+@pytest.mark.parametrize(
+    ("managers", "expected"),
+    [
+        ([manager("one", "a"), manager("two", "b")], []),
+        ([manager("one"), manager("fleet", controllers=("scheduledcapacity",))], []),
+        ([manager("one"), manager("trial", dry_run=True), manager("standby", lease="one")], []),
+        ([manager("one", "a", "b"), manager("two", "b")], ["NamespaceServedTwice"]),
+        ([manager("one"), manager("two", "b")], ["NamespaceServedTwice"]),
+        ([manager("one", "a"), manager("two", "b", lease="one")], ["LeaseShared"]),
+        ([manager("one", "a"), manager("two", "b", controllers=("manualschedule",))], ["NamespaceUnserved"]),
+    ],
+)
+async def test_doctor_finds_namespaces_that_two_managers_serve_or_none(
+    fivespot_cluster, monkeypatch, managers, expected
+):
+    monkeypatch.setattr(Installation, "managers", lambda _: asyncio.sleep(0, result=managers))
+    async with EmbeddedSystem(fivespot_cluster) as system:
+        for namespace in "ab":
+            await add_machine(system, "web", "hours", namespace=await fivespot_cluster.namespace(namespace))
+        result, session = CheckResult("namespaces"), Session(fivespot_cluster.connect())
+        await check_namespaces(Installation(session, await session.now(), None, timedelta(), None), result)
+    assert [finding.code for finding in result.findings] == expected
