@@ -108,6 +108,8 @@ class HostNote(ApiModel):
 class ScheduledMachineSetStatus(ApiModel):
     """The hosts in numbers, and those that need attention."""
 
+    phase: str | None = None
+    """Active while a host is wanted, else Inactive; ShuttingDown during deletion; Error while it is stalled."""
     message: str | None = None
     """The numbers in a sentence."""
     conditions: Conditions | None = None

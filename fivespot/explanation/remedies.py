@@ -19,6 +19,7 @@ from fivespot.contract import (
 )
 from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME, late_reason
 from fivespot.controllers.scheduledmachine import Known, Want
+from fivespot.controllers.scheduledmachineset import stopped_by_set
 from fivespot.explanation.judge import REQUEST, Evaluated
 from fivespot.explanation.live import Unread
 from fivespot.providers.registry import SHIPPED
@@ -78,6 +79,15 @@ def _decisions(j: Evaluated) -> Iterator[Remedy]:
     s = j.snapshot
     if s.head.deleting:
         return
+    if owner := s.head.labels.get(names.LABEL_SET):
+        namespace = s.head.namespace
+        if j.plan.reason == Reason.WAITING_FOR_TURN:
+            yield Remedy("its set decides when it starts", f"fivespot why {namespace}/sms/{owner}")
+        if stopped_by_set(s.head):
+            # The set would undo an edit of the member.
+            advice = f"set {owner} stops it: it is off the list, the template says so, or the set is being deleted"
+            yield Remedy(advice, f"kubectl -n {namespace} edit sms {owner}")
+            return
     if j.plan.want is Want.KILLED:
         yield Remedy("the kill switch is on; to let the schedule decide", _patch(j, '{"spec":{"killSwitch":false}}'))
     if j.plan.want is Want.RECLAIMED:

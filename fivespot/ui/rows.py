@@ -13,7 +13,7 @@ from typing import Any, Final, Literal, TypeAlias
 
 import msgspec
 
-from fivespot.api import ConditionType, Phase, Reason
+from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import Resolved, clean, cut_provider, read_provider
 from fivespot.contract.late import late_reason
 from fivespot.contract.reclaim import read_reclaim
@@ -78,6 +78,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
         :class:`~fivespot.forecast.lending.Shutdown`.
     :param handback_close: the close for which status has ``handback_start`` and ``handback_deadline``.
     :param reclaim: by whom, until when and why it is reclaimed; ``reclaim_end`` is None if that has no end.
+    :param set: the ScheduledMachineSet that it is a member of.
     """
 
     namespace: str
@@ -105,6 +106,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     handback_deadline: int | None = None
     reclaim: str = ""
     reclaim_end: int | None = None
+    set: str = ""
     history: Sequence[int] = ()
 
 
@@ -238,6 +240,7 @@ def machine_row(obj: Object) -> MachineRow:
         handback_deadline=seconds(status.get("handbackDeadline")),
         reclaim=str(reclaim or ""),
         reclaim_end=int(reclaim.until.timestamp()) if reclaim is not None and reclaim.until is not None else None,
+        set=head.labels.get(names.LABEL_SET, ""),
     )
 
 

@@ -27,9 +27,18 @@ class _Status(msgspec.Struct):
     status: Any = None
 
 
+class _Schedule(msgspec.Struct):
+    schedule: Any = None
+
+
+class _Template(msgspec.Struct):
+    spec: _Schedule | None = None
+
+
 class _MachineSpec(msgspec.Struct, rename="camel"):
     schedule: Any = None
     kill_switch: Any = None
+    template: _Template | None = None
 
 
 class _Machine(_Status):

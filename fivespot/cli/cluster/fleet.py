@@ -3,19 +3,35 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import Final
+from typing import Final, NamedTuple
 
-from fivespot.api import ConditionType
+from fivespot.api import ConditionType, Reason
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
+from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.runtime import ForbiddenError, Key, Object, Resource
 
 from .kinds import DiscoveredKind
 from .session import Session
-from .summaries import MachineSummary, ScheduleId, condition, summarize_machine, text_at, value_at
+from .summaries import MachineSummary, ScheduleId, condition, items_at, summarize_machine, text_at, value_at
 
-__all__ = ["FLEET_KINDS", "FleetObject", "fleet_objects", "read_fleet_object"]
+__all__ = ["FLEET_KINDS", "REMARKS", "FleetObject", "fleet_objects", "read_fleet_object"]
 
-FLEET_KINDS: Final = {kind.resource: kind for kind in (DiscoveredKind(SCHEDULED_CAPACITIES, ("scap",)),)}
+FLEET_KINDS: Final = {
+    kind.resource: kind for kind in (DiscoveredKind(SCHEDULED_CAPACITIES, ("scap",)), DiscoveredKind(SETS, ("sms",)))
+}
+REMARKS: Final = (Reason.MEMBER_EDITED, Reason.MEMBER_KEPT)
+"""The notes about a host that works as it is."""
+
+
+class HostNote(NamedTuple):
+    """A host of a set that needs attention."""
+
+    name: str
+    reason: str
+    message: str
+
+    def __str__(self) -> str:
+        return f"{self.name} ({self.reason}): {self.message}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,10 +46,11 @@ class FleetObject:
     obj: Object
     summary: MachineSummary
     reported: bool
+    trouble: tuple[HostNote, ...] = ()
 
     @property
     def ok(self) -> bool:
-        return self.reported and self.summary.as_wanted and not self.summary.lateness
+        return self.reported and self.summary.as_wanted and not self.summary.lateness and not self.summary.failed
 
 
 def read_fleet_object(resource: Resource, obj: Object) -> FleetObject:
@@ -45,7 +62,12 @@ def read_fleet_object(resource: Resource, obj: Object) -> FleetObject:
         schedule=ScheduleId(namespace, text_at(schedule, "kind"), text_at(schedule, "name")),
         phase=summary.phase or text_at(condition(body.get("status"), ConditionType.READY), "reason"),
     )
-    return FleetObject(resource, obj, summary, value_at(body, "status", "observedGeneration") == obj.head.generation)
+    notes = items_at(body, "status", "trouble")
+    trouble = tuple(HostNote(*(text_at(note, field) for field in HostNote._fields)) for note in notes)
+    if any(note.reason not in REMARKS for note in trouble):
+        summary = replace(summary, failed=True)
+    reported = value_at(body, "status", "observedGeneration") == obj.head.generation
+    return FleetObject(resource, obj, summary, reported, trouble)
 
 
 async def fleet_objects(session: Session, namespace: str | None) -> tuple[list[FleetObject], list[ForbiddenError]]:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from datetime import datetime
 from typing import Final
 
-from fivespot.api import ConditionType, Phase, Reason
+from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.cli.cluster.fleet import fleet_objects
 from fivespot.cli.cluster.schedules import list_schedules
 from fivespot.cli.cluster.summaries import (
@@ -28,6 +29,7 @@ from fivespot.runtime.objects import rfc3339
 from .findings import Cause, CheckResult
 from .hosts import same_hosts
 from .installation import Installation
+from .sets import check_members, check_set
 
 __all__ = ["check_machines", "check_providers"]
 
@@ -103,7 +105,7 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
         elif machine.lateness:
             problem = f"{key} will be late: {machine.lateness}"
             result.warning("HandbackAtRisk", problem, *explain, cause=_cause(key, machine.lateness))
-        elif coming and machine.phase == Phase.PENDING:
+        elif coming and machine.phase == Phase.PENDING and machine.reason != Reason.WAITING_FOR_TURN:
             problem = f"{key} is Pending ({machine.reason}): {machine.message}"
             result.warning("MachinePending", problem, *explain, cause=_cause(key, machine.message))
         elif machine.obstacle and not obj.head.deleting:
@@ -120,7 +122,7 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
             if reclaim.until is None:
                 advice = "It stays down whatever its schedule says. If the reclaim was forgotten:"
                 result.warning("ReclaimedForever", reclaimed[-1], advice, f"fivespot reclaim {key} --end --force")
-    await _check_fleet(installation, result)
+    await _check_fleet(installation, machines, result)
     for first, *others in same_hosts(machines):
         problem = f"{first} has the same infrastructure spec, or host, as {', '.join(map(str, others[:5]))}"
         more = f" and {len(others) - 5} more" if len(others) > 5 else ""
@@ -132,8 +134,10 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
     result.summary = "; ".join([f"{count(len(machines), 'machine')}, none failed or stuck", *reclaimed])
 
 
-async def _check_fleet(installation: Installation, result: CheckResult) -> None:
-    found, _ = await fleet_objects(installation.session, installation.namespace)
+async def _check_fleet(installation: Installation, machines: Sequence[Object], result: CheckResult) -> None:
+    found, refusals = await fleet_objects(installation.session, installation.namespace)
+    if not refusals:
+        check_members(machines, found, result)
     for each in found:
         summary, kind = each.summary, each.resource.kind
         explain = ("For the cause and what to do:", f"fivespot why {summary.key}")
@@ -142,6 +146,8 @@ async def _check_fleet(installation: Installation, result: CheckResult) -> None:
                 problem = f"no controller has reported on the current spec of {summary.key}"
                 advice = "Check that the fleet Deployment runs, and serves that namespace (--namespaces)."
                 result.error("FleetObjectIgnored", problem, advice, cause=Cause(kind, summary.key))
+        elif kind == names.SET_KIND:
+            check_set(each, result)
         elif summary.failed or summary.late or summary.phase == Phase.PENDING:
             report = result.error if summary.failed or summary.late else result.warning
             problem = f"{summary.key} is {summary.phase} ({summary.late or summary.reason}): {summary.headline}"

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 import msgspec
 
+from fivespot.api import names
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.session import Session
@@ -36,6 +37,7 @@ class Record:
     name: str
     schedule: str
     history: History | None
+    set_name: str = ""
 
 
 class _Reference(msgspec.Struct):
@@ -77,4 +79,5 @@ def _record(kind: str, obj: Object) -> Record:
     with suppress(ProtocolError):
         body = obj.decode_as(_body, truncate=True)
     schedule = clean(f"{body.spec.schedule.kind}/{body.spec.schedule.name}", 320)
-    return Record(kind, obj.head.namespace, obj.head.name, schedule, read_history(body.status.history))
+    history, owner = read_history(body.status.history), obj.head.labels.get(names.LABEL_SET, "")
+    return Record(kind, obj.head.namespace, obj.head.name, schedule, history, owner)

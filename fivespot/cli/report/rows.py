@@ -20,6 +20,7 @@ __all__ = ["GROUPS", "Report", "Row", "build_report"]
 
 GROUPS: Final[Mapping[str, Callable[[Record], str]]] = {
     "machine": lambda record: record.name if record.kind == names.KIND else f"{record.kind}/{record.name}",
+    "set": lambda record: record.set_name or "(none)",
     "schedule": lambda record: record.schedule,
     "namespace": lambda record: "",
 }

@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass, field
 from datetime import datetime
 from typing import Any
 
-from fivespot.api import ConditionType
+from fivespot.api import ConditionType, Reason, names
 from fivespot.cli.cluster.fleet import FLEET_KINDS, FleetObject, fleet_objects, read_fleet_object
 from fivespot.cli.cluster.kinds import MACHINE
 from fivespot.cli.cluster.schedules import find_schedule, list_schedules
@@ -79,22 +79,38 @@ async def read_tree(session: Session, name: str | None, *, all_namespaces: bool)
             by_schedule, fleet = {summarize_machine(obj).schedule: [obj]}, []
         elif target.resource in FLEET_KINDS:
             by_schedule, fleet = {}, [read_fleet_object(target.resource, obj)]
+            if target.resource.kind == names.SET_KIND:
+                machines = await _machines_by_schedule(session, target.key.namespace)
+                members = {
+                    schedule: [m for m in found if _set_of(m) == obj.key] for schedule, found in machines.items()
+                }
+                by_schedule = {schedule: found for schedule, found in members.items() if found}
         else:
             schedule = ScheduleId(target.key.namespace, target.resource.kind, target.key.name)
             by_schedule = {schedule: (await _machines_by_schedule(session, schedule.namespace))[schedule]}
             neighbours, _ = await fleet_objects(session, schedule.namespace)
             fleet = [each for each in neighbours if each.summary.schedule == schedule]
     followers: defaultdict[ScheduleId, list[Branch]] = defaultdict(list)
+    sets: dict[tuple[ScheduleId, Key], Branch] = {}
     for each in fleet:
-        followers[each.summary.schedule].append(_fleet_object(each))
+        followers[each.summary.schedule].append(branch := _fleet_object(each))
+        if each.resource.kind == names.SET_KIND:
+            sets[each.summary.schedule, each.obj.key] = branch
     now = await session.now()
     roots = []
     for schedule in sorted({*by_schedule, *followers}, key=natural):
         root = await _schedule(session, schedule, now)
-        machines = [await _scheduled_machine(session, machine) for machine in by_schedule.get(schedule, ())]
-        root.children = followers[schedule] + machines
+        root.children = followers[schedule]
+        for machine in by_schedule.get(schedule, ()):
+            sets.get((schedule, _set_of(machine)), root).children.append(await _scheduled_machine(session, machine))
         roots.append(root)
+    for branch in sets.values():
+        branch.children.sort(key=lambda member: member.ok)
     return roots + unlisted
+
+
+def _set_of(machine: Object) -> Key:
+    return Key(machine.head.namespace, machine.head.labels.get(names.LABEL_SET, ""))
 
 
 async def _machines_by_schedule(session: Session, namespace: str | None) -> defaultdict[ScheduleId, list[Object]]:
@@ -120,13 +136,18 @@ async def _schedule(session: Session, schedule: ScheduleId, now: datetime) -> Br
 def _fleet_object(found: FleetObject) -> Branch:
     summary, status = found.summary, found.obj.decode(truncate=True).get("status")
     branch = Branch(found.resource.kind, *found.obj.key, summary.phase or "no status", found.ok, summary.headline)
+    branch.children += [
+        Branch(names.KIND, summary.key.namespace, note.name, "not written", detail=note.message)
+        for note in found.trouble
+        if note.reason in (Reason.MEMBER_REFUSED, Reason.MEMBER_NAME_TAKEN)
+    ]
     if text_at(target := value_at(status, "targetRef"), "uid"):
         written = condition(status, "CapacityWritten")
         ok = text_at(written, "status") == "True"
         counts = {"in use": value_at(status, "observedDrainedValue"), "ready": value_at(status, "readyReplicas")}
         detail = ", ".join(f"{number} {word}" for word, number in counts.items() if isinstance(number, int))
-        names = text_at(target, "kind"), summary.key.namespace, text_at(target, "name")
-        branch.children.append(Branch(*names, "scaled" if ok else "not scaled", ok, detail))
+        identity = text_at(target, "kind"), summary.key.namespace, text_at(target, "name")
+        branch.children.append(Branch(*identity, "scaled" if ok else "not scaled", ok, detail))
     return branch
 
 

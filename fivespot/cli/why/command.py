@@ -59,7 +59,7 @@ def why(
     \b
     fivespot why web-1               a ScheduledMachine; also sm/web-1, team-a/web-1
     fivespot why tbss/office-hours   a schedule of any kind
-    fivespot why scap/gpu-pool       a ScheduledCapacity
+    fivespot why scap/gpu-pool       a ScheduledCapacity; sms/lab is a set
     fivespot why --node gpu-17       the machine of a node
     fivespot why -l rack=r1          a line for each machine with these labels
     fivespot why --all --watch       all machines, as they change

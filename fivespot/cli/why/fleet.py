@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from fivespot.api import Reason, names
 from fivespot.cli.cluster.fleet import FleetObject
 from fivespot.cli.cluster.schedules import schedule_state
 from fivespot.cli.cluster.session import Session
@@ -58,6 +59,7 @@ class FleetExplanation:
             "phase": summary.phase,
             "schedule": {"name": str(summary.schedule), "state": stable_word(self.schedule_state)},
             "conditions": list(self.conditions),
+            "trouble": [note._asdict() for note in self.subject.trouble],
             "remedies": [{"problem": remedy.problem, "command": remedy.command} for remedy in self.remedies],
         }
 
@@ -74,5 +76,12 @@ async def explain_fleet_object(session: Session, subject: FleetObject, now: date
     if not subject.ok and text_at(target, "uid"):
         name = f"{text_at(target, 'kind').lower()}/{text_at(target, 'name')}"
         remedies.append(Remedy("to see the target", f"kubectl -n {summary.key.namespace} describe {name}"))
+    if subject.trouble:
+        host = f"{summary.key.namespace}/{subject.trouble[0].name}"
+        refused = subject.trouble[0].reason == Reason.MEMBER_REFUSED
+        remedies += [] if refused else [Remedy("to explain a host", f"fivespot why {host}")]
+    if subject.resource.kind == names.SET_KIND and not subject.ok:
+        members = f"-n {summary.key.namespace} -l {names.LABEL_SET}={subject.obj.head.name}"
+        remedies.append(Remedy("for a line about each host", f"fivespot why {members}"))
     conditions = tuple({field: text_at(each, field) for field in _FIELDS} for each in items_at(status, "conditions"))
     return FleetExplanation(subject, now, state, conditions, tuple(remedies))

@@ -93,6 +93,7 @@ def _of_fleet_object(e: FleetExplanation, width: int) -> Iterator[str]:
         for each in e.conditions
     ]
     yield from _list(width, "Reported", said)
+    yield from _list(width, "Hosts", [str(note) for note in e.subject.trouble])
     yield from _remedies(width, e)
 
 

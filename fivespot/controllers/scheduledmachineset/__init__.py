@@ -5,6 +5,7 @@ Other packages import from this module alone. None of it is public API.
 """
 
 from .hosts import SETS, expand, read_set
+from .member import stopped_by_set
 from .reconciler import build
 
-__all__ = ["SETS", "build", "expand", "read_set"]
+__all__ = ["SETS", "build", "expand", "read_set", "stopped_by_set"]

@@ -13,12 +13,12 @@ from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import clean
 from fivespot.contract.reclaim import read_reclaim
 from fivespot.controllers.scheduledmachine import read_instant, read_pause
-from fivespot.runtime.objects import UNDECODABLE, Object
+from fivespot.runtime.objects import UNDECODABLE, Head, Object
 from fivespot.schedule.durations import whole_seconds
 
 from .hosts import digest, stops_of, without_stops
 
-__all__ = ["Applied", "Member", "Note", "Stage", "read_member"]
+__all__ = ["Applied", "Member", "Note", "Stage", "read_member", "stopped_by_set"]
 
 _MESSAGE_BYTES: Final = 400
 _READY_TIMEOUT: Final = 30 * 60
@@ -125,7 +125,7 @@ def read_member(obj: Object) -> Member:
     gated = names.ANNOTATION_AWAIT_TURN in head.annotations
     return Member(
         obj=obj,
-        applied=_applied(head.annotations.get(names.ANNOTATION_SET_APPLIED, "{}")),
+        applied=_applied(head),
         spec_hash=digest(without_stops(spec)),
         schedule=spec.get("schedule"),
         stops=stops_of(spec),
@@ -144,9 +144,14 @@ def read_member(obj: Object) -> Member:
     )
 
 
-def _applied(text: str) -> Applied:
+def stopped_by_set(head: Head) -> bool:
+    """Whether a member was disabled or killed by its set."""
+    return bool(_applied(head).stops)
+
+
+def _applied(head: Head) -> Applied:
     try:
-        return msgspec.json.decode(text, type=Applied)
+        return msgspec.json.decode(head.annotations.get(names.ANNOTATION_SET_APPLIED, "{}"), type=Applied)
     except UNDECODABLE:
         return Applied()
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from fivespot.api import ConditionType, Reason, names
+from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.runtime.objects import Condition, set_conditions
 
 from .decide import Action, Plan, Snapshot, is_kept
@@ -55,7 +55,9 @@ def build_status(s: Snapshot, plan: Plan, stored: Mapping[str, Any], generation:
         type_ = ConditionType.RECONCILING if stalled is None else ConditionType.STALLED
         conditions.append(Condition(type_, "True", ready.reason, ready.message))
     absent = [each for each in (ConditionType.RECONCILING, ConditionType.STALLED) if each != conditions[-1].type]
-    status: dict[str, Any] = {"message": message, "observedGeneration": generation, **counts}
+    phase = Phase.ERROR if stalled else Phase.SHUTTING_DOWN if s.deleting else Phase.ACTIVE
+    phase = Phase.INACTIVE if phase is Phase.ACTIVE and not counts["wanted"] else phase
+    status: dict[str, Any] = {"phase": phase.value, "message": message, "observedGeneration": generation, **counts}
     status["conditions"] = set_conditions(
         stored.get("conditions"), conditions, absent=absent, generation=generation, now=s.now
     )

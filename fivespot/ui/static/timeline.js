@@ -3,13 +3,14 @@
 import { paintAxis, paintTrack, scaleOf } from "./canvas.js";
 import { $, badge, count, dot, h, patch } from "./dom.js";
 import { LABELS, status } from "./model.js";
-import { panelHref } from "./route.js";
+import { href, panelHref, route } from "./route.js";
 import { segments } from "./segments.js";
+import { folded, setSegments, tally } from "./sets.js";
 import { zoneOf } from "./time.js";
 
-const TRACK_HEIGHT = { schedule: 50, machine: 34 };
+const TRACK_HEIGHT = { schedule: 50, set: 34, machine: 34 };
 /** On a phone, the label is above the track. */
-const LABEL_HEIGHT = { schedule: 48, machine: 24 };
+const LABEL_HEIGHT = { schedule: 48, set: 24, machine: 24 };
 const OVERSCAN = 200;
 const LEGEND = [
   "active",
@@ -31,20 +32,22 @@ const list = $("rows");
 const tooltip = $("tooltip");
 const elements = new Map();
 /** Rows that have scrolled out of sight, for reuse: a canvas is expensive to create. */
-const spare = { schedule: [], machine: [] };
+const spare = { schedule: [], set: [], machine: [] };
 let rows = [];
 let offsets = [0];
 let scale = null;
 let gaps = [];
 
 export function renderTimeline(groups, period, view) {
-  rows = groups.flatMap(({ schedule, machines }) => [schedule, ...machines]);
+  const chosen = route();
+  const machines = groups.reduce((sum, group) => sum + group.machines.length, 0);
+  rows = groups.flatMap((group) => [group.schedule, ...folded(group, chosen)]);
   offsets = [0];
   for (const { type } of rows) offsets.push(offsets.at(-1) + TRACK_HEIGHT[type] + phone.matches * LABEL_HEIGHT[type]);
   list.style.height = `${offsets.at(-1)}px`;
   gaps = view.gaps;
   scale = scaleOf(period, $("axis").clientWidth, view.zone, view.now);
-  patch($("count"), `${count(groups.length, "schedule")} · ${count(rows.length - groups.length, "machine")}`);
+  patch($("count"), `${count(groups.length, "schedule")} · ${count(machines, "machine")}`);
   $("axis").ariaLabel = `Time axis: ${view.zone.range(period)}`;
   paintAxis($("axis"), scale);
   showRows(true);
@@ -93,17 +96,22 @@ function updateRow(element, index) {
   element.dataset.id = row.id;
   element.ariaPosInSet = index + 1;
   element.ariaSetSize = rows.length;
-  element.firstChild.setAttribute("href", panelHref(row));
+  element.classList.toggle("member", Boolean(row.set));
+  element.firstChild.setAttribute("href", row.type === "set" ? href({ open: row.toggled }) : panelHref(row));
+  element.firstChild.ariaExpanded = row.expanded ?? null;
   patch(label, labelOf(row));
   canvas.style.height = `${TRACK_HEIGHT[row.type]}px`;
   paintTrack(canvas, scale, TRACK_HEIGHT[row.type], {
-    segments: segments(row, scale.now, gaps),
+    segments: trackOf(row),
     marks: (row.parent ?? row).outlook?.marks ?? [],
     named: row.type === "schedule",
   });
 }
 
+const trackOf = (row) => (row.type === "set" ? setSegments : segments)(row, scale.now, gaps);
+
 function labelOf(row) {
+  if (row.type === "set") return [h("i.fold"), h("b.name.clip", { title: row.name }, row.name), badge(tally(row))];
   const state = status(row);
   if (row.type === "schedule") {
     const origin = h("small.clip", `${row.namespace} · ${row.kind}`);
@@ -123,7 +131,7 @@ function showTooltip({ target, offsetX, clientX, clientY }) {
   const row = rows[indexOf(target)];
   const under = ({ start, end }) => scale.x(start) - 1 <= offsetX && offsetX <= scale.x(end) + 1;
   const { marks = [], zone } = (row.parent ?? row).outlook ?? {};
-  const found = segments(row, scale.now, gaps).findLast(under);
+  const found = trackOf(row).findLast(under);
   const named = marks.filter(under);
   if (!found && !named.length) return;
   const zones = [...new Set([scale.zone, zone ? zoneOf(zone) : scale.zone])];

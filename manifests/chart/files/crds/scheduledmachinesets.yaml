@@ -657,6 +657,10 @@ spec:
             default:
               observedGeneration: -1
             properties:
+              phase:
+                description: Active while a host is wanted, else Inactive; ShuttingDown during deletion; Error while
+                  it is stalled.
+                type: string
               message:
                 description: The numbers in a sentence.
                 type: string

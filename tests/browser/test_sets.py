@@ -1,0 +1,35 @@
+"""A set on the page."""
+
+from datetime import timedelta
+
+from playwright.sync_api import expect
+
+from browser.pages import row, violations
+from browser.site import open_site
+from fivespot.api import names
+from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from support.ui_fleet import MANUAL, NOW, body, machine
+
+
+def test_a_set_is_one_row_that_opens_with_its_trouble_first(visit):
+    with open_site(NOW) as site:
+        site.call(site.system.add_cluster, "default")
+        site.call(site.client.create, MANUAL, body(MANUAL, "default/switch", {"enabled": True}))
+        for name in ("alone", "lab-1", "lab-2", "lab-3"):
+            member = machine(f"default/{name}", MANUAL, "switch")
+            member["metadata"]["labels"] = {names.LABEL_SET: "lab"} if name != "alone" else {}
+            if name == "lab-3":
+                member["spec"]["infrastructureSpec"]["spec"]["create"] = "Fail"
+            site.call(site.client.create, SCHEDULED_MACHINES, member)
+        site.skip_to(NOW + timedelta(minutes=20))
+        page = visit(site.address("zoom=1h"))
+        machines = page.locator(".row.machine .name")
+        expect(row(page, "lab")).to_contain_text("2 of 3 ready")
+        expect(machines).to_have_text(["alone"])
+        row(page, "lab").click()
+        expect(machines).to_have_text(["lab-3", "lab-1", "lab-2", "alone"])
+        assert violations(page) == []
+        row(page, "lab").click()
+        expect(machines).to_have_text(["alone"])
+        page.locator("#q").fill("lab-2")
+        expect(machines).to_have_text(["lab-2"])

@@ -1,0 +1,80 @@
+"""A set in why, tree, doctor, report and on the board."""
+
+from contextlib import AsyncExitStack
+
+import pytest
+
+from fivespot.api import names, scheduledmachineset
+from fivespot.cli.board.informers import BoardInformers
+from fivespot.cli.board.model import Board
+from fivespot.cli.cluster.session import Session
+from fivespot.controllers.scheduledmachineset import SETS, build
+from simulation.fleet import SCHEDULED_MACHINES
+from simulation.lab import hosts, template
+
+
+@pytest.fixture(scope="module")
+def fleet(running):
+    runner, system = running
+    runner.run(system.cluster.install(scheduledmachineset.definition()))
+    stack = AsyncExitStack()
+    yield runner.run(stack.enter_async_context(system.cluster.manager(build, name="fleet")))
+    runner.run(stack.aclose())
+
+
+def create(terminal, listed, wait=120, **spec):
+    shared = template()
+    shared["spec"]["schedule"]["name"] = "hours"
+    terminal.create(SETS, "lab", {"template": shared, "hosts": listed, **spec})
+    terminal.wait(wait)
+
+
+def findings(terminal):
+    checks = terminal.json(f"doctor -n {terminal.namespace}")["checks"]
+    return {each["code"] for check in checks if check["name"] == "machines" for each in check["findings"]} - {
+        "SameInfrastructure"
+    }
+
+
+def test_a_set_in_order_is_one_branch_and_one_row_of_the_report(fleet, terminal):
+    create(terminal, hosts("ab"))
+    assert terminal.run("why sms/lab").exit_code == 0
+    assert "2 of 2 ready" in terminal.json("why sms/lab")["headline"]
+    [root] = terminal.json("tree")
+    assert [(each["name"], each["ok"]) for each in root["children"]] == [("lab", True), ("web", True)]
+    [[branch]] = [each["children"] for each in terminal.json("tree sms/lab")]
+    assert [each["name"] for each in branch["children"]] == ["a", "b"]
+    assert len(terminal.json("report --by set")["rows"]) == 2
+    assert findings(terminal) == set()
+
+
+def test_hosts_in_trouble_are_named_and_come_first(fleet, terminal):
+    create(terminal, [{"name": "a"}, {"name": "b", "infrastructure": {"create": "Fail"}}, {"name": "web"}], wait=200)
+    assert terminal.run("why sms/lab").exit_code == 1
+    answer = terminal.json("why sms/lab")
+    assert [note["name"] for note in answer["trouble"]] == ["web", "b"]
+    [[branch]] = [each["children"] for each in terminal.json("tree sms/lab")]
+    assert [each["name"] for each in branch["children"]] == ["web", "b", "a"]
+    assert findings(terminal) == {"MemberNameTaken", "MachineFailed"}
+
+    board = Board(lambda *_: None, str)
+    informers = BoardInformers(board, fleet.manager.context.cache, terminal.namespace)
+    terminal.do(informers.discover(Session(terminal.system.cluster.connect("top"))))
+    terminal.wait(1)
+    [row] = board.fleet.values()
+    assert (row.key.name, row.schedule.name, row.failed) == ("sms/lab", "hours", True)
+
+
+def test_why_points_to_the_set_where_that_decides(fleet, terminal):
+    create(terminal, hosts("ab"), maxStarting=1, wait=10)
+    assert f"fivespot why {terminal.namespace}/sms/lab" in terminal.run("why b").stdout
+    assert findings(terminal) == set()
+    terminal.patch(SETS, "lab", spec={"hosts": hosts("b")})
+    terminal.wait(5)
+    commands = [each["command"] for each in terminal.json("why a")["remedies"]]
+    assert commands[0] == f"kubectl -n {terminal.namespace} edit sms lab"
+
+
+def test_doctor_finds_a_member_whose_set_is_gone(fleet, terminal):
+    terminal.patch(SCHEDULED_MACHINES, "web", metadata={"labels": {names.LABEL_SET: "gone"}})
+    assert findings(terminal) == {"SetMissing"}
