@@ -268,6 +268,16 @@ async def test_another_writer_is_corrected_twice_and_then_left_alone_until_the_v
 
 
 @pytest.mark.contract("E4")
+async def test_a_correction_that_fails_does_not_count():
+    async with running() as w:
+        for refusals in ([], [Rule(Fail(403), verb="patch", resource="machinepools/scale", times=1)]):
+            w.cluster.faults.replace(refusals)
+            await w.change(POOLS, spec={"replicas": 3})
+            await asyncio.sleep(2 * POLL)
+            assert await w.replicas() == 5
+
+
+@pytest.mark.contract("E4")
 async def test_of_two_capacities_for_one_target_the_older_decides_until_it_is_deleted():
     async with running() as w:
         await w.create(SCHEDULED_CAPACITIES, scaling("another", target="pool", capacity={"activeValue": 9}))

@@ -85,6 +85,7 @@ class Plan:
     :param low: the least number that is wanted, and ``high`` the greatest; they differ only under an autoscaler.
     :param value: the number for the target.
     :param changes: the number or the range is not as wanted. ``write`` is also true for an outdated template.
+    :param corrections: the earlier writes that undid another writer's; ``corrects`` says whether this one does.
     """
 
     verdict: EffectiveVerdict
@@ -97,6 +98,7 @@ class Plan:
     write: bool = False
     obstacle: Obstacle | None = None
     corrections: int = 0
+    corrects: bool = False
 
 
 def decide(s: Snapshot) -> Plan:
@@ -116,9 +118,9 @@ def decide(s: Snapshot) -> Plan:
     plan = replace(plan, value=value, changes=changes, write=changes or target.outdated)
     if (obstacle := _obstacle(s, plan, target)) is not None:
         plan = replace(plan, write=False, obstacle=obstacle)
-    elif changes and _same_task(s, plan) and _was(s, CapacityCondition.CAPACITY_WRITTEN, "True"):
-        plan = replace(plan, corrections=plan.corrections + 1)
-    return plan
+    return replace(
+        plan, corrects=changes and _same_task(s, plan) and _was(s, CapacityCondition.CAPACITY_WRITTEN, "True")
+    )
 
 
 def refused(plan: Plan, why: Unusable) -> Plan:
@@ -153,8 +155,8 @@ def _obstacle(s: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
             CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, f"{s.target_name} is left alone: {other}"
         )
     by_schedule = plan.want.by_schedule and not s.governor
-    if by_schedule and not plan.verdict.known and target.head is not None:
-        # Unlike a machine, the target was there before: a mistyped reference must not empty it.
+    if by_schedule and not plan.verdict.known:
+        # Unlike a machine, a target may have been there before: a mistyped reference must not empty it.
         problem = f"{s.target_name} is left alone until {s.reference} gives a verdict"
         return Obstacle(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem)
     if not plan.write:

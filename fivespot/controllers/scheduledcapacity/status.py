@@ -56,7 +56,7 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness, created_uid: str = 
         "phase": phase,
         "message": message,
         "ready": phase is CapacityPhase.ACTIVE,
-        "corrections": plan.corrections or None,
+        "corrections": plan.corrections + (plan.corrects and plan.write) or None,
         "targetRef": {"apiVersion": type_.api_version, "kind": type_.kind, "name": name}
         | ({"uid": uid} if uid else {}),
         "governedNode": s.spec.node_name,

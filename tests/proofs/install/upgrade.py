@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from controlplane import select
+from fivespot.cli.options import FLEET_CONTROLLERS, MACHINE_CONTROLLER, admission_policies
 from harness import MANIFESTS, SYSTEM_NAMESPACE
 from harness.wait import eventually
 from proofs.proof import REPOSITORY, Proof
@@ -120,7 +121,7 @@ def _uninstall(cluster: BareCluster, fleet: _Fleet) -> Facts:
     assert fleet.pod.stop() == 0
     cluster.helm("uninstall", "fivespot")
     assert not installed("deploy,svc,pdb,netpol,sa,roles,rolebindings,clusterroles,clusterrolebindings")
-    assert len(installed(_POLICIES)) == 4
+    assert len(installed(_POLICIES)) == 2 * len(admission_policies([MACHINE_CONTROLLER, *FLEET_CONTROLLERS]))
     fleet.assert_steady()
     yield "`helm uninstall`", "workload and rights are gone; definitions, policies, schedules and machines stay"
 
