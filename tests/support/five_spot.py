@@ -193,7 +193,7 @@ class Kubelet:
             program = stack.enter_context(as_account(self._plane, SYSTEM_NAMESPACE, account))
             stack.callback(_release_lease, self._plane.api, name)
         else:
-            program = ManagerProcess(self._plane, *arguments, environment={"POD_NAME": name})
+            program = ManagerProcess(self._plane, *arguments, account=account, environment={"POD_NAME": name})
             stack.push(program)
             program.start(wait=False)
         self._running[name] = stack, program
