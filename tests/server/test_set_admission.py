@@ -138,6 +138,12 @@ def test_a_deletion_that_means_to_keep_the_members_has_to_say_so_in_the_spec(pla
     plane.kubectl("delete", "sms", "lab", "-n", namespace, "--cascade=orphan", "--wait=false")
 
 
+def test_sets_can_be_deleted_as_the_deletion_of_a_namespace_does_it(plane, namespace):
+    plane.api.create(a_set(namespace))
+    plane.api.request("DELETE", f"/apis/{SET[0]}/namespaces/{namespace}/scheduledmachinesets")
+    assert plane.api.list(*SET, namespace) == []
+
+
 def test_the_controllers_account_can_do_no_more_than_a_set_does(plane, namespace):
     plane.api.create(a_set(namespace))
     plane.api.create(machine("other", namespace))
@@ -179,4 +185,4 @@ def test_the_shipped_rights_suffice_from_adoption_to_a_foreground_deletion(plane
             api.patch_status(*MACHINE, name, namespace, down)
         eventually(lambda: not members() and not api.find(*SET, "lab", namespace), what="all is gone")
     fleet = f"system:serviceaccount:{SYSTEM_NAMESPACE}:{FLEET_ACCOUNT}"
-    assert [each for each in select(plane.audit(), user=fleet, code=403) if each.namespace == namespace] == []
+    assert select(plane.audit(), user=fleet, code=403, namespace=namespace) == []

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import Key, Resource
 from fivespot.runtime.objects import rfc3339
@@ -78,7 +79,9 @@ class OperatorAction:
 
 
 def bodies() -> list[tuple[Resource, Json]]:
-    """Build three schedules, a capacity, and six machines of which two must be gone when New York closes."""
+    """Build three schedules, a capacity, and six machines; two are a set that must be gone when New York closes."""
+    _, pricing = _machine("", MARKET, "new-york", grace="10m", seconds=120, handback={"deadline": "0s"})
+    hosts = [{"name": "pricing-1"}, {"name": "pricing-2", "infrastructure": {"createAfterSeconds": 150}}]
     return [
         _body(
             HOURS,
@@ -105,8 +108,7 @@ def bodies() -> list[tuple[Resource, Json]]:
             },
         ),
         _machine("ci-1", MANUAL, "build-farm", grace="2m", seconds=60),
-        _machine("pricing-1", MARKET, "new-york", grace="10m", seconds=120, handback={"deadline": "0s"}),
-        _machine("pricing-2", MARKET, "new-york", grace="10m", seconds=150, handback={"deadline": "0s"}),
+        _body(SETS, "pricing", {"template": {"spec": pricing["spec"]}, "hosts": hosts, "maxStarting": 1}),
         _machine("web-1", HOURS, "office-hours", grace="5m", seconds=75),
         _machine("web-2", HOURS, "office-hours", grace="5m", seconds=90),
         _machine("web-3", HOURS, "office-hours", grace="5m", seconds=180),

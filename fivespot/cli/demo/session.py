@@ -18,7 +18,7 @@ from typing import Final
 
 import click
 
-from fivespot.api import scheduledcapacity
+from fivespot.api import scheduledcapacity, scheduledmachineset
 from fivespot.apiserver import HttpListener, kubeconfig, write_kubeconfig
 from fivespot.cli.board.feed import ActivityFeed, Lines, logs_to
 from fivespot.cli.board.informers import BoardInformers
@@ -28,6 +28,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.cli.console import unusable
 from fivespot.cli.timeline.period import local, start_of
 from fivespot.controllers.scheduledcapacity import build as build_capacities
+from fivespot.controllers.scheduledmachineset import build as build_sets
 from fivespot.providers.grants import grant_definition
 from fivespot.providers.registry import REQUIRED, SHIPPED, shipped_provider
 from fivespot.runtime import Clock, ConfigError, SystemClock
@@ -100,13 +101,14 @@ async def _main(options: DemoOptions) -> None:
         with unusable(f"--port {options.port}"):
             listener = HttpListener(cluster.server, port=options.port, speed=options.speed)
             await stack.enter_async_context(listener)
-        await cluster.install(grant_definition(), scheduledcapacity.definition(), pool_definition())
+        fleet = (scheduledcapacity.definition(), scheduledmachineset.definition())
+        await cluster.install(grant_definition(), *fleet, pool_definition())
         optional = [shipped_provider(kind) for kind in SHIPPED if kind not in REQUIRED]
         system = EmbeddedSystem(cluster, more_families=(STAND_INS,), providers=optional)
         await stack.enter_async_context(system)
         await system.add_cluster(NAMESPACE)
         manager = await stack.enter_async_context(system.manager())
-        await stack.enter_async_context(cluster.manager(build_capacities, build_pools, name="5spot-fleet"))
+        await stack.enter_async_context(cluster.manager(build_capacities, build_sets, build_pools, name="5spot-fleet"))
         frames = asyncio.Event()
         address = await _serve_page(manager, frames)
         for resource, body in bodies():
