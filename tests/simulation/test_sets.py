@@ -137,6 +137,15 @@ async def test_hosts_that_are_kept_go_on_without_the_set(lab):
     assert lab.machines.keys() == running.keys()
 
 
+async def test_a_deleted_member_returns_unless_clusterctl_has_moved_it(lab):
+    await lab.create(hosts("ab"))
+    await lab.change("a", annotations={"clusterctl.cluster.x-k8s.io/delete-for-move": ""})
+    for name, member in lab.members.items():
+        await lab.client.delete(SCHEDULED_MACHINES, Key("default", name), uid=member["metadata"]["uid"])
+    await asyncio.sleep(300)
+    assert (list(lab.members), list(lab.machines)) == (["b"], ["b"])
+
+
 async def test_a_namespace_with_a_set_can_be_deleted(lab):
     await lab.cluster.namespace("team")
     await lab.client.create(SETS, manifest(hosts("ab"), "team"))

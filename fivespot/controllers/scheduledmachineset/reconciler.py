@@ -18,6 +18,7 @@ from fivespot.runtime import (
     AlreadyExistsError,
     ApiError,
     Change,
+    ChangeType,
     ConflictError,
     Controller,
     FivespotError,
@@ -62,6 +63,8 @@ _RETRY_FAILED: Final = 10.0
 _RETRY_REFUSED: Final = 60.0
 _HOSTS_PER_SECOND: Final = 200
 """Each status write stores the whole list of hosts again, so a large set writes less often."""
+_MOVED: Final = "clusterctl.cluster.x-k8s.io/delete-for-move"
+_MOVE_SECONDS: Final = 3600.0
 _NAMES_SHOWN: Final = 5
 _RULES: Final = StatusRules(
     summary=lambda status: str(status.get("message", "")),
@@ -132,6 +135,15 @@ class SetReconciler:
             return Result(requeue_after=_GATHER)
         except NotFoundError:
             return DONE
+
+    def member_changed(self, change: Change) -> None:
+        """Keep a member that ``clusterctl move`` has taken away from being created again before its set follows."""
+        head = change.head
+        record = self.records.get(Key(head.namespace, head.labels.get(names.LABEL_SET, "")))
+        if change.type is ChangeType.DELETED and _MOVED in head.annotations and record is not None:
+            note = Note(Reason.MEMBER_REFUSED, f"clusterctl has moved {names.KIND} {head.name} to another cluster")
+            due = self._context.clock.monotonic() + _MOVE_SECONDS
+            record.obstacles[Action.CREATE, head.name] = Obstacle(note, due, lasting=False)
 
     def _observe(self, obj: Object, record: _Record) -> Snapshot:
         text = bytes(obj.read(_Body).spec)
@@ -261,6 +273,7 @@ def build(context: ManagerContext, holds: Holds | None = None) -> Controller:
     owners = by_label(names.LABEL_SET)
 
     def gather(change: Change) -> Iterable[Key]:
+        reconciler.member_changed(change)
         for key in owners(change):
             controller.enqueue(key, after=_GATHER)
         return ()
