@@ -249,6 +249,26 @@ async def test_a_host_that_fails_does_not_hold_the_others_up(lab, failure, withi
     assert failure == "Never" or list(lab.trouble) == ["a"]
 
 
+@pytest.mark.contract("D5")
+async def test_hosts_whose_creation_keeps_failing_take_turns_slowly_and_recover_within_the_limit(lab):
+    class BrokenWebhook:
+        sent = 0
+
+        async def apply(self, request, handler):
+            if b"unlucky" not in request.body:
+                return await handler(request)
+            self.sent += 1
+            return await Fail().apply(request, handler)
+
+    lab.cluster.faults.add(Rule(webhook := BrokenWebhook(), verb="create", resource=SIMULATED.bootstrap.plural))
+    unlucky = [{"name": name, "priority": 200, "bootstrap": {"failure": "unlucky"}} for name in "ab"]
+    await lab.create([*unlucky, *hosts("cd")], maxStarting=1, wait=600)
+    assert (lab.status["ready"], webhook.sent < 200) == (2, True)
+    lab.cluster.faults.clear()
+    await asyncio.sleep(300)
+    assert (lab.status["ready"], lab.most_starting) == (4, 1)
+
+
 @pytest.mark.contract("D6")
 async def test_a_refused_edit_is_reported_without_its_values_and_does_not_block_the_kill_switch(lab):
     class RefuseEdits:

@@ -63,6 +63,7 @@ class Snapshot(msgspec.Struct, frozen=True, kw_only=True):
 
     :param hold: why an administrator holds back everything but stops and turns; "" if there is no such hold.
     :param stopped: that hold is the stop on the Lease, which of all stops lets only the kill switch pass.
+    :param resting: hosts that failed in their turn, with the time on the monotonic clock until which they get no other.
     """
 
     spec: SetSpec
@@ -73,6 +74,7 @@ class Snapshot(msgspec.Struct, frozen=True, kw_only=True):
     hold: str = ""
     stopped: bool = False
     obstacles: Mapping[tuple[Action, str], Obstacle] = {}
+    resting: Mapping[str, float] = {}
 
     @property
     def hosts(self) -> Mapping[str, Host]:
@@ -96,6 +98,7 @@ class Plan(msgspec.Struct, frozen=True):
 def decide(s: Snapshot) -> Plan:
     """Return the plan for one set."""
     waits = {step: each.due - s.monotonic for step, each in s.obstacles.items() if each.due > s.monotonic}
+    waits |= {(Action.TURN, name): due - s.monotonic for name, due in s.resting.items() if due > s.monotonic}
     blocked = {name for action, name in waits if action in (Action.CREATE, Action.TURN)}
     free = turns(s.spec, s.members, blocked, s.now)
     unlisted = [member for name, member in s.members.items() if name not in s.hosts and not member.obj.head.deleting]

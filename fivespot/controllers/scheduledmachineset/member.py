@@ -59,8 +59,10 @@ class Stage(Enum):
     """It is wanted and has no Machine yet."""
     STARTING = "starting"
     """It has a Machine whose node is not ready, wanted or not."""
+    FAILING = "failing"
+    """Its Machine could not be created, and it would try again at once."""
     ASIDE = "aside"
-    """It needs no turn now: it is ready, stopped, paused or failing."""
+    """It needs no turn now: it is ready, stopped, paused, stalled or in Error."""
 
 
 class Member(msgspec.Struct, frozen=True, kw_only=True):
@@ -171,6 +173,8 @@ def _stage(status: Mapping[str, Any], conditions: Mapping[str, Any], reason: str
         return Stage.IDLE if resolved and scheduled.get("reason") == Reason.SCHEDULE_INACTIVE else Stage.ASIDE
     if status.get("machineRef"):
         return Stage.ASIDE
+    if reason == Reason.MACHINE_CREATION_FAILED:
+        return Stage.FAILING
     # Behind the gate it asks for a turn once nothing else holds it back. With a turn it may meet a limit of the
     # administrator, which is consulted last; it keeps the turn then, or would ask for it again at once.
     due = reason == Reason.WAITING_FOR_TURN if gated else reason != Reason.WAITING_FOR_DELETION

@@ -47,7 +47,7 @@ from fivespot.runtime.telemetry import EventNote
 from . import writes
 from .decide import Action, Obstacle, Snapshot, Step, decide
 from .hosts import SETS, SetSpec, read_set
-from .member import Member, Note, read_member
+from .member import Member, Note, Stage, read_member
 from .status import build_status
 
 __all__ = ["build"]
@@ -90,6 +90,7 @@ class _Record:
     spec: SetSpec | None = None
     members: dict[str, Member] = field(default_factory=dict)
     obstacles: dict[tuple[Action, str], Obstacle] = field(default_factory=dict)
+    resting: dict[str, float] = field(default_factory=dict)
     status: StatusRecord = field(default_factory=StatusRecord)
 
 
@@ -150,6 +151,7 @@ class SetReconciler:
         if record.spec is None or text != record.text:
             record.text, record.spec = text, read_set(obj.head.name, msgspec.json.decode(text))
             record.obstacles.clear()
+            record.resting.clear()
         known, found = record.members, self.members.by_index(_BY_SET, str(obj.key))
         record.members = {
             each.head.name: seen if (seen := known.get(each.head.name)) and seen.obj is each else read_member(each)
@@ -165,6 +167,7 @@ class SetReconciler:
             hold=self._holds.stopped or (creation.message if creation is not None else ""),
             stopped=bool(self._holds.stopped),
             obstacles=record.obstacles,
+            resting=record.resting,
         )
 
     async def _act(self, obj: Object, record: _Record, s: Snapshot, steps: Sequence[Step]) -> None:
@@ -181,6 +184,8 @@ class SetReconciler:
                     record.obstacles[step.action, step.name] = self._obstacle(s, step, error)
                     continue
                 record.obstacles.pop((step.action, step.name), None)
+                if step.action is Action.GATE and s.members[step.name].stage is Stage.FAILING:
+                    record.resting[step.name] = s.monotonic + _RETRY_REFUSED
                 if event is not None:
                     told.setdefault(event, []).append(step.name)
 
@@ -204,14 +209,14 @@ class SetReconciler:
             # The version, because the member may have been enabled since it was seen to be down.
             await self._client.delete(SCHEDULED_MACHINES, key, uid=head.uid, version=head.version)
             return None
-        change = writes.patch(s.spec, step, member)
-        await self._client.patch(SCHEDULED_MACHINES, key, merge_patch(change, head))
+        await self._client.patch(SCHEDULED_MACHINES, key, merge_patch(writes.patch(s.spec, step, member), head))
         if step.action is Action.RELEASE:
             return _RELEASED
         if step.name not in s.hosts:
             return _REMOVED if "enabled" in step.stops else None
-        replaced = "labels" in change["metadata"] and member.edited and member.spec_hash != s.hosts[step.name].spec_hash
-        return _REPLACED if replaced else None
+        host = s.hosts[step.name]
+        rewritten = step.action is Action.UPDATE and member.applied.revision != host.revision
+        return _REPLACED if rewritten and member.edited and member.spec_hash != host.spec_hash else None
 
     async def _create(self, key: Key, spec: SetSpec, step: Step) -> EventNote | None:
         # With adoption the read comes first: a quota that is used up refuses a creation before its name is looked at.

@@ -18,7 +18,7 @@ __all__ = ["next_change", "turns"]
 def turns(spec: SetSpec, members: Mapping[str, Member], blocked: Container[str], now: datetime) -> set[str]:
     """Return the hosts that should be free to create a Machine.
 
-    :param blocked: hosts whose turn cannot be written at present.
+    :param blocked: hosts that cannot be given a turn at present.
     """
     if spec.max_starting is None:
         return set(spec.hosts)
