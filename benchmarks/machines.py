@@ -6,6 +6,7 @@ checkouts take turns on the same server. Requests and wall times are read from t
 With --floor, a program that only repeats the manager's requests and reads its watches takes turns with them.
 With --limit, one that only sends the writes does, at the concurrency that suits the server best: first those of the
 runs that create or delete Machines, then the others, and Events last.
+With --deadline, all machines have to be gone at one announced close, and they go off because their drain is due.
 """
 
 from __future__ import annotations
@@ -15,13 +16,14 @@ import subprocess
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping
+from datetime import UTC, datetime
 from functools import partial
 from statistics import median
 from typing import Any
 
 from controlplane import ControlPlane
 from controlplane.audit import WRITES, select
-from fivespot.runtime.objects import parse_rfc3339
+from fivespot.runtime.objects import parse_rfc3339, rfc3339
 from harness import MANAGER_USER
 from harness.providers import ProviderKind
 from harness.wait import eventually
@@ -38,6 +40,13 @@ _CONCURRENCIES = (8, 32, 128)
 _SAMPLE = 256
 _FLIPS = ("on", "off")
 _WALL_TIMES = [f"{flip}: {name}" for flip in _FLIPS for name in ("last Machine s", "whole flip s")]
+_DAY = 86_400
+_LEAD = 420
+"""Seconds before the deadline at which a drain is due: the defaults of nodeDrainTimeout and the reserve."""
+_LEAST = 180
+"""Seconds that a hand-back needs at least: the defaults of minDrain and the reserve."""
+_NOTICE = 0.02
+"""Seconds for each machine to write a moved close to its status."""
 
 Json = dict[str, Any]
 Figures = dict[str, float]
@@ -46,7 +55,8 @@ Figures = dict[str, float]
 class Machines:
     """Inactive machines in ten namespaces with a schedule each, and one machine with a schedule of its own."""
 
-    def __init__(self, plane: ControlPlane, account: Account) -> None:
+    def __init__(self, plane: ControlPlane, account: Account, *, deadline: bool = False) -> None:
+        self._deadline = deadline
         self._plane = plane
         self._account = account
         self._count = 0
@@ -61,8 +71,9 @@ class Machines:
     def grow(self, count: int) -> None:
         """Create machines until there are so many, and let a manager add finalizers and statuses."""
         progress(f"creating {count - self._count} machines")
+        schedule, terms = self._provider.reference(), {"handback": {"deadline": "0s"}} if self._deadline else {}
         self._plane.api.create_many(
-            scheduled_machine(f"m{number}", _NAMESPACES[number % len(_NAMESPACES)], self._provider.reference())
+            scheduled_machine(f"m{number}", _NAMESPACES[number % len(_NAMESPACES)], schedule, **terms)
             for number in range(self._count, count)
         )
         self._count = count
@@ -83,7 +94,8 @@ class Machines:
             found["start: CPU s"] = manager.settle("Inactive", self._count + 1)
             found["start: MiB"] = manager.memory()
             found["start: writes"] = len(select(self._requests(mark), verbs=WRITES))
-            found |= self._flip_all(manager, active=True) | self._flip_all(manager, active=False)
+            flip = self._hand_back if self._deadline else partial(self._flip_all, active=False)
+            found |= self._flip_all(manager, active=True) | flip(manager)
             found["peak MiB"] = manager.memory("VmHWM")
             if waits := [self._first_create() for _ in range(flips)]:
                 found |= {"first create: median ms": median(waits), "first create: longest ms": max(waits)}
@@ -119,18 +131,42 @@ class Machines:
 
     def _flip_all(self, manager: MeasuredManager, *, active: bool) -> Figures:
         mark, before = self._plane.audit_log.mark(), manager.cpu
-        for namespace in _NAMESPACES:
-            self._provider.status(namespace, active=active)
+        self._announce(active, time.time() + _DAY if active and self._deadline else None)
         after = manager.settle("Active", self._count) if active else manager.settle("Inactive", self._count + 1)
         requests = self._requests(mark)
         verdict = min(map(_received, select(self._plane.audit(since=mark), verbs="patch", resource="bencheds")))
-        counts = Counter(f"{event['verb']} {event['objectRef']['resource']}" for event in requests)
         found = {"CPU s per 1000": (after - before) * 1000 / self._count}
         found["last Machine s"] = max(map(_answered, select(requests, verbs=WRITES, resource="machines"))) - verdict
         found["whole flip s"] = max(map(_answered, requests)) - verdict
-        found["requests"] = len(requests) / self._count
-        found |= {request: count / self._count for request, count in sorted(counts.items())}
+        found |= self._per_machine(requests)
         return {f"{'on' if active else 'off'}: {name}": value for name, value in found.items()}
+
+    def _hand_back(self, manager: MeasuredManager) -> Figures:
+        """Move the close so near that the drains are due in a moment, and close once the machines are gone."""
+        start = int(time.time() + 2 + _NOTICE * self._count)
+        self._announce(True, start + _LEAD)
+        manager.wait_idle()
+        if time.time() > start:
+            raise TimeoutError("the manager did not take note of the close before the drains were due")
+        mark = self._plane.audit_log.mark()
+        time.sleep(start - time.time())
+        manager.settle("Inactive", self._count + 1)
+        self._announce(False, None)
+        manager.settle("Inactive", self._count + 1)
+        requests = self._requests(mark)
+        delays = [_received(event) - start for event in select(requests, verbs="delete", resource="machines")]
+        found = {"first deletion s": min(delays), "last deletion s": max(delays)}
+        found["deletions in time"] = sum(0 <= delay < _LEAD - _LEAST for delay in delays)
+        return {f"deadline: {name}": value for name, value in (found | self._per_machine(requests)).items()}
+
+    def _announce(self, active: bool, change: float | None) -> None:
+        instant = change and rfc3339(datetime.fromtimestamp(change, UTC))
+        for namespace in _NAMESPACES:
+            self._provider.status(namespace, active=active, nextTransitionTime=instant)
+
+    def _per_machine(self, requests: list[Json]) -> Figures:
+        counts = Counter(f"{event['verb']} {event['objectRef']['resource']}" for event in requests)
+        return {name: count / self._count for name, count in [("requests", len(requests)), *sorted(counts.items())]}
 
     def _first_create(self) -> float:
         """Return the milliseconds from the server's receipt of a verdict to its receipt of the first child."""
@@ -195,11 +231,12 @@ def main() -> None:
     options.add_argument("--floor", action="store_true", help="also measure the requests and watches alone")
     options.add_argument("--limit", action="store_true", help="also measure the writes alone, and give the ratios")
     options.add_argument("--grow", type=positive, metavar="FACTOR", help="at last, run a cycle with more machines")
+    options.add_argument("--deadline", action="store_true", help="hand all machines back for one announced close")
     add_build_options(options)
     given = options.parse_args()
     measured = builds(given)
     with installed() as (plane, account):
-        machines = Machines(plane, account)
+        machines = Machines(plane, account, deadline=given.deadline)
         base = machines.idle_memory()
         machines.grow(given.machines)
         programs = {str(build): partial(machines.cycle, build, given.flips) for build in measured}

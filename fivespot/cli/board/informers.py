@@ -13,6 +13,7 @@ from fivespot.cli.cluster.fleet import FLEET_KINDS
 from fivespot.cli.cluster.kinds import MACHINE, SCHEDULED_MACHINE
 from fivespot.cli.cluster.session import Session
 from fivespot.contract import clean
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.runtime import Cache, Change, ForbiddenError, Informer, Projection, Resource, Selector
 from fivespot.runtime.errors import NotServedError
 from fivespot.runtime.objects import EVERYTHING, Exists
@@ -53,7 +54,8 @@ def _keep_machine(raw: bytes | msgspec.Raw) -> bytes:
 
 
 # Embedded specs may be large and hold credentials, so they are not kept.
-_MACHINES: Final = Projection("board", _keep_machine, annotations=frozenset({names.ANNOTATION_PAUSED}))
+_CLAIMS: Final = frozenset({names.ANNOTATION_PAUSED, ANNOTATION_RECLAIM})
+_MACHINES: Final = Projection("board", _keep_machine, annotations=_CLAIMS)
 _STATUS: Final = Projection.fields("board", _Status, annotations=frozenset())
 
 
