@@ -135,6 +135,7 @@ def _uninstall(cluster: BareCluster, fleet: _Fleet) -> Facts:
     assert deleted & {"busy", "steady"} == {"busy"}
     yield "The machine whose schedule stayed open", "same uid throughout, and no deletion in the audit log"
 
+    kubectl("delete", "scheduledmachinesets", "--all", "--all-namespaces")
     kubectl("delete", "scheduledmachines", "--all", "--all-namespaces")
     fleet.steady.wait_gone()
     assert pod.stop() == 0
