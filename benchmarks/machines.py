@@ -234,6 +234,8 @@ def main() -> None:
     options.add_argument("--deadline", action="store_true", help="hand all machines back for one announced close")
     add_build_options(options)
     given = options.parse_args()
+    if given.deadline and (given.floor or given.limit or given.grow):
+        options.error("--deadline cannot be combined with --floor, --limit or --grow")
     measured = builds(given)
     with installed() as (plane, account):
         machines = Machines(plane, account, deadline=given.deadline)
