@@ -4,92 +4,27 @@ from __future__ import annotations
 
 import asyncio
 import random
-from contextlib import asynccontextmanager
 from datetime import timedelta
 from functools import partial
 
 import pytest
 
-from fivespot.api import scheduledcapacity, scheduledmachine
+from fivespot.api import scheduledmachine
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.contract.history import read_history
-from fivespot.controllers.scheduledcapacity import build
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Holds
-from fivespot.providers.registry import shipped_resource
-from fivespot.runtime import Key, NotFoundError, Resource, find_condition, merge_patch
+from fivespot.runtime import Key, NotFoundError, Resource
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.runtime.objects import rfc3339
-from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Cut, Fail, Latency, Reset, Rule
-from harness.providers import provider_crd
 from support.capacities import MAX_SIZE, MIN_SIZE, POOLS, RANGES, VM_POOLS, owning, pool, pool_crd, scaling
 from support.machines import machine
-from support.schedule_kinds import body
+
+from .pools import TIDES, running, world
 
 pytestmark = pytest.mark.virtual_time
 
-TIDES = shipped_resource("Tide")
 POLL = 61
-
-
-class World:
-    """A cluster with a schedule and a pool whose controllers the test plays."""
-
-    def __init__(self, cluster):
-        self.cluster, self.client = cluster, cluster.client
-
-    def manager(self, holds=None, **options):
-        return self.cluster.manager(partial(build, holds=holds), **options)
-
-    async def create(self, resource, given):
-        await self.client.create(resource, given)
-        await asyncio.sleep(1)
-
-    async def change(self, resource, name="pool", **fields):
-        subresource = "status" if "status" in fields else ""
-        await self.client.patch(resource, Key("default", name), merge_patch(fields), subresource=subresource)
-        await asyncio.sleep(1)
-
-    async def says(self, **status):
-        await self.change(TIDES, "tide", status=status)
-
-    async def get(self, resource, name="pool"):
-        return (await self.client.get(resource, Key("default", name))).decode()
-
-    async def delete(self, resource, name="pool"):
-        uid = (await self.get(resource, name))["metadata"]["uid"]
-        await self.client.delete(resource, Key("default", name), uid=uid)
-        await asyncio.sleep(1)
-
-    async def replicas(self, name="pool"):
-        return (await self.get(POOLS, name))["spec"]["replicas"]
-
-    async def status(self, name="pool"):
-        return (await self.get(SCHEDULED_CAPACITIES, name))["status"]
-
-    async def state(self, name="pool", condition="Ready"):
-        status = await self.status(name)
-        return status["phase"], (find_condition(status["conditions"], condition) or {}).get("reason")
-
-
-@asynccontextmanager
-async def world(capacity=None, target=None, *, active=True, seed=0):
-    async with EmbeddedCluster(stride=3600, seed=seed) as cluster:
-        kinds = pool_crd(POOLS), pool_crd(VM_POOLS, scale=False), provider_crd("Tide")
-        await cluster.install(scheduledcapacity.definition(), *kinds)
-        w = World(cluster)
-        await w.create(TIDES, body("Tide", "tide", {}))
-        await w.says(active=active)
-        await w.create(POOLS, target or pool())
-        await w.create(SCHEDULED_CAPACITIES, capacity or scaling())
-        yield w
-
-
-@asynccontextmanager
-async def running(*given, holds=None, **options):
-    async with world(*given, **options) as w, w.manager(holds):
-        await asyncio.sleep(5)
-        yield w
 
 
 @pytest.mark.contract("E1", "E6")
@@ -304,6 +239,24 @@ async def test_an_owned_target_follows_its_template_waits_for_its_counter_and_go
             await w.get(VM_POOLS)
 
 
+@pytest.mark.contract("B2.8", "E2")
+@pytest.mark.parametrize("existed", [False, True])
+async def test_a_late_write_of_an_owned_target_does_not_reach_an_object_that_somebody_has_created_meanwhile(existed):
+    async with running(active=False) as w:
+        if existed:
+            await w.create(SCHEDULED_CAPACITIES, owning("own"))
+        w.cluster.faults.add(Rule(Latency(10), verb="patch", resource=VM_POOLS.plural))
+        if existed:
+            await w.says(active=True)
+            await w.delete(VM_POOLS, "own")
+        else:
+            await w.create(SCHEDULED_CAPACITIES, owning("own"))
+        await w.create(VM_POOLS, pool("own", of=VM_POOLS))
+        theirs = await w.get(VM_POOLS, "own")
+        await asyncio.sleep(POLL)
+        assert (await w.get(VM_POOLS, "own"), await w.state("own")) == (theirs, ("Pending", "TargetNotOwned"))
+
+
 @pytest.mark.contract("E2")
 @pytest.mark.parametrize(
     ("capacity", "reason"),
@@ -371,6 +324,28 @@ async def test_the_administrators_holds_apply():
         holds.policies_observed({"policy": "deleted"})
         await w.change(SCHEDULED_CAPACITIES, spec={"killSwitch": True})
         assert await w.replicas() == 0
+
+
+@pytest.mark.contract("E7")
+async def test_without_the_policies_an_author_gains_nothing_by_first_asking_for_the_present_size():
+    async with running(scaling(), pool(replicas=5), holds=Holds(require_policy=True)) as w:
+        await w.change(SCHEDULED_CAPACITIES, spec={"enabled": False})
+        assert (await w.replicas(), await w.state()) == (5, ("Pending", "AdmissionPolicyMissing"))
+
+
+@pytest.mark.contract("E7")
+async def test_without_the_policies_an_edit_of_a_capacity_that_is_down_raises_and_creates_nothing():
+    holds = Holds(require_policy=True)
+    holds.policies_observed({"policy": ""})
+    async with running(holds=holds, active=False) as w:
+        await w.create(SCHEDULED_CAPACITIES, owning("own"))
+        holds.policies_observed({"policy": "deleted"})
+        await w.change(SCHEDULED_CAPACITIES, spec={"capacity": {"activeValue": 900, "inactiveValue": 900}})
+        await w.change(SCHEDULED_CAPACITIES, "own", spec={"template": {"image": "unchecked"}})
+        assert (await w.replicas(), (await w.get(VM_POOLS, "own"))["spec"]["image"]) == (0, "a")
+        await w.delete(VM_POOLS, "own")
+        await asyncio.sleep(POLL)
+        assert await w.client.list(VM_POOLS) == []
 
 
 @pytest.mark.contract("E7")

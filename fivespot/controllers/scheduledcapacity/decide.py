@@ -148,6 +148,14 @@ def _same_task(s: Snapshot, plan: Plan) -> bool:
     return not replaced and _was(s, ConditionType.SCHEDULED, str(plan.up))
 
 
+def _only_lowers(plan: Plan, target: Target) -> bool:
+    """Whether the write takes back what was lent, and does nothing that an unchecked edit could have asked for."""
+    greatest = target.range[1] or ""
+    most = max(target.value or 0, int(greatest) if greatest.isdecimal() and len(greatest) < 10 else 0)
+    lower = plan.value <= (target.value or 0) and plan.high <= most
+    return not plan.up and target.head is not None and not target.outdated and lower
+
+
 def _obstacle(s: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
     if s.rival or target.scaled_by:
         other = f"the older ScheduledCapacity {s.rival} scales it; delete one of them" if s.rival else target.scaled_by
@@ -159,13 +167,13 @@ def _obstacle(s: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
         # Unlike a machine, a target may have been there before: a mistyped reference must not empty it.
         problem = f"{s.target_name} is left alone until {s.reference} gives a verdict"
         return Obstacle(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem)
+    # Also with nothing to write, which would set writtenValue: that is the sign that the author was checked.
+    if s.unguarded and ("writtenValue" not in s.stored or (plan.write and not _only_lowers(plan, target))):
+        return Obstacle(CapacityPhase.PENDING, Reason.ADMISSION_POLICY_MISSING, s.unguarded)
     if not plan.write:
         return None
     if s.governor and target.head is None:
         return Obstacle(CapacityPhase.ERROR, CapacityReason.ALSO_GOVERNED, f"{s.target_name} is not created")
-    if s.unguarded and (plan.up or "writtenValue" not in s.stored):
-        # What was lent while its author was checked may still be taken back.
-        return Obstacle(CapacityPhase.PENDING, Reason.ADMISSION_POLICY_MISSING, s.unguarded)
     if s.stopped and plan.want is not Want.KILLED:
         return Obstacle(CapacityPhase.PENDING, Reason.STOPPED, s.stopped)
     if by_schedule and (s.due_wait > 0 or not plan.verdict.may_begin):

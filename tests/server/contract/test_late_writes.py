@@ -240,6 +240,8 @@ def test_every_patch_of_an_object_that_others_write_names_uid_and_version() -> N
     by_person = "cli/override/"
     json_patches = {where.partition(":")[0] for where, _ in calls("json_patch") if not where.startswith(by_person)}
     assert json_patches == {"runtime/objects/patch.py"}
-    assert not [where for where, _ in calls("apply") if not where.startswith((by_person, operator, "testing/"))]
+    applies = [where for where, _ in calls("apply") if not where.startswith((by_person, operator, "testing/"))]
+    # The body of an owned target names uid and version; tests/simulation/test_capacities.py shows the effect.
+    assert [where.partition(":")[0] for where in applies] == ["controllers/scheduledcapacity/access.py"]
     # The preview lists the fields of metadata to report unknown ones; it creates nothing.
     assert constants("generateName") == {"forecast/spec_fields.py"}
