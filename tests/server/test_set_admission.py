@@ -104,6 +104,24 @@ def test_the_label_of_a_set_gives_a_user_no_right(author, namespace):
     assert "you may not create machines" in refusal(author("machines").create, body)
 
 
+def test_nobody_has_the_set_start_or_delete_a_machine_by_writing_its_marks(plane, author, namespace):
+    member = machine("a", namespace, killSwitch=True)
+    member["metadata"] |= {"labels": {names.LABEL_SET: "lab"}, "annotations": {names.ANNOTATION_SET_APPLIED: "{}"}}
+    plane.api.create(member)
+    plane.api.create(machine("other", namespace))
+    editor = author("machines", "delete")
+
+    def edit(name, **metadata):
+        return refusal(editor.patch, *MACHINE, name, namespace, {"metadata": metadata})
+
+    assert "only the set" in edit("a", annotations={names.ANNOTATION_SET_APPLIED: '{"stops": ["killSwitch"]}'})
+    assert "only the set" in edit("a", labels={names.LABEL_SET: "another"})
+    assert "only the set" in edit("other", labels={names.LABEL_SET: "lab"})
+    assert refusal(editor.patch, *MACHINE, "a", namespace, {"spec": {"enabled": False}}) == ""
+    assert edit("a", labels={"rack": "1"}, annotations={names.ANNOTATION_SET_APPLIED: None}) == ""
+    assert edit("a", labels=None) == ""
+
+
 @pytest.mark.parametrize(
     ("template", "said"),
     [

@@ -1,5 +1,8 @@
 # Who may write a ScheduledMachineSet: whoever may do to ScheduledMachines what the set does. policy.yaml judges its
 # template. A host can change no kind, label or annotation of the objects that are created, so the template suffices.
+#
+# Who may make a ScheduledMachine a member, or write the set's record on it: only the set's account. Otherwise whoever may
+# edit one could have the set delete it, or take back a stop. Anybody may remove these marks.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -14,13 +17,23 @@ spec:
         apiVersions: ["*"]
         operations: [CREATE, UPDATE, DELETE]
         resources: [scheduledmachinesets]
+      - apiGroups: [5spot.finos.org]
+        apiVersions: ["*"]
+        operations: [UPDATE]
+        resources: [scheduledmachines]
   matchConditions:
-    - name: new-or-changed-spec
-      expression: request.operation != 'UPDATE' || object.spec != oldObject.spec
+    - name: new-or-changed-spec-or-marks
+      expression: >-
+        request.resource.resource == 'scheduledmachinesets'
+        ? request.operation != 'UPDATE' || object.spec != oldObject.spec
+        : !(object.metadata.?labels[?'5spot.finos.org/set']
+        in [optional.none(), oldObject.metadata.?labels[?'5spot.finos.org/set']]
+        && object.metadata.?annotations[?'5spot.finos.org/set-applied']
+        in [optional.none(), oldObject.metadata.?annotations[?'5spot.finos.org/set-applied']])
     # As in policy.yaml, a stop is never refused.
     - name: more-than-a-stop
       expression: >-
-        request.operation != 'UPDATE'
+        request.operation != 'UPDATE' || request.resource.resource != 'scheduledmachinesets'
         || !(size(object.spec) == size(oldObject.spec)
         && object.spec.all(field, field == 'template' || object.spec[?field] == oldObject.spec[?field])
         && object.spec.template.?metadata == oldObject.spec.template.?metadata
@@ -28,19 +41,29 @@ spec:
         && object.spec.template.spec.all(field, object.spec.template.spec[?field] == oldObject.spec.template.spec[?field]
         || (field == 'killSwitch' && object.spec.template.spec.killSwitch)
         || (field == 'enabled' && !object.spec.template.spec.enabled)))
+  variables:
+    - name: writesASet
+      expression: request.resource.resource == 'scheduledmachinesets' && request.operation != 'DELETE'
   validations:
     - expression: >-
-        request.operation == 'DELETE'
+        request.resource.resource == 'scheduledmachinesets'
+        || authorizer.group('sets.5spot.finos.org').resource('members').namespace(request.namespace).check('create').allowed()
+      message: >-
+        only the set writes the label 5spot.finos.org/set and the annotation 5spot.finos.org/set-applied; to add a member,
+        list it in spec.hosts of a set with spec.adopt
+      reason: Forbidden
+    - expression: >-
+        !variables.writesASet
         || authorizer.group('5spot.finos.org').resource('scheduledmachines').namespace(request.namespace).check('create').allowed()
       message: "spec: you may not create ScheduledMachines in this namespace, so a set may not do it for you"
       reason: Forbidden
     - expression: >-
-        request.operation == 'DELETE'
+        !variables.writesASet
         || authorizer.group('5spot.finos.org').resource('scheduledmachines').namespace(request.namespace).check('patch').allowed()
       message: "spec: you may not patch ScheduledMachines in this namespace, so a set may not do it for you"
       reason: Forbidden
     - expression: >-
-        request.operation == 'DELETE' || !object.spec.adopt
+        !variables.writesASet || !object.spec.adopt
         || authorizer.group('5spot.finos.org').resource('scheduledmachines').namespace(request.namespace).check('delete').allowed()
       message: "spec: you may not delete ScheduledMachines in this namespace, so a set may not do it for you"
       reason: Forbidden
