@@ -207,7 +207,7 @@ def controller_factory(name: str, options: ManagerOptions, holds: Holds | None =
     if name == "scheduledmachineset":
         from fivespot.controllers import scheduledmachineset  # noqa: PLC0415 - as above
 
-        return partial(scheduledmachineset.build, holds=holds)
+        return partial(scheduledmachineset.build, holds=holds, ready_timeout=timedelta(seconds=options.ready_timeout))
     return partial(build, settings=machine_settings(options), holds=holds)
 
 

@@ -126,10 +126,10 @@ async def running_lab(cluster, *, on=True, holds=None, **settings):
         lab = Lab(system)
         await system.add_cluster("default")
         await add_switch(system, "nights", enabled=on)
-        await lab.managers.add(
-            "5spot-controller", partial(system.manager, machine_settings=MachineSettings(**settings))
-        )
-        await lab.managers.add("fleet", partial(cluster.manager, partial(build, holds=holds), name="fleet"))
+        machines = MachineSettings(**settings)
+        sets = partial(build, holds=holds, ready_timeout=machines.ready_timeout)
+        await lab.managers.add("5spot-controller", partial(system.manager, machine_settings=machines))
+        await lab.managers.add("fleet", partial(cluster.manager, sets, name="fleet"))
         try:
             yield lab
         finally:

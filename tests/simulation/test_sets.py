@@ -8,10 +8,11 @@ import pytest
 
 from fivespot.api import names
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
-from fivespot.controllers.scheduledmachine import Holds
+from fivespot.controllers.scheduledmachine import ActivationLimits, Holds
 from fivespot.controllers.scheduledmachineset import SETS
-from fivespot.runtime import Key
+from fivespot.runtime import Key, find_condition
 from fivespot.runtime.client import Propagation
+from fivespot.runtime.objects import replace
 from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.faults import Fail, Rule
 
@@ -286,6 +287,54 @@ async def test_a_refused_edit_is_reported_without_its_values_and_does_not_block_
     lab.cluster.faults.clear()
     await asyncio.sleep(120)
     assert (lab.trouble, lab.condition("Ready")) == ({}, "True")
+
+
+@pytest.mark.contract("D6")
+async def test_a_write_that_a_webhook_undoes_is_reported_and_not_repeated_at_once(lab):
+    class KeepEnabled:
+        sent = 0
+
+        async def apply(self, request, handler):
+            self.sent += b'"enabled":false' in request.body
+            return await handler(replace(request, body=request.body.replace(b'"enabled":false', b'"enabled":true')))
+
+    await lab.create(hosts("a"))
+    lab.cluster.faults.add(Rule(webhook := KeepEnabled(), verb="patch", resource=SCHEDULED_MACHINES.plural))
+    await lab.edit(hosts=[], wait=100)
+    assert (0 < webhook.sent < 5, lab.trouble) == (True, {"a": "MemberRefused"})
+
+
+@pytest.mark.contract("D5")
+async def test_a_host_that_has_used_up_its_own_activations_gives_up_its_turn(fivespot_cluster):
+    async with running_lab(fivespot_cluster, activations=ActivationLimits(per_machine=1)) as lab:
+        await lab.create(hosts("a"), maxStarting=1)
+        await lab.turn(on=False)
+        await lab.edit(hosts=hosts("ab"))
+        await lab.turn(on=True)
+        assert list(lab.machines) == ["b"]
+        await asyncio.sleep(3600)
+        assert (sorted(lab.machines), lab.most_starting) == (["a", "b"], 1)
+
+
+@pytest.mark.contract("D5")
+async def test_a_host_that_hangs_keeps_its_turn_for_the_managers_ready_timeout(fivespot_cluster):
+    async with running_lab(fivespot_cluster, ready_timeout=timedelta(minutes=5)) as lab:
+        await lab.create([{"name": "a", "infrastructure": {"create": "Never"}}, *hosts("b")], maxStarting=1, wait=290)
+        assert list(lab.machines) == ["a"]
+        await asyncio.sleep(20)
+        assert list(lab.machines) == ["a", "b"]
+
+
+@pytest.mark.contract("D6")
+async def test_a_set_that_waits_for_nothing_but_grace_says_so(lab):
+    def reason():
+        return find_condition(lab.status["conditions"], "Ready")["reason"]
+
+    await lab.create(hosts("ab"))
+    await lab.edit(hosts=hosts("a"))
+    assert reason() == "GracePeriodActive"
+    await lab.edit(hosts=hosts("ac"))
+    assert reason() == "HostsChanging"
 
 
 async def test_a_stop_holds_back_all_but_the_kill_switch(fivespot_cluster):

@@ -11,6 +11,7 @@ import msgspec
 
 from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import clean
+from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import read_reclaim
 from fivespot.controllers.scheduledmachine import read_instant, read_pause
 from fivespot.runtime.objects import UNDECODABLE, Head, Object
@@ -21,7 +22,8 @@ from .hosts import digest, stops_of, without_stops
 __all__ = ["Applied", "Member", "Note", "Stage", "read_member", "stopped_by_set"]
 
 _MESSAGE_BYTES: Final = 400
-_READY_TIMEOUT: Final = 30 * 60
+_OWN_LIMIT: Final = "--max-activations-per-hour"
+"""In the message of ActivationRateLimited, it tells the limit of one machine from that of the namespace."""
 _DOWN: Final = (Phase.DISABLED, Phase.TERMINATED, Phase.INACTIVE)
 
 
@@ -60,7 +62,7 @@ class Stage(Enum):
     STARTING = "starting"
     """It has a Machine whose node is not ready, wanted or not."""
     FAILING = "failing"
-    """Its Machine could not be created, and it would try again at once."""
+    """Its Machine could not be created, for a reason of its own, and it would ask for a turn again at once."""
     ASIDE = "aside"
     """It needs no turn now: it is ready, stopped, paused, stalled or in Error."""
 
@@ -71,6 +73,7 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
     :param gated: it may not start before it is given a turn.
     :param start_limit: the instant from which a start that goes on no longer counts against ``maxStarting``.
     :param settled: its status is current, and says that it is as wanted.
+    :param in_grace: its status is current, and says that it waits for the end of its grace period.
     :param down: its status is current, and says that nothing is left of its machine.
     :param outdated: its Machine was made from an earlier spec.
     """
@@ -87,6 +90,7 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
     ready: bool
     waiting: bool
     settled: bool
+    in_grace: bool
     down: bool
     late: bool
     outdated: bool
@@ -110,8 +114,11 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
         return max((end for end in ends if end > now), default=None)
 
 
-def read_member(obj: Object) -> Member:
-    """Read a ScheduledMachine that the schema has accepted."""
+def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member:
+    """Read a ScheduledMachine that the schema has accepted.
+
+    :param ready_timeout: the default of ``spec.readyTimeout``.
+    """
     body, head = obj.decode(truncate=True), obj.head
     spec, status = body.get("spec") or {}, body.get("status") or {}
     conditions = {entry.get("type"): entry for entry in status.get("conditions") or ()}
@@ -121,7 +128,7 @@ def read_member(obj: Object) -> Member:
 
     current = status.get("observedGeneration") == head.generation
     wanted, created = says(ConditionType.SCHEDULED), read_instant(status.get("lastScheduledTime"))
-    patience = timedelta(seconds=whole_seconds(spec.get("readyTimeout") or "") or _READY_TIMEOUT)
+    patience = timedelta(seconds=whole_seconds(spec.get("readyTimeout") or "") or 0) or ready_timeout
     # Ready has the schedule's trouble for its reason while there is any.
     reason = conditions.get(ConditionType.RECONCILING, {}).get("reason")
     gated = names.ANNOTATION_AWAIT_TURN in head.annotations
@@ -138,6 +145,7 @@ def read_member(obj: Object) -> Member:
         ready=wanted and status.get("ready") is True,
         waiting=reason == Reason.WAITING_FOR_TURN,
         settled=current and says(ConditionType.READY) and not head.deleting,
+        in_grace=current and reason == Reason.GRACE_PERIOD_ACTIVE,
         down=current and status.get("phase") in _DOWN and not status.get("machineRef"),
         late=says(ConditionType.LATE),
         outdated=says(ConditionType.UP_TO_DATE, "False"),
@@ -173,10 +181,11 @@ def _stage(status: Mapping[str, Any], conditions: Mapping[str, Any], reason: str
         return Stage.IDLE if resolved and scheduled.get("reason") == Reason.SCHEDULE_INACTIVE else Stage.ASIDE
     if status.get("machineRef"):
         return Stage.ASIDE
-    if reason == Reason.MACHINE_CREATION_FAILED:
+    message = conditions.get(ConditionType.RECONCILING, {}).get("message") or ""
+    if reason == Reason.MACHINE_CREATION_FAILED or (reason == Reason.ACTIVATION_RATE_LIMITED and _OWN_LIMIT in message):
         return Stage.FAILING
-    # Behind the gate it asks for a turn once nothing else holds it back. With a turn it may meet a limit of the
-    # administrator, which is consulted last; it keeps the turn then, or would ask for it again at once.
+    # Behind the gate it asks for a turn once nothing else holds it back. With a turn it may meet a limit that holds
+    # for all hosts, which is consulted last; it keeps the turn then, or would ask for it again at once.
     due = reason == Reason.WAITING_FOR_TURN if gated else reason != Reason.WAITING_FOR_DELETION
     return Stage.DUE if due else Stage.ASIDE
 

@@ -6,12 +6,15 @@ import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from datetime import timedelta
+from functools import partial
 from typing import Any, Final
 
 import msgspec
 
 from fivespot.api import Reason, names
 from fivespot.contract import clean
+from fivespot.contract.late import READY_TIMEOUT
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Holds, conceal
 from fivespot.runtime import (
     DONE,
@@ -94,8 +97,11 @@ class _Record:
     status: StatusRecord = field(default_factory=StatusRecord)
 
 
-class _NameTakenError(Exception):
-    """A ScheduledMachine with a host's name cannot become a member."""
+class _HostError(Exception):
+    """A step that no retry helps, although the API server refused nothing."""
+
+    def __init__(self, reason: Reason, name: str, problem: str) -> None:
+        self.note = Note(reason, f"{names.KIND} {name} {problem}")
 
 
 class SetReconciler:
@@ -105,7 +111,7 @@ class SetReconciler:
     without grace, when the set is deleted in the foreground or restored with another uid.
     """
 
-    def __init__(self, context: ManagerContext, holds: Holds) -> None:
+    def __init__(self, context: ManagerContext, holds: Holds, ready_timeout: timedelta) -> None:
         self.records = Records(_Record, dropped=lambda key, _: context.plans.forget(CONTROLLER, key))
         self.sets = context.cache.informer(SETS)
         self.members = context.cache.informer(SCHEDULED_MACHINES, selector=Selector(Exists(names.LABEL_SET)))
@@ -113,6 +119,7 @@ class SetReconciler:
         self._context = context
         self._client = context.client
         self._holds = holds
+        self._read = partial(read_member, ready_timeout=ready_timeout)
         self._writer = StatusWriter(context, SETS, self.sets.get, _RULES)
 
     async def reconcile(self, key: Key) -> Result:
@@ -154,7 +161,7 @@ class SetReconciler:
             record.resting.clear()
         known, found = record.members, self.members.by_index(_BY_SET, str(obj.key))
         record.members = {
-            each.head.name: seen if (seen := known.get(each.head.name)) and seen.obj is each else read_member(each)
+            each.head.name: seen if (seen := known.get(each.head.name)) and seen.obj is each else self._read(each)
             for each in found
         }
         clock, creation = self._context.clock, self._holds.creation
@@ -180,7 +187,7 @@ class SetReconciler:
                     event = await self._take(obj.head.namespace, s, step)
                 except (ConflictError, NotLeaderError):
                     continue  # The next run decides again.
-                except (FivespotError, _NameTakenError) as error:
+                except (FivespotError, _HostError) as error:
                     record.obstacles[step.action, step.name] = self._obstacle(s, step, error)
                     continue
                 record.obstacles.pop((step.action, step.name), None)
@@ -209,7 +216,7 @@ class SetReconciler:
             # The version, because the member may have been enabled since it was seen to be down.
             await self._client.delete(SCHEDULED_MACHINES, key, uid=head.uid, version=head.version)
             return None
-        await self._client.patch(SCHEDULED_MACHINES, key, merge_patch(writes.patch(s.spec, step, member), head))
+        await self._patch(member, writes.patch(s.spec, step, member))
         if step.action is Action.RELEASE:
             return _RELEASED
         if step.name not in s.hosts:
@@ -229,10 +236,17 @@ class SetReconciler:
         if found is None or found.obj.head.labels.get(names.LABEL_SET) == spec.name:
             return None  # The cache is behind.
         if problem := writes.why_not_adopted(spec, found):
-            raise _NameTakenError(problem)
-        change = merge_patch(writes.adoption(spec, step, found), found.obj.head)
-        await self._client.patch(SCHEDULED_MACHINES, key, change)
+            raise _HostError(Reason.MEMBER_NAME_TAKEN, step.name, problem)
+        await self._patch(found, writes.adoption(spec, step, found))
         return _ADOPTED
+
+    async def _patch(self, member: Member, change: dict[str, Any]) -> None:
+        head = member.obj.head
+        answer = await self._client.patch(SCHEDULED_MACHINES, member.obj.key, merge_patch(change, head))
+        if answer.head.version == head.version:
+            # The step would be taken again at once, without end.
+            problem = "was stored without the set's change; look for a mutating webhook or policy that undoes it"
+            raise _HostError(Reason.MEMBER_REFUSED, head.name, problem)
 
     async def _find(self, key: Key) -> Member | None:
         try:
@@ -245,11 +259,8 @@ class SetReconciler:
             # B4.8: a webhook may quote anything.
             embedded = [host.spec[part]["spec"] for part in ("bootstrapSpec", "infrastructureSpec")]
             error = conceal(error, {"spec": embedded})
-        if isinstance(error, _NameTakenError):
-            note = Note(Reason.MEMBER_NAME_TAKEN, f"{names.KIND} {step.name} {error}")
-        else:
-            note = Note(Reason.MEMBER_REFUSED, clean(str(error), 600))
-        lasting = isinstance(error, _NameTakenError | ForbiddenError | InvalidError | BadRequestError)
+        note = error.note if isinstance(error, _HostError) else Note(Reason.MEMBER_REFUSED, clean(str(error), 600))
+        lasting = isinstance(error, _HostError | ForbiddenError | InvalidError | BadRequestError)
         return Obstacle(note, self._context.clock.monotonic() + (_RETRY_REFUSED if lasting else _RETRY_FAILED), lasting)
 
     async def _report(self, obj: Object, record: _Record) -> Result:
@@ -267,13 +278,14 @@ class SetReconciler:
         return Result(requeue_after=min(waits, default=None))
 
 
-def build(context: ManagerContext, holds: Holds | None = None) -> Controller:
+def build(context: ManagerContext, holds: Holds | None = None, ready_timeout: timedelta = READY_TIMEOUT) -> Controller:
     """Return the controller of ScheduledMachineSets.
 
     :param holds: the administrator's holds, if any.
+    :param ready_timeout: the default of the members' ``spec.readyTimeout``.
     """
     holds = holds or Holds()
-    reconciler = SetReconciler(context, holds)
+    reconciler = SetReconciler(context, holds, ready_timeout)
     controller = context.controller(CONTROLLER, reconciler, workers=4, records=reconciler.records)
     owners = by_label(names.LABEL_SET)
 

@@ -48,7 +48,12 @@ def build_status(s: Snapshot, plan: Plan, stored: Mapping[str, Any], generation:
     elif not plan.needed and len(kept) == len(unlisted) and all(member.settled for _, member in listed):
         ready = Condition(ConditionType.READY, "True", Reason.HOSTS_SETTLED, message)
     else:
-        reason = Reason.HOSTS_IN_TROUBLE if troubled or failed else Reason.HOSTS_CHANGING
+        # Health checks let a sync pass on GracePeriodActive, which may last for hours.
+        unsettled = [member for _, member in listed if not member.settled]
+        unsettled += [member for member in unlisted if not member.down]
+        in_grace = unsettled and not plan.needed and all(member.in_grace for member in unsettled)
+        reason = Reason.GRACE_PERIOD_ACTIVE if in_grace else Reason.HOSTS_CHANGING
+        reason = Reason.HOSTS_IN_TROUBLE if troubled or failed else reason
         ready = Condition(ConditionType.READY, "False", reason, s.hold if s.hold and plan.needed else message)
     conditions = [ready]
     if ready.status == "False":
