@@ -6,6 +6,7 @@ standard libraries, and CEL in the order failed, current.
 
 from __future__ import annotations
 
+import asyncio
 import json
 import shutil
 from collections.abc import Callable
@@ -18,11 +19,16 @@ import pytest
 import yaml
 
 from controlplane import Api, ControlPlane, KubectlFailed
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.contract import read_provider
+from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.providers.registry import SHIPPED
 from harness import MANIFESTS, ManagerProcess, install
 from release.programs import HELM, ReleaseError, run
+from simulation.lab import hosts, running_lab
+from simulation.pools import running
 from support import eventually, make_namespace
+from support.capacities import POOLS
 from support.doc_pages import manifests_of
 from support.machines import MACHINE, SCHEDULE, machine, schedule
 from support.scenario import BOOTSTRAP, MACHINES
@@ -30,6 +36,7 @@ from support.scenario import BOOTSTRAP, MACHINES
 Json = dict[str, Any]
 DOCS = MANIFESTS.parent / "docs"
 ALWAYS = {"daysOfWeek": ["mon-sun"], "hoursOfDay": ["0-23"]}
+REPORTING = ("ScheduledMachine", "ScheduledMachineSet", "ScheduledCapacity")
 WITH_DEFAULT_VERDICT = ("TimeBasedSpotSchedule", "CapitalMarketsSchedule")
 
 
@@ -79,7 +86,7 @@ def checks(control_plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory
 
 @pytest.mark.programs
 def test_every_kind_has_both_checks(checks: HealthChecks) -> None:
-    assert {key.partition("_")[2] for key in checks.lua} == checks.cel.keys() >= {"ScheduledMachine", *SHIPPED}
+    assert {key.partition("_")[2] for key in checks.lua} == checks.cel.keys() >= {*REPORTING, *SHIPPED}
 
 
 def first_examples(namespace: str) -> list[Json]:
@@ -181,6 +188,39 @@ def test_health_follows_a_machine_and_its_schedule(api: Api, namespace: str, che
     unknown = {"apiVersion": BOOTSTRAP[0], "kind": "NotInstalled", "spec": {}}
     api.create(machine("broken", namespace, schedule=reference, bootstrapSpec=unknown))
     assert health(MACHINE, "MachineCreationFailed", name="broken") == ("Degraded", "failed")
+
+
+@pytest.mark.programs
+async def test_health_follows_a_set(fivespot_cluster, checks: HealthChecks) -> None:
+    def health() -> tuple[str, str]:
+        obj = {"apiVersion": SETS.api_version, "kind": SETS.kind, **lab.checker.objects(SETS)[0]}
+        return checks.argo(obj), checks.flux(obj)
+
+    async with running_lab(fivespot_cluster) as lab:
+        await lab.create(hosts("ab"), wait=5)
+        assert health() == ("Progressing", "in progress")
+        await asyncio.sleep(120)
+        assert health() == ("Healthy", "current")
+        await lab.edit(hosts=hosts("a"))
+        assert (health(), lab.status["removing"]) == (("Healthy", "current"), 1)
+        await lab.edit(hosts=[{"name": "c", "infrastructure": {"create": "Invalid"}}], wait=300)
+        assert health() == ("Degraded", "failed")
+
+
+@pytest.mark.programs
+@pytest.mark.virtual_time
+async def test_health_follows_a_capacity(checks: HealthChecks) -> None:
+    async def health() -> tuple[str, str]:
+        obj = await w.get(SCHEDULED_CAPACITIES)
+        return checks.argo(obj), checks.flux(obj)
+
+    async with running() as w:
+        await w.change(POOLS, status={"replicas": 5, "readyReplicas": 5})
+        assert await health() == ("Healthy", "current")
+        await w.says(active=False)
+        assert await health() == ("Progressing", "in progress")
+        await asyncio.sleep(660)
+        assert await health() == ("Degraded", "failed")
 
 
 @pytest.mark.usefixtures("manager")

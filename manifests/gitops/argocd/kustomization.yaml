@@ -6,6 +6,8 @@ configMapGenerator:
     behavior: merge
     files:
       - resource.customizations.health.5spot.finos.org_ScheduledMachine=scheduledmachine.lua
+      - resource.customizations.health.5spot.finos.org_ScheduledMachineSet=scheduledmachine.lua
+      - resource.customizations.health.5spot.finos.org_ScheduledCapacity=scheduledmachine.lua
       - resource.customizations.health.spotschedules.5spot.finos.org_CapitalMarketsSchedule=schedule.lua
       - resource.customizations.health.spotschedules.5spot.finos.org_ChangeFreezeSchedule=schedule.lua
       - resource.customizations.health.spotschedules.5spot.finos.org_CompositeSchedule=schedule.lua

@@ -1,4 +1,4 @@
--- Argo CD health check of a ScheduledMachine. A machine that is down by schedule is healthy.
+-- Argo CD health check of a ScheduledMachine, a set of them or a ScheduledCapacity. What is down by schedule is healthy.
 local status = obj.status or {}
 local conditions = {}
 for _, condition in ipairs(status.conditions or {}) do
@@ -19,6 +19,9 @@ end
 -- A schedule that is merely missing may be created later in the same sync.
 if ready.reason == "ProviderNotReady" or ready.reason == "ProviderUnreadable" then
   return { status = "Degraded", message = ready.message }
+end
+if ready.reason == "HostsInTrouble" and (status.late or 0) + (status.notLaunchable or 0) > 0 then
+  return { status = "Degraded", message = status.message }
 end
 if holds("Paused") then
   return { status = "Suspended", message = conditions.Paused.message }

@@ -11,6 +11,16 @@ spec:
       current: >-
         status.conditions.exists(c, c.type in ['Ready', 'Paused'] && c.status == 'True'
         || c.type == 'Ready' && c.reason == 'GracePeriodActive')
+    - apiVersion: 5spot.finos.org/v1alpha1
+      kind: ScheduledMachineSet
+      failed: >-
+        status.conditions.exists(c, c.type == 'Stalled' && c.status == 'True'
+        || c.type == 'Ready' && c.reason == 'HostsInTrouble' && status.late + status.notLaunchable > 0)
+      current: status.conditions.exists(c, c.type == 'Ready' && (c.status == 'True' || c.reason == 'GracePeriodActive'))
+    - apiVersion: 5spot.finos.org/v1alpha1
+      kind: ScheduledCapacity
+      failed: status.conditions.exists(c, c.type == 'Stalled' && c.status == 'True')
+      current: status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
     - apiVersion: spotschedules.5spot.finos.org/v1alpha1
       kind: CapitalMarketsSchedule
       failed: status.conditions.exists(c, c.type == 'Ready' && c.reason == 'InvalidSpec')
