@@ -13,7 +13,8 @@ extraManagers: {}
 
 # The Deployment for ScheduledMachineSets and ScheduledCapacities, with an account of its own.
 fleet:
-  # auto: on if this release installs the definitions, the admission policies and ClusterRoles.
+  # auto: on if this release installs the definitions, the admission policies and ClusterRoles, unless the cluster has
+  # 5-Spot's definition of ScheduledCapacity. true takes that over.
   enabled: auto
   # API groups of the objects that ScheduledCapacities may create (spec.target), besides banlieue.io.
   capacityGroups: []

@@ -166,6 +166,15 @@ def test_a_release_that_does_not_install_what_the_fleet_needs_has_none_unless_it
     assert "Deployment/5spot-fleet" in chart(**values, fleet={"enabled": True})
 
 
+def test_a_cluster_with_5_spots_capacities_gets_nothing_of_either_kind_also_where_the_chart_is_only_rendered() -> None:
+    def rendered(*kinds: str) -> str:
+        served = [f"--api-versions=5spot.finos.org/v1alpha1/{kind}" for kind in kinds]
+        return run(HELM.find(), "template", CHART, f"--kube-version={kubernetes_version()}", *served)
+
+    assert not re.search("scheduledcapacit|5spot-fleet|name: scheduledmachineset", rendered("ScheduledCapacity"))
+    assert rendered("ScheduledCapacity", "ScheduledMachineSet") == rendered()
+
+
 def test_values_that_are_reused_from_a_release_without_the_fleet_render_the_same() -> None:
     assert chart(fleet=None, extraManagers=None, admissionPolicies={"extraFleetAccounts": None}) == chart()
 
@@ -173,6 +182,10 @@ def test_values_that_are_reused_from_a_release_without_the_fleet_render_the_same
 def test_extra_arguments_of_the_machine_controller_do_not_reach_the_fleet_but_a_dry_run_does() -> None:
     given = flags(chart(extraArgs=["--lease-name=ours", "--dry-run"])["Deployment/5spot-fleet"])
     assert (given["lease_name"], given["dry_run"]) == ("5spot-fleet-leader", True)
+
+
+def test_the_default_time_to_become_ready_reaches_the_fleet() -> None:
+    assert flags(chart(limits={"readyTimeout": "1h"})["Deployment/5spot-fleet"])["ready_timeout"] == "1h"
 
 
 def test_extra_managers_share_no_lease_account_or_namespace_and_are_all_restricted() -> None:

@@ -24,7 +24,8 @@ async def check_namespaces(installation: Installation, result: CheckResult) -> N
         _compare(first, second, result)
     session = installation.session
     schedules = [kind.resource for kind in await session.schedule_kinds() if kind.resource.kind in SHIPPED]
-    for resource in (SCHEDULED_MACHINE.resource, *FLEET_KINDS, *schedules):
+    fleet = [resource for resource in FLEET_KINDS if resource not in await installation.foreign_kinds()]
+    for resource in (SCHEDULED_MACHINE.resource, *fleet, *schedules):
         serving = [each for each in managers if resource.kind.lower() in each.controllers]
         if any(not each.namespaces for each in serving) or await session.resource(resource.group_kind) is None:
             continue

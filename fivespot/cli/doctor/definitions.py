@@ -63,7 +63,9 @@ async def is_installed(installation: Installation) -> bool:
 
 async def _installed(installation: Installation) -> list[str]:
     listed = [obj.head.name for obj in await installation.session.snapshot.list(CRDS, metadata_only=True)]
-    return [name for name in listed if name.partition(".")[2] in (names.GROUP, names.PROVIDER_GROUP)]
+    foreign = [resource.qualified for resource in await installation.foreign_kinds()]
+    groups = (names.GROUP, names.PROVIDER_GROUP)
+    return [name for name in listed if name.partition(".")[2] in groups and name not in foreign]
 
 
 async def check_crds(installation: Installation, result: CheckResult) -> None:

@@ -13,11 +13,13 @@ from itertools import pairwise
 from typing import Any, Final
 
 from fivespot.api import names
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.cluster.kinds import INSTALL
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.summaries import items_at, text_at, value_at
 from fivespot.cli.options import CONTROLLERS, FLEET_CONTROLLERS, MACHINE_CONTROLLER
 from fivespot.controllers.scheduledmachine import POLICIES, kinds_of, named_users
+from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.runtime import ApiError, ForbiddenError, GroupKind, Key, Object, Resource, Selector
 from fivespot.settings import lease_name
 
@@ -146,6 +148,14 @@ class Installation:
         unknown = set(await self.unknown_managers())
         found = [manager for manager in await self._labelled() if manager not in unknown]
         return found or [DeployedManager(self._account, namespaces=(self.namespace,) if self.namespace else ())]
+
+    async def foreign_kinds(self) -> tuple[Resource, ...]:
+        """Return ScheduledCapacity where it is left to 5-Spot: as the chart tells it, and no manager runs it."""
+        ours = await self.session.resource(SETS.group_kind) is not None or await self.runs_capacities()
+        return () if ours else (SCHEDULED_CAPACITIES,)
+
+    async def runs_capacities(self) -> bool:
+        return any(SCHEDULED_CAPACITIES.kind.lower() in each.controllers for each in await self.managers())
 
     async def reinstall(self, command: str) -> tuple[str, str]:
         """Return the advice and the command for an object of the installation that is missing.

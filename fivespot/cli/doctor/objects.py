@@ -138,7 +138,8 @@ async def _check_fleet(installation: Installation, machines: Sequence[Object], r
     found, refusals = await fleet_objects(installation.session, installation.namespace)
     if not refusals:
         check_members(machines, found, result)
-    for each in found:
+    foreign = await installation.foreign_kinds()
+    for each in (each for each in found if each.resource not in foreign):
         summary, kind = each.summary, each.resource.kind
         explain = ("For the cause and what to do:", f"fivespot why {summary.key}")
         if not each.reported:

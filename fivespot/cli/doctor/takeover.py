@@ -28,6 +28,7 @@ _ROLES: Final = Resource("rbac.authorization.k8s.io", "v1", "clusterroles", "Clu
 _ROLE_BINDINGS: Final = Resource("rbac.authorization.k8s.io", "v1", "clusterrolebindings", "ClusterRoleBinding")
 
 _CONTROLLER: Final = "5spot-controller"
+_CAPACITY_CONTROLLER: Final = Key(names.SYSTEM_NAMESPACE, "5spot-capacity-controller")
 _PROVIDERS: Final = {
     "spot-schedule-time-based": "TimeBasedSpotSchedule",
     "spot-schedule-capital-markets": "CapitalMarketsSchedule",
@@ -91,6 +92,7 @@ async def check_takeover(installation: Installation, result: CheckResult) -> Non
             result.error("FiveSpotRuns", f"{workload} runs 5-Spot beside fivespot", advice, workload.kubectl("delete"))
         if workload.app == _CONTROLLER:
             _check_lease(workload, result)
+    await _check_capacity_controller(installation, result)
     running = {workload.app for workload in workloads}
     if _CONTROLLER in running:
         await _check_agent_fields(installation, result)
@@ -114,6 +116,16 @@ async def _workloads(session: Session) -> list[_Workload]:
         for binding in await session.snapshot.list(_ROLE_BINDINGS, None, selector=_THEIRS):
             trusted.update(text_at(subject, "namespace") for subject in items_at(binding.decode(), "subjects"))
     return [workload for workload in found if workload.key.namespace in trusted]
+
+
+async def _check_capacity_controller(installation: Installation, result: CheckResult) -> None:
+    if not await installation.runs_capacities():
+        return
+    obj = await installation.session.find(_DEPLOYMENTS.group_kind, _CAPACITY_CONTROLLER)
+    if obj is not None and value_at(obj.decode(truncate=True), "spec", "replicas") != 0:
+        workload = _Workload(_DEPLOYMENTS.kind, obj.key, "", None)
+        advice = "Both write every ScheduledCapacity and its target. Once fivespot's pods are ready:"
+        result.error("FiveSpotRuns", f"{workload} runs 5-Spot beside fivespot", advice, workload.kubectl("delete"))
 
 
 def _check_lease(controller: _Workload, result: CheckResult) -> None:

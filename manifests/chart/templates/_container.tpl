@@ -22,6 +22,9 @@
 {{- with and $manager.fleet $fleet.capacityGroups }}
 - --capacity-groups={{ prepend . "banlieue.io" | uniq | join "," }}
 {{- end }}
+{{- with and $manager.fleet $values.limits.readyTimeout }}
+- --ready-timeout={{ . }}
+{{- end }}
 {{- if $manager.machines }}
 {{- range $name, $limit := $values.limits }}
 {{- if $limit }}

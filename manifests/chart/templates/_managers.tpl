@@ -13,12 +13,36 @@
 {{- end }}
 
 {{/*
+"true" where the cluster has 5-Spot's ScheduledCapacity and fleet.enabled does not take it over. The release then has
+nothing of either kind. Ours never comes without ScheduledMachineSet, so the list of kinds tells, which Argo CD passes to
+`helm template` too; `lookup` finds nothing there.
+*/}}
+{{- define "fivespot.besideFiveSpot" -}}
+{{- $served := .Capabilities.APIVersions }}
+{{- $theirs := and ($served.Has "5spot.finos.org/v1alpha1/ScheduledCapacity") (not ($served.Has "5spot.finos.org/v1alpha1/ScheduledMachineSet")) }}
+{{- if and $theirs (ne (dig "fleet" "enabled" "auto" .Values.AsMap | toString) "true") }}true{{ end }}
+{{- end }}
+
+{{/* The files that the release uses, as a JSON list of paths. Takes a list: the root context, a pattern. */}}
+{{- define "fivespot.files" -}}
+{{- $root := first . }}
+{{- $paths := list }}
+{{- $beside := include "fivespot.besideFiveSpot" $root }}
+{{- range $path, $_ := $root.Files.Glob (last .) }}
+  {{- if not (and $beside (regexMatch "/(scheduledcapacities|scheduledmachinesets|capacity-policies|set-policies).yaml$" $path)) }}
+    {{- $paths = append $paths $path }}
+  {{- end }}
+{{- end }}
+{{- toJson $paths }}
+{{- end }}
+
+{{/*
 The controllers of the fleet Deployment, as a JSON list; empty if there is none. By default only a release that installs
 all that they need has one, so that values which were written before it existed keep working.
 */}}
 {{- define "fivespot.fleet" -}}
 {{- $enabled := dig "fleet" "enabled" "auto" .Values.AsMap | toString }}
-{{- $complete := and .Values.crds.install .Values.admissionPolicies.install .Values.rbac.clusterRoles }}
+{{- $complete := and .Values.crds.install .Values.admissionPolicies.install .Values.rbac.clusterRoles (not (include "fivespot.besideFiveSpot" .)) }}
 {{- $controllers := list }}
 {{- if or (eq $enabled "true") (and (eq $enabled "auto") $complete) }}
   {{- range $path, $_ := .Files.Glob "files/rbac/{scheduledcapacity,scheduledmachineset}-controller.yaml" }}

@@ -9,7 +9,11 @@ uninstall, and the next installation would create its machine.
 
 {{- /* Passages of files/admission, and what replaces each. */}}
 {{- $edits := dict }}
-{{- range $role, $extra := dict "controller" $values.extraAccounts "fleet" $values.extraFleetAccounts }}
+{{- $accounts := dict "controller" $values.extraAccounts }}
+{{- if not (include "fivespot.besideFiveSpot" .) }}
+  {{- $_ := set $accounts "fleet" $values.extraFleetAccounts }}
+{{- end }}
+{{- range $role, $extra := $accounts }}
   {{- $users := list }}
   {{- range $managers }}
     {{- if eq $role "fleet" | ternary .fleet .machines }}
@@ -40,7 +44,7 @@ uninstall, and the next installation would create its machine.
 {{- end }}
 
 {{- $text := "" }}
-{{- range $path, $_ := .Files.Glob "files/admission/*.yaml" }}
+{{- range $path := include "fivespot.files" (list . "files/admission/*.yaml") | fromJsonArray }}
   {{- $text = printf "%s\n---\n%s" $text ($.Files.Get $path) }}
 {{- end }}
 {{- range $old, $new := $edits }}

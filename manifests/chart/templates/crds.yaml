@@ -1,6 +1,6 @@
 {{- /* These are templates because Helm never upgrades the contents of a chart's crds/ folder. */}}
 {{- if and .Values.crds.install (ne .Values.layout "provider") }}
-{{- range $path, $_ := .Files.Glob "files/crds/*.yaml" }}
+{{- range $path := include "fivespot.files" (list . "files/crds/*.yaml") | fromJsonArray }}
 {{- include "fivespot.kept" (list $ ($.Files.Get $path)) }}
 {{- end }}
 {{- end }}

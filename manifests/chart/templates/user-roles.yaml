@@ -9,7 +9,7 @@
     {{- $schedules = append $schedules (base $path | trimSuffix ".yaml") }}
   {{- end }}
   {{- $scheduled := list }}
-  {{- range $path, $_ := .Files.Glob "files/crds/scheduled*.yaml" }}
+  {{- range $path := include "fivespot.files" (list . "files/crds/scheduled*.yaml") | fromJsonArray }}
     {{- $scheduled = append $scheduled (base $path | trimSuffix ".yaml") }}
   {{- end }}
   {{- $machines = list (dict "apiGroups" (list "5spot.finos.org") "resources" $scheduled) }}

@@ -7,7 +7,7 @@ from datetime import timedelta
 
 import pytest
 
-from fivespot.api import scheduledcapacity
+from fivespot.api import scheduledcapacity, scheduledmachineset
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.model import Board
@@ -34,7 +34,9 @@ def fleet(running):
         async with system.cluster.manager(build, build_pools, name="fleet"):
             await stop.wait()
 
-    runner.run(system.cluster.install(scheduledcapacity.definition(), pool_definition()))
+    runner.run(
+        system.cluster.install(scheduledcapacity.definition(), scheduledmachineset.definition(), pool_definition())
+    )
     task = runner.get_loop().create_task(host())
     yield
     stop.set()
