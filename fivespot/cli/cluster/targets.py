@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
+from fivespot.api import names
 from fivespot.runtime import ApiError, ConfigError, ForbiddenError, Key, NotFoundError, Object, Resource, Selector
 from fivespot.runtime.errors import NotServedError
 
@@ -68,7 +69,7 @@ async def read_target(
     try:
         return target, await session.snapshot.get(resource, key)
     except NotFoundError as error:
-        hint = await _suggestion(session, target)
+        hint = await _as_a_set(session, target) or await _suggestion(session, target)
         if not hint and target.is_machine and key.namespace != session.namespace:
             hint = _nearest_kind(key.namespace, key.name, kinds)
         hint = hint or f"to list the existing ones: kubectl -n {key.namespace} get {resource.plural}"
@@ -80,6 +81,19 @@ async def read_target(
             f"you may not read {resource.kind} {key}: {error.message}; to check: "
             f"kubectl auth can-i get {resource.qualified} -n {key.namespace}"
         ) from error
+
+
+async def _as_a_set(session: Session, target: NamedObject) -> str:
+    """Say how to name the hosts of a set that was named as a machine: ``lab``, or ``sms/lab`` where that is no kind."""
+    namespace, name = target.key
+    namespace = session.namespace if namespace == "sms" else namespace
+    if target.is_machine and len(name) <= names.MAX_NAME_LENGTH:
+        with suppress(ApiError):
+            members = Selector.labels({names.LABEL_SET: name})
+            if await session.snapshot.list(target.resource, namespace, selector=members, metadata_only=True):
+                hosts = f"-l {names.LABEL_SET}={name}"
+                return f"that is a {names.SET_KIND}: why and tree take sms/{name}, and {hosts} selects its hosts"
+    return ""
 
 
 async def _suggestion(session: Session, target: NamedObject) -> str:

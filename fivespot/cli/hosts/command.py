@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -73,9 +73,20 @@ def _write(path: Path, entries: Sequence[dict[str, Any]]) -> None:
         raise ConfigError(f"--into {path}: holds {count(len(sets), names.SET_KIND)}; give the set a file of its own")
     with unusable(f"--into {path}"):
         write_atomically(path.resolve(), replace_list(read_utf8(str(path)), str(path), sets[0], "hosts", entries))
-    before = [str(each.get("name")) for each in sets[0]["spec"]["hosts"] or () if isinstance(each, dict)]
+    listed = [each for each in sets[0]["spec"]["hosts"] or () if isinstance(each, dict)]
+    before = [str(each.get("name")) for each in listed]
     now = {entry["name"] for entry in entries}
     click.echo(f"{path}: {count(len(now), 'host')}, {len(now.difference(before))} new", err=True)
     if gone := [name for name in before if name not in now]:
         more = f" and {len(gone) - _NAMED} more" if len(gone) > _NAMED else ""
         warn(f"{count(len(gone), 'host')} left the list: {', '.join(gone[:_NAMED])}{more}")
+    kept = [each for each in listed if str(each.get("name")) in now]
+    if lost := sorted({*_fields(kept)} - {*_fields(entries)}):
+        warn(f'no host sets {", ".join(lost[:_NAMED])} any more; if a column has it: --column "TITLE={lost[0]}"')
+
+
+def _fields(entries: Iterable[dict[str, Any]]) -> Iterator[str]:
+    """Yield the fields that entries set, two levels deep, such as ``infrastructure.address``."""
+    for entry in entries:
+        for field, value in entry.items():
+            yield from (f"{field}.{inner}" for inner in value) if isinstance(value, dict) else (str(field),)

@@ -87,9 +87,10 @@ def _of_schedule(e: ScheduleExplanation, width: int) -> Iterator[str]:
 def _of_fleet_object(e: FleetExplanation, width: int) -> Iterator[str]:
     summary = e.subject.summary
     yield from _wrapped(width, "Schedule", f"{summary.schedule.label}: {e.schedule_state}")
+    elsewhere = "\n".join([e.headline, *(note.message for note in e.subject.trouble)])
     said = [
         f"{each['type']}={each['status']} ({each['reason']})"
-        + (f": {each['message']}" if each["message"] not in e.headline else "")
+        + (f": {each['message']}" if each["message"] not in elsewhere else "")
         for each in e.conditions
     ]
     yield from _list(width, "Reported", said)

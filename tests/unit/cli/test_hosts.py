@@ -104,6 +104,13 @@ def test_a_manifest_gets_the_list_and_keeps_all_else_and_can_be_previewed(tmp_pa
     ]
 
 
+def test_a_field_that_all_hosts_lose_because_a_column_was_forgotten_is_named(tmp_path):
+    manifest = shutil.copy(EXAMPLE, tmp_path)
+    answer = run("hosts", "-", "--into", manifest, given="name,labels.rack\nlab-1,a\nlab-2,b\nlab-3,b\n")
+    assert "infrastructure.address" in answer.stderr
+    assert "labels.rack" not in answer.stderr
+
+
 def test_a_manifest_that_cannot_be_edited_stays_as_it_is(tmp_path):
     manifest = tmp_path / "set.json"
     manifest.write_text(text := json.dumps(list(yaml.safe_load_all(EXAMPLE.read_text()))[1]))

@@ -9,6 +9,7 @@ from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.session import Session
 from fivespot.controllers.scheduledmachineset import SETS, build
+from fivespot.runtime import ConfigError
 from simulation.fleet import SCHEDULED_MACHINES
 from simulation.lab import hosts, template
 
@@ -73,6 +74,13 @@ def test_why_points_to_the_set_where_that_decides(fleet, terminal):
     terminal.wait(5)
     commands = [each["command"] for each in terminal.json("why a")["remedies"]]
     assert commands[0] == f"kubectl -n {terminal.namespace} edit sms lab"
+
+
+@pytest.mark.parametrize("command", ["why lab", "reclaim sms/lab --for 1h"])
+def test_a_set_that_is_named_as_a_machine_is_answered_with_its_selector(fleet, terminal, command):
+    create(terminal, hosts("a"), wait=10)
+    with pytest.raises(ConfigError, match=f"-l {names.LABEL_SET}=lab"):
+        terminal.run(command)
 
 
 def test_doctor_finds_a_member_whose_set_is_gone(fleet, terminal):
