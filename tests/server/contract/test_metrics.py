@@ -26,7 +26,7 @@ PRESENT = {
     "fivespot_finalizer_cleanup_timeouts_total": None,
     "controller_runtime_reconcile_errors_total": None,
     "controller_runtime_active_workers": None,
-    "controller_runtime_max_concurrent_reconciles": 16.0,
+    "controller_runtime_max_concurrent_reconciles": 32.0,
     "workqueue_depth": None,
     "workqueue_retries_total": None,
     "workqueue_unfinished_work_seconds": None,
