@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import difflib
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
+from fivespot.api import names
 from fivespot.runtime import ApiError, ConfigError, ForbiddenError, Key, NotFoundError, Object, Resource, Selector
 from fivespot.runtime.errors import NotServedError
 
@@ -54,18 +55,21 @@ def parse_target(text: str, kinds: Sequence[DiscoveredKind], *, default: str, fl
     return NamedObject(resource or SCHEDULED_MACHINE.resource, Key(before[0] if before else flag or default, name))
 
 
-async def read_target(session: Session, text: str) -> tuple[NamedObject, Object]:
+async def read_target(
+    session: Session, text: str, *, also: Iterable[DiscoveredKind] = ()
+) -> tuple[NamedObject, Object]:
     """Read the object that a person names.
 
+    :param also: kinds that the command takes beside machines and schedules.
     :raises ConfigError: it cannot be read; where it does not exist, the message says what may have been meant.
     """
-    kinds = await session.schedule_kinds()
+    kinds = [*await session.schedule_kinds(), *also]
     target = parse_target(text, kinds, default=session.namespace, flag=session.namespace_flag)
     resource, key = target.resource, target.key
     try:
         return target, await session.snapshot.get(resource, key)
     except NotFoundError as error:
-        hint = await _suggestion(session, target)
+        hint = await _as_a_set(session, target) or await _suggestion(session, target)
         if not hint and target.is_machine and key.namespace != session.namespace:
             hint = _nearest_kind(key.namespace, key.name, kinds)
         hint = hint or f"to list the existing ones: kubectl -n {key.namespace} get {resource.plural}"
@@ -77,6 +81,19 @@ async def read_target(session: Session, text: str) -> tuple[NamedObject, Object]
             f"you may not read {resource.kind} {key}: {error.message}; to check: "
             f"kubectl auth can-i get {resource.qualified} -n {key.namespace}"
         ) from error
+
+
+async def _as_a_set(session: Session, target: NamedObject) -> str:
+    """Say how to name the hosts of a set that was named as a machine: ``lab``, or ``sms/lab`` where that is no kind."""
+    namespace, name = target.key
+    namespace = session.namespace if namespace == "sms" else namespace
+    if target.is_machine and len(name) <= names.MAX_NAME_LENGTH:
+        with suppress(ApiError):
+            members = Selector.labels({names.LABEL_SET: name})
+            if await session.snapshot.list(target.resource, namespace, selector=members, metadata_only=True):
+                hosts = f"-l {names.LABEL_SET}={name}"
+                return f"that is a {names.SET_KIND}: why and tree take sms/{name}, and {hosts} selects its hosts"
+    return ""
 
 
 async def _suggestion(session: Session, target: NamedObject) -> str:

@@ -8,6 +8,8 @@ from typing import Any, Final
 
 import msgspec
 
+from fivespot.api import names
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.console import warn
@@ -19,7 +21,7 @@ from fivespot.runtime.objects import Selector
 
 __all__ = ["KINDS", "Record", "read_records"]
 
-KINDS: Final[tuple[Resource, ...]] = (SCHEDULED_MACHINE.resource,)
+KINDS: Final[tuple[Resource, ...]] = (SCHEDULED_MACHINE.resource, SCHEDULED_CAPACITIES)
 """The kinds with ``spec.schedule`` and ``status.history``. All but the first may be missing from a cluster."""
 
 
@@ -35,6 +37,7 @@ class Record:
     name: str
     schedule: str
     history: History | None
+    set_name: str = ""
 
 
 class _Reference(msgspec.Struct):
@@ -76,4 +79,5 @@ def _record(kind: str, obj: Object) -> Record:
     with suppress(ProtocolError):
         body = obj.decode_as(_body, truncate=True)
     schedule = clean(f"{body.spec.schedule.kind}/{body.spec.schedule.name}", 320)
-    return Record(kind, obj.head.namespace, obj.head.name, schedule, read_history(body.status.history))
+    history, owner = read_history(body.status.history), obj.head.labels.get(names.LABEL_SET, "")
+    return Record(kind, obj.head.namespace, obj.head.name, schedule, history, owner)

@@ -1,0 +1,191 @@
+"""All behaviour of a ScheduledCapacity (contract E): a :class:`Snapshot` in, a :class:`Plan` out. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from typing import Any, Final
+
+from fivespot.api import ConditionType, Reason
+from fivespot.api.scheduledcapacity import (
+    CapacityCondition,
+    CapacityPhase,
+    CapacityReason,
+    ScheduledCapacitySpec,
+)
+from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective_verdict
+from fivespot.contract.late import READY_TIMEOUT
+from fivespot.contract.precedence import Want, want_of
+from fivespot.contract.verdict_status import held_verdict
+from fivespot.runtime import Head, find_condition
+
+from .target import Target, Unusable, target_of
+
+__all__ = ["Obstacle", "Plan", "Snapshot", "decide", "refused"]
+
+_CORRECTIONS: Final = 2
+"""How often the number is set back before its other writer is left alone: a person may have edited it."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Snapshot:
+    """What is true at the instant of a decision.
+
+    :param stored: the status.
+    :param due_wait: seconds for which a change that the schedule announced is still awaited (A3).
+    :param rival: an older ScheduledCapacity with the same target.
+    :param governor: the ScheduledMachine that has ``spec.nodeName``; "" for none, None while that is not known.
+    :param stopped: the administrator's stop.
+    :param unguarded: why the admission policies, which the manager requires, are not in force.
+    :param ready_timeout: the default of ``spec.readyTimeout``.
+    """
+
+    now: datetime
+    head: Head
+    spec: ScheduledCapacitySpec
+    stored: Mapping[str, Any]
+    resolution: Resolution
+    target: Target | Unusable
+    due_wait: float = 0.0
+    rival: str = ""
+    governor: str | None = ""
+    stopped: str = ""
+    unguarded: str = ""
+    ready_timeout: timedelta = READY_TIMEOUT
+
+    @property
+    def reference(self) -> Reference:
+        return Reference(self.spec.schedule.kind, self.spec.schedule.name)
+
+    @property
+    def target_name(self) -> str:
+        type_, name = target_of(self.spec, self.head.name)
+        return f"{type_.kind} {name}"
+
+
+@dataclass(frozen=True, slots=True)
+class Obstacle:
+    """Why the target does not get the wanted number.
+
+    :param brief: it passes by itself within seconds, and is not worth a report.
+    """
+
+    phase: CapacityPhase
+    reason: str
+    message: str
+    brief: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Plan:
+    """The decision, as it stands once the write is made.
+
+    :param up: whether the active capacity is wanted.
+    :param low: the least number that is wanted, and ``high`` the greatest; they differ only under an autoscaler.
+    :param value: the number for the target.
+    :param changes: the number or the range is not as wanted. ``write`` is also true for an outdated template.
+    :param corrections: the earlier writes that undid another writer's; ``corrects`` says whether this one does.
+    """
+
+    verdict: EffectiveVerdict
+    want: Want
+    up: bool
+    low: int
+    high: int
+    value: int
+    changes: bool = False
+    write: bool = False
+    obstacle: Obstacle | None = None
+    corrections: int = 0
+    corrects: bool = False
+
+
+def decide(s: Snapshot) -> Plan:
+    """Return the plan for one ScheduledCapacity at the instant of its snapshot."""
+    spec, target = s.spec, s.target
+    verdict = effective_verdict(s.resolution, held_verdict(s.stored.get("spotSchedule")), s.reference)
+    want = want_of(kill_switch=spec.kill_switch, enabled=spec.enabled, active=verdict.active)
+    up = not want.down and not s.governor
+    low, high = _bounds(spec, up=up)
+    plan = Plan(verdict=verdict, want=want, up=up, low=low, high=high, value=low)
+    plan = replace(plan, corrections=s.stored.get("corrections", 0) if _same_task(s, plan) else 0)
+    if isinstance(target, Unusable):
+        return refused(plan, target)
+    value = min(max(target.value or 0, low), high)
+    moved = spec.capacity.active_range is not None and target.range != (str(low), str(high))
+    changes = moved or value != target.value
+    plan = replace(plan, value=value, changes=changes, write=changes or target.outdated)
+    if (obstacle := _obstacle(s, plan, target)) is not None:
+        plan = replace(plan, write=False, obstacle=obstacle)
+    return replace(
+        plan, corrects=changes and _same_task(s, plan) and _was(s, CapacityCondition.CAPACITY_WRITTEN, "True")
+    )
+
+
+def refused(plan: Plan, why: Unusable) -> Plan:
+    """Return the plan for a target that could not be read, or whose write failed."""
+    return replace(plan, write=False, obstacle=Obstacle(CapacityPhase.PENDING, why.reason, why.message))
+
+
+def _bounds(spec: ScheduledCapacitySpec, *, up: bool) -> tuple[int, int]:
+    capacity = spec.capacity
+    if (sizes := capacity.active_range if up else capacity.inactive_range) is not None:
+        return sizes.min, sizes.max
+    value = (capacity.active_value if up else capacity.inactive_value) or 0
+    return value, value
+
+
+def _was(s: Snapshot, type_: str, status: str) -> bool:
+    found = find_condition(s.stored.get("conditions"), type_) or {}
+    return (found.get("status"), found.get("observedGeneration")) == (status, s.head.generation)
+
+
+def _same_task(s: Snapshot, plan: Plan) -> bool:
+    """Whether the stored status is about the same spec, decision and target."""
+    head = s.target.head if isinstance(s.target, Target) else None
+    replaced = head is not None and head.uid != s.stored.get("targetRef", {}).get("uid")
+    return not replaced and _was(s, ConditionType.SCHEDULED, str(plan.up))
+
+
+def _only_lowers(plan: Plan, target: Target) -> bool:
+    """Whether the write takes back what was lent, and does nothing that an unchecked edit could have asked for."""
+    greatest = target.range[1] or ""
+    most = max(target.value or 0, int(greatest) if greatest.isdecimal() and len(greatest) < 10 else 0)
+    lower = plan.value <= (target.value or 0) and plan.high <= most
+    return not plan.up and target.head is not None and not target.outdated and lower
+
+
+def _obstacle(s: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
+    if s.rival or target.scaled_by:
+        other = f"the older ScheduledCapacity {s.rival} scales it; delete one of them" if s.rival else target.scaled_by
+        return Obstacle(
+            CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, f"{s.target_name} is left alone: {other}"
+        )
+    by_schedule = plan.want.by_schedule and not s.governor
+    if by_schedule and not plan.verdict.known:
+        # Unlike a machine, a target may have been there before: a mistyped reference must not empty it.
+        problem = f"{s.target_name} is left alone until {s.reference} gives a verdict"
+        return Obstacle(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem)
+    # Also with nothing to write, which would set writtenValue: that is the sign that the author was checked.
+    if s.unguarded and ("writtenValue" not in s.stored or (plan.write and not _only_lowers(plan, target))):
+        return Obstacle(CapacityPhase.PENDING, Reason.ADMISSION_POLICY_MISSING, s.unguarded)
+    if not plan.write:
+        return None
+    if s.governor and target.head is None:
+        return Obstacle(CapacityPhase.ERROR, CapacityReason.ALSO_GOVERNED, f"{s.target_name} is not created")
+    if s.stopped and plan.want is not Want.KILLED:
+        return Obstacle(CapacityPhase.PENDING, Reason.STOPPED, s.stopped)
+    if by_schedule and (s.due_wait > 0 or not plan.verdict.may_begin):
+        problem = f"waiting for the current verdict of {s.reference}"
+        return Obstacle(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem, brief=s.due_wait > 0)
+    if plan.up and s.governor is None:
+        problem = "ScheduledMachines cannot be read, so it is not known whether one has spec.nodeName"
+        return Obstacle(CapacityPhase.PENDING, Reason.RECONCILE_FAILED, problem)
+    if plan.changes and plan.corrections >= _CORRECTIONS:
+        problem = (
+            f"{s.target_name} is left alone until the verdict or the spec changes: another writer keeps changing it, "
+            f"now to {target.value}; kubectl get -o yaml --show-managed-fields names it"
+        )
+        return Obstacle(CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, problem)
+    return None
