@@ -35,6 +35,7 @@ REAL_ONLY: dict[str, str] = {
         "the kinds that Helm installs",
         "test_exported_calendars_are_loaded_by_the_commands_of_their_page",
     ),
+    **_of("test_agent_policy.py", "admission policies, and tokens that are bound to a Pod"),
     **_of("test_policy.py", "admission policies"),
     **_of("test_controller_policy.py", "admission policies"),
     **_of(

@@ -23,6 +23,7 @@ EXIT_CONFIG = 2
 
 _COMMANDS = {
     "manager": ("fivespot.cli.manager:manager", "Run controllers against a cluster."),
+    "agent": ("fivespot.cli.agent:agent", "Ask for this host back when its owner's programs run."),
     "crds": ("fivespot.cli.crds.command:crds", "Write the CustomResourceDefinitions."),
     "rbac": ("fivespot.cli.rbac:rbac", "Write ClusterRoles without wildcards, from what a cluster serves."),
     "timeline": (

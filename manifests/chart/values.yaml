@@ -3,6 +3,7 @@
 # combined: one Deployment runs the machine controller and the schedule providers.
 # split: the providers get a Deployment and a ServiceAccount of their own, without any right on machines.
 # provider: nothing but a provider of your own, beside an existing installation.
+# agent: nothing but the agent of emergency reclaim, in a workload cluster.
 layout: combined
 
 # Work in these namespaces only, with a Role in each. Empty: the whole cluster, with ClusterRoles.
@@ -22,6 +23,18 @@ provider:
   plural: ""
   # Whether it reads schedules of other kinds.
   readsSchedules: false
+
+# For `layout: agent`, which also uses namePrefix, image, imagePullSecrets, podSecurityContext, extraArgs and extraEnv.
+agent:
+  priorityClassName: system-node-critical
+  tolerations: [{operator: Exists}]
+  # There is no CPU limit, because it would delay a request.
+  resources:
+    requests:
+      cpu: 30m
+      memory: 48Mi
+    limits:
+      memory: 96Mi
 
 image:
   repository: fivespot

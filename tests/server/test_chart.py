@@ -90,8 +90,10 @@ def test_the_chart_and_the_kustomization_render_the_same_objects(layout: str) ->
     rendered = chart(namespace, **(layout_values(layout) if layout else {}))
     # Helm needs the namespace before it installs, and only Helm reads the annotation.
     del kustomized[f"Namespace/{namespace}"]
+    if layout == "agent":
+        del kustomized[f"Namespace/{NAMESPACE}"]
     for body in rendered.values():
-        if body["kind"] in KEPT_KINDS:
+        if body["kind"] in KEPT_KINDS and layout != "agent":
             assert body["metadata"].pop("annotations") == KEEP
     assert rendered.keys() == kustomized.keys()
     for name, body in rendered.items():
@@ -221,6 +223,7 @@ def test_the_quota_counts_every_kind() -> None:
         ({**layout_values("provider"), "limits": {"shortestGrace": "5m"}}, "limits: has no effect"),
         ({"admissionPolicies": {"install": False, "extraAccounts": ["a:b"]}}, "extraAccounts: .* installs no policies"),
         ({"admissionPolicies": {"permittedKeys": None}}, "permittedKeys"),
+        ({"layout": "agent", "namespaces": ["a"]}, "no effect with `layout: agent`"),
         ({"layout": "provider"}, "provider.object and provider.plural"),
         ({"rbac": {"enumerated": "roles.yaml"}}, "--set-file"),
         ({"exchangeData": "exchanges.json"}, "exchangeData"),

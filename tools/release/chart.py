@@ -25,8 +25,8 @@ Json = dict[str, Any]
 MANIFESTS = REPOSITORY / "manifests"
 CHART = MANIFESTS / "chart"
 NAMESPACE = "5spot-system"
-LAYOUTS = {"split": NAMESPACE, "namespaced": NAMESPACE, "provider": "night-shift"}
-"""The folders of the generated layouts, each with the namespace of its Deployments."""
+LAYOUTS = {"split": NAMESPACE, "namespaced": NAMESPACE, "provider": "night-shift", "agent": "5spot-agent"}
+"""The folders of the generated layouts, each with the namespace of its Pods."""
 
 _FILES = CHART / "files"
 _SHARED = ("crds", "admission")
@@ -103,9 +103,11 @@ def _copies() -> dict[Path, str]:
 
 
 def _layout(layout: str) -> dict[Path, str]:
-    namespace = yaml.safe_load((MANIFESTS / "manager" / "namespace.yaml").read_text())
-    namespace["metadata"]["name"] = LAYOUTS[layout]
-    rendered = {"namespace": [namespace], **render(layout_values(layout), LAYOUTS[layout])}
+    text = (MANIFESTS / "manager" / "namespace.yaml").read_text()
+    own = text.replace(NAMESPACE, LAYOUTS[layout])
+    # The agent needs hostPID, which the namespace of its settings must not admit: a manager may run there.
+    texts = [own.replace("restricted", "privileged"), text] if layout == "agent" else [own]
+    rendered = {"namespace": list(map(yaml.safe_load, texts)), **render(layout_values(layout), LAYOUTS[layout])}
     files = {f"{template}.yaml": _dump(objects) for template, objects in rendered.items() if template not in _SHARED}
     shared = ["../chart/files"] if "crds" in rendered else []
     files["kustomization.yaml"] = _kustomization([*shared, *sorted(files)])

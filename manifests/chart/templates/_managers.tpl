@@ -21,6 +21,7 @@ Each gets only the settings of its own controllers, so that it has no flag, file
 {{- $layouts := dict
   "combined" (dict "controller" (prepend $providers "scheduledmachine"))
   "split" (dict "controller" (list "scheduledmachine") "providers" $providers)
+  "agent" dict
   "provider" (dict "provider" list) }}
 {{- $managers := list }}
 {{- range $role, $controllers := get $layouts .Values.layout }}

@@ -2,7 +2,7 @@
 The policies stay as long as the definitions do. Otherwise anyone could store a ScheduledMachine unchecked after an
 uninstall, and the next installation would create its machine.
 */}}
-{{- if and .Values.admissionPolicies.install (ne .Values.layout "provider") }}
+{{- if and .Values.admissionPolicies.install (has .Values.layout (list "combined" "split")) }}
 {{- $manager := include "fivespot.managers" . | fromJsonArray | first }}
 {{- $values := .Values.admissionPolicies }}
 

@@ -1,5 +1,5 @@
 {{- /* Kinds are listed by name: a wildcard would include their status, and let users forge a schedule's verdict. */}}
-{{- if .Values.rbac.clusterRoles }}
+{{- if and .Values.rbac.clusterRoles (ne .Values.layout "agent") }}
 {{- $schedules := list .Values.provider.plural }}
 {{- $machines := list }}
 {{- $grants := list }}

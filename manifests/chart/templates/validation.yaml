@@ -43,6 +43,9 @@
     {{- fail (printf "admissionPolicies.%s: this release installs no policies; set it in the one that does" $name) }}
   {{- end }}
 {{- end }}
+{{- if and (eq .layout "agent") (or .namespaces .monitoring.prometheusRule .monitoring.dashboard .exchangeData) }}
+  {{- fail "namespaces, monitoring and exchangeData: have no effect with `layout: agent`; set them in the main installation" }}
+{{- end }}
 {{- if eq .layout "provider" }}
   {{- if not (and .provider.object .provider.plural) }}
     {{- fail "provider.object and provider.plural: `layout: provider` needs both, such as night_shift_provider:PROVIDER and nightshifts" }}

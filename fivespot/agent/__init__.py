@@ -1,0 +1,9 @@
+"""The agent on a lent host: it looks for the owner's programs, and asks on its Node for an emergency reclaim.
+
+It has 40 MiB, so it imports neither pydantic nor the manager.
+"""
+
+from .processes import Match, Processes
+from .watcher import watch
+
+__all__ = ["Match", "Processes", "watch"]

@@ -1,0 +1,100 @@
+"""The agent's loop: follow the settings, scan, and keep the Node's annotations true."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Callable
+from typing import Final
+
+import structlog
+
+from fivespot.contract import agent
+from fivespot.contract.agent import AgentSettings
+from fivespot.runtime.cache import Cache
+from fivespot.runtime.client import Client
+from fivespot.runtime.clock import Random
+from fivespot.runtime.errors import FivespotError
+from fivespot.runtime.objects import Key, Object, Resource, Selector, merge_patch, rfc3339
+
+from .processes import Match
+
+__all__ = ["watch"]
+
+_NODES: Final = Resource("", "v1", "nodes", "Node", namespaced=False)
+_CONFIG_MAPS: Final = Resource("", "v1", "configmaps", "ConfigMap")
+_RETRY: Final = 2.0
+_REPEAT: Final = 10.0
+"""Seconds after which a request is sent again while the process runs, in case somebody has removed it."""
+
+_log = structlog.get_logger(__name__)
+
+
+async def watch(client: Client, node: str, find: Callable[[AgentSettings], Match | None], rng: Random) -> None:
+    """Run until cancelled. It goes on after a request, because a DaemonSet would start it again."""
+    key = Key(agent.NAMESPACE, agent.config_map_name(node))
+    watcher, changed = _Watcher(client, node, find), asyncio.Event()
+    async with Cache(client, clock=client.clock, rng=rng) as cache:
+        maps = cache.informer(
+            _CONFIG_MAPS, namespace=key.namespace, selector=Selector(fields=f"metadata.name={key.name}")
+        )
+        maps.subscribe(lambda _: changed.set(), on_synced=changed.set)
+        await changed.wait()
+        while True:
+            if changed.is_set():
+                changed.clear()
+                watcher.configure(key, maps.get(key))
+            pause = await watcher.step()
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(pause):
+                    await changed.wait()
+
+
+class _Watcher:
+    def __init__(self, client: Client, node: str, find: Callable[[AgentSettings], Match | None]) -> None:
+        self._client, self._node, self._find = client, node, find
+        self._settings: AgentSettings | None = None
+        self._unsent: dict[str, str] = {}
+        """Annotations that the Node still lacks. A request stays here even if its process ends."""
+        self._request: dict[str, str] = {}
+
+    def configure(self, key: Key, config_map: Object | None) -> None:
+        text = (config_map.decode().get("data") or {}).get(agent.SETTINGS_KEY) if config_map is not None else None
+        if text is None:
+            self._settings, self._unsent, self._request = None, {}, {}
+            _log.info("idle: there are no settings", config_map=str(key), key=agent.SETTINGS_KEY)
+            return
+        try:
+            self._settings = settings = AgentSettings.parse(text)
+        except ValueError as error:
+            effect = "the last good ones stay in force" if self._settings else "idle until they are corrected"
+            _log.error(f"bad settings: {effect}", config_map=str(key), error=str(error))
+            return
+        self._unsent[agent.WATCHING] = settings.digest
+        _log.info("watching", commands=settings.match_commands, substrings=settings.match_argv_substrings)
+
+    async def step(self) -> float | None:
+        """Scan once and send what is due; return the seconds until the next step, or None while idle."""
+        if self._settings is None:
+            return None
+        match = self._find(self._settings)
+        if match is None:
+            self._request = {}
+        elif not self._request:
+            _log.warning("requesting an emergency reclaim", pid=match.pid, pattern=match.pattern)
+            self._request = {
+                agent.REQUESTED: "true",
+                agent.REASON: f"process-match: {match.pattern}",
+                agent.REQUESTED_AT: rfc3339(self._client.clock.now()),
+            }
+        self._unsent |= self._request
+        if self._unsent:
+            try:
+                await self._client.patch(
+                    _NODES, Key("", self._node), merge_patch({"metadata": {"annotations": self._unsent}})
+                )
+            except FivespotError as error:
+                _log.error("cannot annotate the Node; will be retried", node=self._node, error=str(error))
+                return _RETRY
+            self._unsent = {}
+        return _REPEAT if match else self._settings.poll_interval_ms / 1000

@@ -1,0 +1,57 @@
+"""``fivespot agent``: its flags and its process."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from typing import Literal
+
+import click
+
+from fivespot.agent import Processes, watch
+from fivespot.runtime.client import connect
+from fivespot.runtime.clock import system_random
+from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped
+from fivespot.runtime.telemetry import configure_logging
+
+__all__ = ["agent"]
+
+
+@click.command(context_settings={"show_default": True})
+@click.option(
+    "--node-name", required=True, envvar="NODE_NAME", show_envvar=True, metavar="NAME", help="This host's Node."
+)
+@click.option(
+    "--proc-root",
+    default="/proc",
+    envvar="RECLAIM_PROC_ROOT",
+    show_envvar=True,
+    metavar="DIR",
+    help="The host's procfs.",
+)
+@click.option("--kubeconfig", metavar="FILE", help="Default: in-cluster credentials, or KUBECONFIG.")
+@click.option("--log-format", type=click.Choice(["json", "text"]), default="json", help="Of the log on standard error.")
+@click.option("-v", "--verbose", count=True, show_default=False, help="Log debug messages.")
+def agent(
+    *, node_name: str, proc_root: str, kubeconfig: str | None, log_format: Literal["json", "text"], verbose: int
+) -> None:
+    """Ask for an emergency reclaim of this host when one of its owner's programs runs.
+
+    It runs as a DaemonSet in the workload cluster. The manager passes it a ScheduledMachine's killIfCommands in the
+    ConfigMap 5spot-system/reclaim-agent-NODE. Processes in Pods do not count.
+    """
+    if not re.fullmatch(r"[a-z0-9]([-.a-z0-9]*[a-z0-9])?", node_name):
+        raise click.BadParameter(f"{node_name!r} cannot be a Node; see `kubectl get nodes`", param_hint="--node-name")
+    processes = Processes(proc_root)
+    configure_logging(log_format, verbose)
+
+    async def work() -> None:
+        async with await connect(kubeconfig=kubeconfig, field_manager="5spot-reclaim-agent") as connection:
+            await watch(connection.client, node_name, processes.find, system_random())
+
+    async def main() -> None:
+        stop = asyncio.Event()
+        stop_on_signals(stop)
+        await unless_stopped(stop, work())
+
+    asyncio.run(main())

@@ -1,0 +1,75 @@
+"""What the manager and the agent exchange in a workload cluster: settings in a ConfigMap, and marks on the Node.
+
+The names are 5-Spot's, except for ``WATCHING``.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from typing import Annotated, Final
+
+import msgspec
+
+__all__ = [
+    "ARMED",
+    "NAMESPACE",
+    "REASON",
+    "REQUESTED",
+    "REQUESTED_AT",
+    "SETTINGS_KEY",
+    "WATCHING",
+    "AgentSettings",
+    "config_map_name",
+]
+
+NAMESPACE: Final = "5spot-system"
+"""Of the ConfigMaps, wherever the agent runs."""
+SETTINGS_KEY: Final = "reclaim.toml"
+
+ARMED: Final = "5spot.finos.org/reclaim-agent"
+"""The label that brings the agent to a Node, with the value ``enabled``."""
+WATCHING: Final = "5spot.finos.org/reclaim-watching"
+"""The agent's confirmation: the digest of the settings that it uses."""
+REQUESTED: Final = "5spot.finos.org/reclaim-requested"
+"""With the value ``true``, and no other, it asks for an emergency reclaim."""
+REASON: Final = "5spot.finos.org/reclaim-reason"
+REQUESTED_AT: Final = "5spot.finos.org/reclaim-requested-at"
+
+_Pattern = Annotated[str, msgspec.Meta(min_length=1, max_length=256)]
+
+
+def config_map_name(node: str) -> str:
+    """Return the name of the ConfigMap with a Node's settings."""
+    return f"reclaim-agent-{node}"
+
+
+class AgentSettings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """What the agent looks for, and how often."""
+
+    match_commands: tuple[_Pattern, ...] = ()
+    match_argv_substrings: tuple[_Pattern, ...] = ()
+    poll_interval_ms: Annotated[int, msgspec.Meta(gt=0, le=86_400_000)] = 1000
+
+    @classmethod
+    def parse(cls, text: str) -> AgentSettings:
+        """Read the TOML of a ConfigMap.
+
+        :raises ValueError: with the place and the fault.
+        """
+        try:
+            return msgspec.toml.decode(text, type=cls)
+        except (msgspec.DecodeError, RecursionError) as error:
+            raise ValueError(str(error)) from None
+
+    @property
+    def toml(self) -> str:
+        """The text for a ConfigMap."""
+        # JSON's numbers, strings and arrays are TOML's too, except that TOML has DEL escaped.
+        fields = msgspec.structs.asdict(self).items()
+        lines = (f"{name} = {msgspec.json.encode(value).decode()}\n" for name, value in fields)
+        return "".join(lines).replace("\x7f", "\\u007f")
+
+    @property
+    def digest(self) -> str:
+        """The value of ``WATCHING`` for these settings."""
+        return hashlib.sha256(self.toml.encode()).hexdigest()[:16]

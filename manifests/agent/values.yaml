@@ -1,0 +1,2 @@
+# The agent of emergency reclaim, for a workload cluster.
+layout: agent

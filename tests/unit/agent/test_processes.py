@@ -1,0 +1,145 @@
+"""Finding the owner's processes: real ones in /proc, and a made-up tree for what needs a kubelet."""
+
+import os
+import shutil
+import subprocess
+import uuid
+from contextlib import contextmanager
+
+import pytest
+
+from fivespot.agent import Match, Processes
+from fivespot.contract.agent import AgentSettings
+from fivespot.runtime import ConfigError
+from support import eventually
+
+UID = "0f3b1c52-77aa-4c1e-9d60-5b2f8e41a9c7"
+SHIM = "/usr/bin/containerd-shim-runc-v2\0-namespace\0{}\0-id\0abc\0"
+
+
+def find(*names, substrings=(), root="/proc"):
+    return Processes(str(root)).find(AgentSettings(names, substrings))
+
+
+def unique(length):
+    return uuid.uuid4().hex[:length]
+
+
+@contextmanager
+def running(*command):
+    """A process that ends with its standard input."""
+    with subprocess.Popen(command, stdin=subprocess.PIPE) as process:
+        yield process
+
+
+def program(folder, name):
+    (folder / name).symlink_to(shutil.which("sh"))
+    return folder / name
+
+
+@pytest.mark.contract("F10")
+@pytest.mark.parametrize("length", [12, 15, 16, 30])
+def test_a_process_is_found_by_its_whole_name(tmp_path, length):
+    name = unique(length)
+    assert find(name) is None
+    with running(program(tmp_path, name)) as process:
+        assert eventually(lambda: find("other", name)) == Match(process.pid, name)
+        assert find(name + "x", name[:11], name[1:], name[:-1] + "x") is None
+
+
+def test_a_name_that_was_cut_to_fifteen_bytes_for_5_spot_still_matches(tmp_path):
+    name = "é" + unique(20)
+    with running(program(tmp_path, name)):
+        assert eventually(lambda: find(name[:14])).pattern == name[:14]
+
+
+def test_a_script_is_found_by_its_long_name_but_not_its_editor(tmp_path):
+    script = tmp_path / f"{unique(20)}.sh"
+    script.write_text("#!/bin/sh\nread line\n")
+    script.chmod(0o755)
+    with running("sh", "-c", "read line", str(script)):
+        assert eventually(lambda: find(substrings=(f"line {script}",)))
+        assert find(script.name) is None
+    with running(script) as process:
+        assert eventually(lambda: find(script.name)).pid == process.pid
+
+
+@pytest.mark.contract("F10")
+def test_a_process_that_takes_the_name_by_a_later_exec_is_found_until_it_has_ended(tmp_path):
+    name = unique(12)
+    processes, settings = Processes("/proc"), AgentSettings((name,))
+    with running("sh", "-c", f"read line; exec {program(tmp_path, name)}") as process:
+        assert processes.find(settings) is None
+        os.write(process.stdin.fileno(), b"\n")
+        assert eventually(lambda: processes.find(settings)).pid == process.pid
+        process.stdin.close()
+        os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
+        assert processes.find(settings) is None, "a zombie"
+
+
+@pytest.fixture
+def proc(tmp_path):
+    """A procfs with process 1 and the agent, and a function that adds a process."""
+
+    def add(pid, name, *, parent=1, cgroup="/", line=""):
+        (folder := tmp_path / str(pid)).mkdir(exist_ok=True)
+        (folder / "comm").write_text(f"{name}\n")
+        (folder / "cmdline").write_text(line or f"{name}\0")
+        (folder / "cgroup").write_text(f"0::{cgroup}\n")
+        (folder / "status").write_text(f"Name:\t{name}\nState:\tS (sleeping)\nPid:\t{pid}\nPPid:\t{parent}\n")
+
+    add(1, "systemd", parent=0)
+    add(2, "fivespot")
+    (tmp_path / "self").symlink_to("2")
+    return add
+
+
+@pytest.mark.contract("F10")
+@pytest.mark.parametrize(
+    ("cgroup", "found"),
+    [
+        (f"/kubepods/burstable/pod{UID}/abc", False),
+        (f"/kubepods.slice/kubepods-pod{UID.replace('-', '_')}.slice/crio-abc.scope", False),
+        (f"/../../pod{UID}/abc", False),
+        (f"/kubepods/pod{UID.replace('-', '')}/static", False),
+        ("/../../../../user.slice/user-1000.slice/app-podcasts.scope", True),
+        ("/machine.slice/libpod-" + "ab" * 32 + ".scope", True),
+    ],
+)
+def test_processes_in_the_cgroups_of_pods_do_not_count(proc, tmp_path, cgroup, found):
+    proc(10, "java", cgroup=cgroup)
+    assert bool(find("java", root=tmp_path)) == found
+
+
+@pytest.mark.parametrize(("namespace", "found"), [("k8s.io", False), ("moby", True)])
+def test_without_cgroups_a_pod_is_told_from_the_owners_container_by_its_shim(proc, tmp_path, namespace, found):
+    proc(10, "containerd-shim", line=SHIM.format(namespace))
+    proc(11, "sh", parent=10)
+    proc(12, "java", parent=11)
+    assert bool(find("java", root=tmp_path)) == found
+
+
+def test_neither_a_pod_nor_a_process_that_ends_meanwhile_hides_the_owners(proc, tmp_path):
+    for pid in (10, 30):
+        proc(pid, "java", cgroup=f"/kubepods/pod{UID}/abc")
+        proc(pid + 1, "java")
+        (tmp_path / str(pid + 1) / "status").unlink()
+    proc(20, "java")
+    assert find("java", "fivespot", root=tmp_path) == Match(20, "java")
+    assert find("fivespot", root=tmp_path) is None, "the agent itself"
+
+
+def test_a_host_may_be_a_pod_of_another_cluster(proc, tmp_path):
+    proc(1, "systemd", parent=0, cgroup=f"/kubepods/pod{UID}/abc/init.scope")
+    proc(10, "java", cgroup=f"/kubepods/pod{UID}/abc/user.slice")
+    assert find("java", root=tmp_path)
+
+
+def test_a_procfs_that_does_not_show_the_host_is_refused(proc, tmp_path):
+    (tmp_path / "self").unlink()
+    (tmp_path / "self").symlink_to("1")
+    with pytest.raises(ConfigError, match="hostPID"):
+        Processes(str(tmp_path))
+    shutil.rmtree(tmp_path / "1")
+    with pytest.raises(ConfigError, match="hidepid"):
+        Processes(str(tmp_path))
