@@ -24,6 +24,7 @@ from harness import MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess
 from harness.wait import eventually
 
 from . import provider
+from .agent import SHARED, deploy_agent
 from .host import Host
 from .network import LOOPBACK, Relay, tunnel
 from .plane import JoinableControlPlane
@@ -40,10 +41,14 @@ _HERE = Path(__file__).parent
 
 
 class HostCluster:
-    """All of it except fivespot's manager, as a context manager. It is its own workload cluster, ``default/prod``."""
+    """All of it except fivespot's manager, as a context manager. It is its own workload cluster, ``default/prod``.
 
-    def __init__(self, hosts: int = 1, *, say: Say = say_to_stderr) -> None:
-        self._count, self._say = hosts, say
+    Args:
+        agent: install the agent of emergency reclaim too.
+    """
+
+    def __init__(self, hosts: int = 1, *, agent: bool = False, say: Say = say_to_stderr) -> None:
+        self._count, self._agent, self._say = hosts, agent, say
         crds = [*read_crds(MANIFESTS / "crds"), *SIMULATED.definitions(), provider.definition()]
         self.plane = JoinableControlPlane(crds=crds, say=say)
         self.hosts: list[Host] = []
@@ -61,9 +66,17 @@ class HostCluster:
             install(plane)
             # The manager runs as a process; a host would try to pull the image of its Pods.
             plane.kubectl("scale", "deployment", "--all", "--replicas=0", "--namespace", SYSTEM_NAMESPACE)
+            if self._agent:
+                deploy_agent(plane)
             for number in range(1, self._count + 1):
                 host = Host(
-                    number, programs=programs, key=key, api_port=port, folder=plane.folder, watchdog=plane.watchdog
+                    number,
+                    programs=programs,
+                    key=key,
+                    api_port=port,
+                    folder=plane.folder,
+                    watchdog=plane.watchdog,
+                    shared=SHARED if self._agent else (),
                 )
                 self._say(f"booting {host.name}")
                 self.hosts.append(stack.enter_context(host))

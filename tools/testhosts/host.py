@@ -6,6 +6,7 @@ import contextlib
 import shutil
 import socket
 import subprocess
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Self
 
@@ -26,17 +27,35 @@ class Host:
         key: the private key with which root logs in.
         api_port: the one port of this machine's loopback that the host reaches, on its own loopback.
         folder: gets the host's log, ``NAME.log``, which holds that of containerd and the kubelet.
+        shared: folders of this machine that it can read, as ``/opt/shared/0`` and so on.
     """
 
     def __init__(
-        self, number: int, *, programs: Path, key: Path, api_port: int, folder: Path, watchdog: Watchdog
+        self,
+        number: int,
+        *,
+        programs: Path,
+        key: Path,
+        api_port: int,
+        folder: Path,
+        watchdog: Watchdog,
+        shared: Sequence[Path] = (),
     ) -> None:
         self.name = f"host-{number}"
         self.address = f"10.77.0.{number}"
         """The address of its Node, which exists in its own network only."""
         self._programs, self._key, self._api_port = programs, key, api_port
         self._folder = folder / self.name
-        command = [*UNSHARE, "sh", str(_BOOT), str(self._folder), str(programs), self.name, self.address]
+        command = [
+            *UNSHARE,
+            "sh",
+            str(_BOOT),
+            str(self._folder),
+            str(programs),
+            self.name,
+            self.address,
+            *map(str, shared),
+        ]
         self.child = Child(self.name, command, log=folder / f"{self.name}.log", watchdog=watchdog)
 
     def __enter__(self) -> Self:

@@ -19,6 +19,7 @@ _CONTROLLERS = (
     "certificatesigningrequest-signing-controller",
     "node-lifecycle-controller",
     "pod-garbage-collector-controller",
+    "daemonset-controller",
     "deployment-controller",
     "replicaset-controller",
 )
