@@ -9,6 +9,7 @@ from .reader import REQUEST_LIMITS, WATCH_LIMITS
 from .responses import Page, Propagation, WriteObserver
 from .retry import NO_RETRY, Repeat, RetryPolicy
 from .transport import ByteStream, Limits, Request, Response, SendPermit, Transport
+from .untrusted import connect_untrusted
 from .watch import Watch, WatchEnd, WatchEnded, WatchEvent
 
 __all__ = [
@@ -39,4 +40,5 @@ __all__ = [
     "WriteObserver",
     "WriteResult",
     "connect",
+    "connect_untrusted",
 ]

@@ -129,6 +129,10 @@ class Client(Reader):
         self._field_manager = field_manager
         self._observers: list[WriteObserver] = []
 
+    @property
+    def field_manager(self) -> str:
+        return self._field_manager
+
     def add_observer(self, observer: WriteObserver) -> None:
         """Call an observer for every write from now on; adding it twice has no effect."""
         if (observer := as_observer(observer)) not in self._observers:

@@ -155,7 +155,7 @@ async def connect(
             log("no credentials are sent to a server without TLS", source=access.source)
         else:
             _logger.warning("no credentials are configured, requests are anonymous", source=access.source)
-    transport = HttpTransport(credentials, user_agent=user_agent or _default_user_agent(), compress=compress)
+    transport = HttpTransport(credentials, user_agent=user_agent or default_user_agent(), compress=compress)
     client = Client(transport, field_manager=field_manager, clock=clock, rng=rng, observe_request=observe_request)
     return Connection(client, transport, access.namespace, in_cluster, access.server, access.source)
 
@@ -277,7 +277,7 @@ async def _load_with_proxy(load: Load, environ: Mapping[str, str], now: datetime
     return access if access.proxy else replace(access, proxy=proxy_from_environment(access.server, environ))
 
 
-def _default_user_agent() -> str:
+def default_user_agent() -> str:
     try:
         return f"fivespot/{version('fivespot')}"
     except PackageNotFoundError:

@@ -31,7 +31,7 @@ from .proxy import check_proxy
 from .responses import one_line
 from .tls import client_context, not_after
 
-__all__ = ["impersonation_headers", "load_kubeconfig"]
+__all__ = ["authenticated", "impersonation_headers", "load_kubeconfig"]
 
 _PLUGIN_SECONDS: Final = 60.0
 """Time limit of an exec plugin or an identity provider: some plugins prompt a person."""
@@ -71,7 +71,7 @@ async def load_kubeconfig(
         access, user = await offload.run(_read, selected, present)
         with anyio.fail_after(_PLUGIN_SECONDS):
             issued = await _issue(selected, access.server, user, now, offload)
-        return await offload.run(_authenticated, access, selected.cluster, user, issued, now)
+        return await offload.run(authenticated, access, selected.cluster, user, issued, now)
     except ConfigError as error:
         raise ConfigError(f"{selected.source}: {_redacted(str(error), selected)}") from error
     except TimeoutError as error:
@@ -143,7 +143,7 @@ async def _issue(
     return _Issued(token, certificate, key, parse_rfc3339(ends) if ends else None)
 
 
-def _authenticated(
+def authenticated(
     access: Access, cluster: Mapping[str, Any], user: Mapping[str, Any], issued: _Issued | None, now: datetime
 ) -> Access:
     """Add TLS and the user's credentials to an access."""

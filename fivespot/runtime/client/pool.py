@@ -16,6 +16,7 @@ from urllib.parse import SplitResult, unquote, urlsplit
 import aiohappyeyeballs
 import msgspec
 
+from fivespot.runtime.clock import DedicatedOffload
 from fivespot.runtime.errors import ConnectDeadlineError, ConnectError, NotLeaderError, TransportError
 
 from .auth import Access
@@ -270,7 +271,8 @@ async def _connect_socket(first: SplitResult, permit: SendPermit | None) -> sock
         host = (first.hostname or "").encode()
         found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
     except socket.gaierror:
-        found = await loop.getaddrinfo(first.hostname, port, type=socket.SOCK_STREAM)
+        # In a shared pool of threads, names that get no answer would hold up the connections to other servers.
+        found = await DedicatedOffload().run(socket.getaddrinfo, first.hostname, port, type=socket.SOCK_STREAM)
     if not found:
         raise OSError("the name has no address")
     return await aiohappyeyeballs.start_connection(

@@ -10,6 +10,7 @@ from .entrypoint import assemble, open_manager, run
 from .health import Check, Connectivity, Health, HealthReport
 from .lease import ElectionTimings
 from .manager import Manager, ManagerSettings
+from .remote import RemoteCluster
 from .runnable_group import MemberEndedError, RunnableGroup, leaf_error
 
 __all__ = [
@@ -27,6 +28,7 @@ __all__ = [
     "ManagerSettings",
     "MemberEndedError",
     "PlanBook",
+    "RemoteCluster",
     "RunnableGroup",
     "Serving",
     "ServingSettings",

@@ -125,6 +125,13 @@ class LeaderGate:
         self._clock = clock
         self._log_limiter = LogLimiter(_LOG_INTERVAL, size=64)
         self.term: Term | None = None
+        self._leader = self
+
+    def over(self, transport: Transport) -> LeaderGate:
+        """Return a gate for another transport, which is open whenever this one is."""
+        gate = LeaderGate(transport, self._clock)
+        gate._leader = self
+        return gate
 
     async def request(self, request: Request) -> Response:
         """Send a request.
@@ -134,10 +141,10 @@ class LeaderGate:
         if request.method.upper() in _READS:
             return await self._transport.request(request)
         try:
-            if self.term is None:
+            if (term := self._leader.term) is None:
                 raise NotLeaderError("this process is not the leader")
-            self.term.check()
-            return await self._transport.request(replace(request, permit=self.term))
+            term.check()
+            return await self._transport.request(replace(request, permit=term))
         except NotLeaderError as error:
             what = request.description or f"{request.method} {request.path}"
             suppressed = self._log_limiter.allow(str(error), self._clock.monotonic())

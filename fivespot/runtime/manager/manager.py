@@ -23,9 +23,11 @@ from .endpoints import DebugView, Serving, ServingSettings
 from .gc_policy import CollectorPolicy
 from .health import Connectivity, Health
 from .leader_gate import LeaderGate
+from .remote import RemoteCluster, RemoteClusters
 from .runnable_group import RunnableGroup
 
 if TYPE_CHECKING:
+    from fivespot.runtime.client import Connection
     from fivespot.runtime.objects import Object
     from fivespot.runtime.reconcile import Controller
 
@@ -128,6 +130,8 @@ class Manager:
         self._running = False
         self._stopped = False
         self._election: Election | None = None
+        self._gate = gate
+        self._clusters: RemoteClusters | None = None
         self._log_limiter = LogLimiter(_REMINDER)
         self._lease_observers: list[Callable[[Object], None]] = []
         if self.settings.election is not None:
@@ -219,6 +223,19 @@ class Manager:
         if self._running:
             self._start(name, run, leader_only=leader_only, may_end=may_end)
 
+    def add_cluster(self, name: str, connection: Connection) -> RemoteCluster:
+        """Add a further cluster, at any time. The connection is closed with it, at the latest when the manager stops.
+
+        :raises ValueError: a cluster of that name exists.
+        :raises RuntimeError: the manager has stopped.
+        """
+        self._check_not_stopped()
+        if self._clusters is None:
+            self._clusters = RemoteClusters(self.context, self.health, self._gate)
+            if self._running:
+                self._clusters.start()
+        return self._clusters.add(name, connection)
+
     def observe_lease(self, observer: Callable[[Object], None]) -> None:
         """Have a function called with the Lease of the election whenever this process has read or written it.
 
@@ -255,6 +272,8 @@ class Manager:
             for factory in self._factories:
                 self._adopt(factory(context))
             self._running = True
+            if self._clusters is not None:
+                self._clusters.start()
             lifetime.next_stage()
             lifetime.spawn("events", context.events.run, before_stop=self._flush_events)
             for runnable in self._runnables:
