@@ -56,7 +56,11 @@ ANNOTATION_INFRASTRUCTURE_UID: Final = f"{GROUP}/infrastructure-uid"
 ANNOTATION_RELEASING: Final = f"{GROUP}/releasing"
 """Ours, on a Machine that exists only so that a provider releases its object: the kind of that object."""
 ANNOTATION_TAINTS: Final = f"{GROUP}/registers-taints"
-"""Ours, on a bootstrap object into which `nodeTaints` were written."""
+"""Ours, on a bootstrap object into which `nodeTaints` were written. On its Machine: their keys and effects, as JSON."""
+ANNOTATION_APPLIED_TAINTS: Final = f"{GROUP}/applied-taints"
+"""On a Node: the keys and effects of the taints that come from `nodeTaints`, as JSON."""
+ANNOTATION_ADMITTED: Final = f"{GROUP}/admitted"
+"""Ours, on a ScheduledMachine that is older than the access to workload clusters: the id of that admission rule."""
 ANNOTATION_RECONCILERS: Final = f"{GROUP}/reconcilers"
 """Ours, on a Lease: the holder's reconcilers, so that deployments which share a Lease by mistake notice it."""
 ANNOTATION_STOP: Final = f"{GROUP}/stop"
@@ -71,6 +75,11 @@ ADMISSION_POLICY: Final = "scheduledmachine-validation"
 CONTROLLER_POLICY: Final = "scheduledmachine-controller"
 """The name of the policy that restricts the manager's ServiceAccount, and of its binding."""
 ADMISSION_POLICIES: Final = (ADMISSION_POLICY, CONTROLLER_POLICY)
+ACCESS_POLICY_PREFIX: Final = "scheduledmachine-workload-access-"
+"""With a namespace: the name of the policy, and of its binding, that goes with access to workload clusters there."""
+KATA_SUFFIX: Final = "-kata"
+"""After a ScheduledMachine's name: the Secret with the copy of its Kata configuration, under the key `KATA_KEY`."""
+KATA_KEY: Final = "kata.toml"
 
 LABEL_CALENDAR: Final = f"{GROUP}/calendar"
 """Set to "true" on the ConfigMaps that ChangeFreezeSchedules may read."""
@@ -128,6 +137,9 @@ class ConditionType(StrEnum):
     PAUSED = "Paused"
     UNSUPPORTED_FIELDS = "UnsupportedFields"
     CALENDAR_ENDING = "CalendarEnding"
+    CHILD_CLUSTER_REACHABLE = "ChildClusterReachable"
+    NODE_TAINTED = "NodeTainted"
+    KATA_CONFIGURED = "KataConfigured"
 
 
 class Reason(StrEnum):
@@ -183,6 +195,9 @@ class Reason(StrEnum):
     KIND_UNUSABLE = "KindUnusable"
     VERSION_INVALID = "VersionInvalid"
     NAME_TAKEN = "NameTaken"
+    NOT_ADMITTED = "NotAdmitted"
+    KATA_UNSUPPORTED = "KataUnsupported"
+    KATA_PENDING = "KataPending"
 
 
 class ProviderReason(StrEnum):

@@ -159,18 +159,18 @@ class SecretKeyReference(ApiModel):
 
 
 class KataReference(ApiModel):
-    """A reference to the Kata Containers configuration of the node agent."""
+    """A key of a ConfigMap or Secret in the workload cluster."""
 
     kind: Literal["ConfigMap", "Secret"]
     """ConfigMap or Secret."""
     name: Annotated[str, Field(min_length=1, max_length=253)]
     """Name of the object."""
     namespace: Annotated[str, Field(min_length=1, max_length=63)] = "5spot-system"
-    """Namespace of the object."""
+    """Namespace of the object; one that the administrator lists."""
     key: Annotated[str, Field(min_length=1, max_length=253)] = "kata-containers.toml"
     """Key within the object."""
     restart_service: Annotated[str, Field(min_length=1, max_length=253)] = "k0sworker.service"
-    """The systemd unit to restart after a change."""
+    """Has no effect: a changed source reaches the next machine, and nothing is restarted."""
 
 
 class ScheduledMachineSpec(ApiModel):
@@ -207,15 +207,17 @@ class ScheduledMachineSpec(ApiModel):
     """True removes the machine at once, without grace period and drain."""
     node_taints: Annotated[NodeTaints, undefaulted()] = Field(default=[])
     """Taints that the Node registers with. Bootstrap kinds other than KubeadmConfig and K0sWorkerConfig need Cluster
-    API's MachineTaintPropagation feature for them."""
+    API's MachineTaintPropagation feature for them. With access to workload clusters, edits reach the running Node."""
     kill_if_commands: Annotated[
         list[Annotated[str, Field(min_length=1, max_length=256)]], Field(max_length=100), undefaulted()
     ] = Field(default=[])
     """A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition UnsupportedFields."""
     kubeconfig_secret_ref: SecretKeyReference | None = None
-    """A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition UnsupportedFields."""
+    """The kubeconfig of the workload cluster; by default Secret <clusterName>-kubeconfig, key value. Used only where
+    the administrator has turned on access to workload clusters."""
     kata: KataReference | None = None
-    """A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition UnsupportedFields."""
+    """A containerd configuration for Kata Containers that the machine gets before its first start, with a KubeadmConfig
+    or K0sWorkerConfig. Needs access to workload clusters."""
 
 
 class ObjectReference(ApiModel):
@@ -327,6 +329,8 @@ class ScheduledMachineStatus(ApiModel):
     """Replacements that the schedule did not ask for."""
     launch_check_hash: str | None = None
     """Hash of the inputs of the dry runs that condition Launchable reports; they are repeated when it changes."""
+    kata_hash: str | None = None
+    """Hash of the Kata configuration that the next machine gets."""
 
 
 class ScheduledMachine(ApiModel):

@@ -70,6 +70,25 @@ def _log_format() -> Literal["json", "text"]:
     metavar="NAME,...",
     help="Namespaces whose labelled ConfigMaps ChangeFreezeSchedules may read (needs a Role in each); default none.",
 )
+@click.option(
+    "--workload-namespaces",
+    multiple=True,
+    metavar="NAME,...",
+    help="Namespaces whose ScheduledMachines may reach their workload cluster, for killIfCommands, kata and edits of "
+    "nodeTaints (needs a Role on Secrets and an admission policy in each); default none.",
+)
+@click.option(
+    "--workload-servers",
+    multiple=True,
+    metavar="URL,...",
+    help="Servers that a tenant's kubeconfig may name besides the endpoint of its Cluster.",
+)
+@click.option(
+    "--kata-namespaces",
+    multiple=True,
+    metavar="NAME,...",
+    help="Namespaces of workload clusters that spec.kata may read from; default 5spot-system.",
+)
 @exchange_data_option
 @click.option("--kubeconfig", metavar="FILE", help="Default: in-cluster credentials, or KUBECONFIG.")
 @click.option("--context", metavar="NAME", help="Context of the kubeconfig; default its current one.")

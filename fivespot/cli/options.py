@@ -14,6 +14,7 @@ from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import Provider
 from fivespot.providers.settings import DNS_LABEL_PATTERN, ProviderSettings
 from fivespot.runtime import ConfigError
+from fivespot.runtime.client.untrusted import server_url
 from fivespot.runtime.manager.entrypoint import EventLoop
 from fivespot.settings import ProcessSettings, lease_name
 
@@ -83,12 +84,19 @@ def namespaces(texts: Sequence[str], flag: str = "--namespaces") -> tuple[str, .
     return tuple(chosen) or None
 
 
-def _calendar_namespaces(texts: Sequence[str], watched: Sequence[str] | None) -> tuple[str, ...]:
-    chosen = namespaces(texts, "--calendar-namespaces") or ()
+def _watched_namespaces(texts: Sequence[str], flag: str, watched: Sequence[str] | None) -> tuple[str, ...]:
+    chosen = namespaces(texts, flag) or ()
     for name in chosen:
         if watched is not None and name not in watched:
-            raise ConfigError(f"--calendar-namespaces: {name} is not watched; add it to --namespaces")
+            raise ConfigError(f"{flag}: {name} is not watched; add it to --namespaces")
     return chosen
+
+
+def _server(text: str) -> str:
+    try:
+        return server_url(text)
+    except ValueError:
+        raise ConfigError(f"--workload-servers: {text!r} is not of the form https://host:port") from None
 
 
 def api_version(text: str | None) -> str | None:
@@ -145,6 +153,9 @@ class ManagerOptions(ProcessSettings):
     max_namespace_activations_per_hour: int | None = None
     max_machines_per_namespace: int | None = None
     require_admission_policy: bool = False
+    workload_namespaces: tuple[str, ...] = ()
+    workload_servers: tuple[str, ...] = ()
+    kata_namespaces: tuple[str, ...] = ()
     capi_version: str | None
     instance_id: int
     ui: bool = False
@@ -178,9 +189,14 @@ class ManagerOptions(ProcessSettings):
                 ),
                 max_queries_per_namespace=given.pop("max_queries_per_namespace"),
                 exchanges=read_catalog(given.pop("exchange_data")),
-                calendar_namespaces=_calendar_namespaces(given.pop("calendar_namespaces"), watched),
+                calendar_namespaces=_watched_namespaces(
+                    given.pop("calendar_namespaces"), "--calendar-namespaces", watched
+                ),
             ),
             namespaces=watched,
+            workload_namespaces=_watched_namespaces(given.pop("workload_namespaces"), "--workload-namespaces", watched),
+            workload_servers=tuple(map(_server, _split(given.pop("workload_servers")))),
+            kata_namespaces=namespaces(given.pop("kata_namespaces"), "--kata-namespaces") or (),
             lease_name=lease_name(given.pop("lease_name"), names),
             capi_version=api_version(capi),
             shortest_grace=_shortest_grace(given.pop("shortest_grace")),
@@ -189,6 +205,10 @@ class ManagerOptions(ProcessSettings):
         options.check()
         if options.ui_cert_dir and not options.ui:
             raise ConfigError("--ui-cert-dir has no effect without --ui")
+        if (options.workload_servers or options.kata_namespaces) and not options.workload_namespaces:
+            raise ConfigError("--workload-servers and --kata-namespaces have no effect without --workload-namespaces")
+        if options.workload_namespaces and MACHINE_CONTROLLER not in chosen:
+            raise ConfigError(f"--workload-namespaces has no effect unless --controllers has {MACHINE_CONTROLLER}")
         return options
 
     @property

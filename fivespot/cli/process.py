@@ -13,6 +13,7 @@ from functools import partial
 import structlog
 
 from fivespot import __version__
+from fivespot.api import names
 from fivespot.controllers.scheduledmachine import ActivationLimits, Holds, MachineSettings, PolicyCheck, build
 from fivespot.providers.registry import SHIPPED, shipped_controller
 from fivespot.providers.sdk import build_controller
@@ -143,11 +144,25 @@ def assemble(
         manager.add(controller_factory(name, options, holds))
     for provider in options.providers:
         manager.add(partial(build_controller, provider))
+    if options.workload_namespaces:
+        _add_workload_access(manager, options)
     if options.ui:
         from .ui.runnable import add_ui  # noqa: PLC0415 - the web UI is optional, and takes more than 1 MiB
 
         add_ui(manager, options)
     return manager
+
+
+def _add_workload_access(manager: Manager, options: ManagerOptions) -> None:
+    from fivespot.controllers import workload  # noqa: PLC0415 - a manager without access does not load it
+
+    settings = workload.WorkloadSettings(
+        namespaces=options.workload_namespaces,
+        servers=options.workload_servers,
+        kata_namespaces=options.kata_namespaces or (names.SYSTEM_NAMESPACE,),
+        capi_version=options.capi_version,
+    )
+    workload.add_controllers(manager, settings)
 
 
 def _administrators_holds(options: ManagerOptions, manager: Manager) -> Holds:

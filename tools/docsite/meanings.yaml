@@ -10,7 +10,10 @@ conditions:
   Reconciling: A change is in progress.
   Stalled: Nothing will change until a person acts.
   Paused: A pause, a hold or an administrator's stop keeps the machine as it is.
-  UnsupportedFields: The spec has fields of 5-Spot's node agent, which are not acted on.
+  UnsupportedFields: The spec has fields that need access to the workload cluster, which is off in its namespace.
+  ChildClusterReachable: The manager can read the Nodes of the workload cluster. Comes with a Warning event when it cannot.
+  NodeTainted: The running Node has `spec.nodeTaints`.
+  KataConfigured: The source of `spec.kata` is copied, and new machines get it.
   OverrideHeld: The value of `active` is left over from an override, because the schedule gives no verdict.
   SpecWarnings: A part of the spec has no effect, or is probably a mistake.
   CalendarEnding: A calendar that the schedule or machine depends on ends within 60 days; the message says what machines do then. Comes with a Warning event.
@@ -94,6 +97,28 @@ reasons:
   TooManySchedules: The references reach more than 128 schedules.
   Unreadable: An object that the schedule needs cannot be read.
   WindowSkipped: A window lies in the hour that a clock change skips.
+
+  # Access to workload clusters
+  Applied: The Node has the taints.
+  Copied: The copy is that of the source as it is now.
+  CopyFailed: The API server refused the Secret with the copy.
+  Forbidden: The kubeconfig's user may not list and watch Nodes.
+  KataUnsupported: The bootstrap kind cannot deliver a file, so the machine starts without it.
+  KubeconfigRefused: The kubeconfig is malformed or has expired, or names a plugin, a file or a proxy.
+  NoAccess: The workload cluster cannot be read; see `ChildClusterReachable`.
+  NoNodeYet: There is no Node, or it is leaving.
+  NotAdmitted: The object is older than the rule that its author may read the kubeconfig.
+  PatchFailed: The workload cluster did not accept the change of the Node.
+  Reachable: The Nodes can be read.
+  SecretNotFound: The kubeconfig's Secret or key does not exist.
+  SecretUnreadable: The manager may not list the Secrets of the namespace.
+  ServerNotAllowed: The kubeconfig's server is neither the Cluster's endpoint nor one that the administrator lists.
+  SourceNotAllowed: The administrator does not list `spec.kata.namespace`.
+  SourceNotFound: The source of `spec.kata` or its key does not exist.
+  SourceUnreadable: The source of `spec.kata` cannot be read.
+  TaintOwnershipConflict: Somebody else has set a wanted taint with another value.
+  Unauthorized: The workload cluster does not accept the kubeconfig's credentials.
+  Unreachable: The workload cluster does not answer as an API server.
 
   # Single kinds
   AboveThreshold: The value makes the schedule active.

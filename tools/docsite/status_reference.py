@@ -86,7 +86,7 @@ def _scan(module: ast.Module) -> Iterator[tuple[str, str]]:
                 event = "Normal" if ast.unparse(given["warning"]) == "False" else "Warning"
             case ast.keyword("unwritten_reason", value):
                 expressions, event = [value], "Warning"
-            case ast.Call(ast.Name("Condition" | "Verdict" | "NoVerdict"), arguments):
+            case ast.Call(ast.Name("Condition" | "Problem" | "Verdict" | "NoVerdict"), arguments):
                 expressions = arguments
             case (
                 ast.keyword("reason", value) | ast.Assign([ast.Name("reason")], value) | ast.Return(ast.expr() as value)

@@ -447,6 +447,25 @@ Watches and API requests:
     type: gauge
     meaning: Writes of events in progress.
 
+  - name: fivespot_cluster_reachable
+    type: gauge
+    labels: [cluster]
+    meaning: 1 while a [workload cluster](workload-clusters.md) that the manager is connected to can be read.
+    panels:
+      - {title: Unreachable workload clusters, style: problem, queries: {clusters: sum(1 - $metric)}}
+
+  - name: fivespot_child_kubeconfig_resolutions_total
+    type: counter
+    labels: [result]
+    meaning: Kubeconfigs of workload clusters that were read, as `child_auto`, `child_explicit`, `rebuild` or `error`.
+
+  - name: fivespot_child_kubeconfig_errors_total
+    type: counter
+    labels: [reason]
+    meaning: >-
+      Failures of the access to workload clusters: `secret_missing_key`, `invalid_yaml` (any refused kubeconfig),
+      `unreachable`, `non_404_kube_error`.
+
 Process:
   - name: fivespot_controller_info
     type: gauge

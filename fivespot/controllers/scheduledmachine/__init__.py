@@ -29,6 +29,7 @@ from .observe.live_lookup import LiveLookup
 from .observe.ownership import child_is_ours, machine_is_ours
 from .observe.pause import TEXT_BYTES, Pause, read_pause
 from .observe.protocols import Inputs, NamedKind, ObjectReader
+from .observe.provider_kinds import KATA_PATHS
 from .observe.snapshot import Answers, CreationHold, Question, Refusal, Slot, Snapshot
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_references, read_spec
@@ -43,6 +44,7 @@ __all__ = [
     "CHILDREN",
     "CLUSTER",
     "CLUSTER_KIND",
+    "KATA_PATHS",
     "KNOWN_VERSIONS",
     "MACHINE",
     "MACHINE_KIND",

@@ -95,6 +95,10 @@ def build_machine(
     fields = {"version": template.get("version") or kubernetes, "failureDomain": template.get("failureDomain")}
     if spec["bootstrapSpec"]["kind"] not in REGISTER_TAINTS:
         fields["taints"] = [{**taint, "propagation": "Always"} for taint in _taints(body)]
+    elif taints := _taints(body):
+        # F6: the spec may be edited before there is a Node, and these are ours all the same.
+        registered = [{"key": taint["key"], "effect": taint["effect"]} for taint in taints]
+        machine["metadata"]["annotations"][names.ANNOTATION_TAINTS] = msgspec.json.encode(registered).decode()
     annotations, timeouts = drain_settings(duration_seconds(spec.get("nodeDrainTimeout") or "5m"), version)
     machine["metadata"]["annotations"].update(annotations)
     machine["spec"] |= {name: value for name, value in fields.items() if value} | timeouts

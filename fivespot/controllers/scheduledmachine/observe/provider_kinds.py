@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
-__all__ = ["NEED_VERSION", "REGISTER_TAINTS"]
+__all__ = ["KATA_PATHS", "NEED_VERSION", "REGISTER_TAINTS"]
 
 Taints = Sequence[Mapping[str, str]]
 
@@ -54,3 +54,9 @@ REGISTER_TAINTS: Final[Mapping[str, Callable[[dict[str, Any], Taints], None]]] =
     "K0sWorkerConfig": _k0s,
 }
 """For each bootstrap kind that can register a Node with taints: the function that adds them to its spec."""
+
+KATA_PATHS: Final = {
+    "KubeadmConfig": "/etc/containerd/conf.d/kata.toml",
+    "K0sWorkerConfig": "/etc/k0s/containerd.d/kata.toml",
+}
+"""For each bootstrap kind that can deliver a file from a Secret: where its containerd looks for drop-ins."""

@@ -65,6 +65,7 @@ def build_status(s: Snapshot, plan: Plan) -> dict[str, Any]:
         "shortestGraceSeconds": int(s.shortest_grace.total_seconds()) or None,
         "spotSchedule": _spot_schedule(s, plan),
         "launchCheckHash": status_inputs(s, plan),
+        "kataHash": s.stored.raw.get("kataHash"),
     }
     if machine is not None:
         status["machineRef"] = {

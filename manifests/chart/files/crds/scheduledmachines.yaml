@@ -337,7 +337,8 @@ spec:
                 default: false
               nodeTaints:
                 description: Taints that the Node registers with. Bootstrap kinds other than KubeadmConfig and K0sWorkerConfig
-                  need Cluster API's MachineTaintPropagation feature for them.
+                  need Cluster API's MachineTaintPropagation feature for them. With access to workload clusters,
+                  edits reach the running Node.
                 type: array
                 items:
                   description: A taint that the machine's Node carries from the start.
@@ -385,8 +386,8 @@ spec:
                   minLength: 1
                 maxItems: 100
               kubeconfigSecretRef:
-                description: A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition
-                  UnsupportedFields.
+                description: The kubeconfig of the workload cluster; by default Secret <clusterName>-kubeconfig,
+                  key value. Used only where the administrator has turned on access to workload clusters.
                 type: object
                 properties:
                   name:
@@ -403,8 +404,8 @@ spec:
                 required:
                 - name
               kata:
-                description: A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition
-                  UnsupportedFields.
+                description: A containerd configuration for Kata Containers that the machine gets before its first
+                  start, with a KubeadmConfig or K0sWorkerConfig. Needs access to workload clusters.
                 type: object
                 properties:
                   kind:
@@ -419,7 +420,7 @@ spec:
                     maxLength: 253
                     minLength: 1
                   namespace:
-                    description: Namespace of the object.
+                    description: Namespace of the object; one that the administrator lists.
                     type: string
                     default: 5spot-system
                     maxLength: 63
@@ -431,7 +432,7 @@ spec:
                     maxLength: 253
                     minLength: 1
                   restartService:
-                    description: The systemd unit to restart after a change.
+                    description: 'Has no effect: a changed source reaches the next machine, and nothing is restarted.'
                     type: string
                     default: k0sworker.service
                     maxLength: 253
@@ -661,6 +662,9 @@ spec:
               launchCheckHash:
                 description: Hash of the inputs of the dry runs that condition Launchable reports; they are repeated
                   when it changes.
+                type: string
+              kataHash:
+                description: Hash of the Kata configuration that the next machine gets.
                 type: string
         required:
         - spec

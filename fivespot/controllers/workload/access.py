@@ -1,0 +1,310 @@
+"""Which ScheduledMachine reaches which workload cluster, and its Node there.
+
+The ``workload`` controller calls :meth:`WorkloadAccess.connect`. Every controller reads the result from caches, so
+that no run waits for a cluster that is away.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from contextlib import AbstractAsyncContextManager, suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import Final
+
+import msgspec
+
+from fivespot.api import Reason, names
+from fivespot.controllers.scheduledmachine import (
+    CLUSTER_KIND,
+    MACHINE,
+    MACHINE_KIND,
+    SCHEDULED_MACHINES,
+    MachineView,
+    machine_is_ours,
+    machine_version,
+    read_machine,
+)
+from fivespot.runtime import (
+    DONE,
+    Change,
+    ChangeType,
+    Client,
+    Controller,
+    Informer,
+    Key,
+    Manager,
+    Object,
+    Projection,
+    Reconciler,
+    Resource,
+    Result,
+    not_written_by,
+)
+from fivespot.runtime.client.untrusted import server_url
+
+from .admission import Admission
+from .links import SECRETS, Connect, Link, LinkId, NoTurn
+from .nodes import node_spec
+from .settings import WorkloadSettings
+from .wishes import Problem, Spec
+
+__all__ = ["WorkloadAccess", "WorkloadNode"]
+
+_WORKERS: Final = 256
+"""They start when needed. A cluster that hangs occupies four until its watch fails."""
+_RUN_SECONDS: Final = 30.0
+_BY_NODE: Final = "node"
+_HEADS: Final = Projection("secret heads", annotations=frozenset(), metadata_only=True)
+"""Without annotations, in which ``kubectl apply`` keeps a copy of the data."""
+
+
+class _Endpoint(msgspec.Struct, frozen=True):
+    host: str = ""
+    port: int = 0
+
+
+class _ClusterSpec(msgspec.Struct, frozen=True, rename="camel"):
+    paused: bool = False
+    control_plane_endpoint: _Endpoint = _Endpoint()
+
+
+class _Cluster(msgspec.Struct, frozen=True):
+    spec: _ClusterSpec = _ClusterSpec()
+
+
+_CLUSTER: Final = Projection.fields("endpoint", _Cluster, annotations=frozenset())
+
+
+@dataclass(frozen=True, slots=True)
+class WorkloadNode:
+    """The Node of a ScheduledMachine, as last seen.
+
+    :param node: what :data:`~.nodes.NODE` keeps of it.
+    """
+
+    scheduled_machine: Object
+    machine: MachineView
+    node: Object
+    link: Link
+
+    @property
+    def reachable(self) -> bool:
+        return self.link.reachable
+
+    def turn(self) -> AbstractAsyncContextManager[Client]:
+        """Borrow the client of its cluster; see :meth:`Link.turn`."""
+        return self.link.turn()
+
+
+class WorkloadAccess:
+    """The workload clusters of a manager. Only the leader connects to them.
+
+    :ivar secrets: for each namespace with access, the metadata of its Secrets.
+    """
+
+    def __init__(self, manager: Manager, settings: WorkloadSettings, connect: Connect) -> None:
+        self.context = context = manager.context
+        self.settings = settings
+        self.scheduled_machines = context.cache.informer(SCHEDULED_MACHINES)
+        self.secrets = {
+            namespace: context.cache.informer(SECRETS, namespace=namespace, projection=_HEADS)
+            for namespace in settings.namespaces
+        }
+        self._manager = manager
+        self._connect = connect
+        self._admission = Admission(context, settings.namespaces, self._wake_namespace)
+        self._controllers: list[Controller] = []
+        self._machines: Informer | None = None
+        self._clusters: Informer | None = None
+        self._links: dict[LinkId, Link] = {}
+        self._link_of: dict[Key, Link] = {}
+
+    async def run(self) -> None:
+        """Follow the admission rules for a term of leadership, and close all connections at its end."""
+        try:
+            await self._admission.run()
+        finally:
+            for key in list(self._link_of):
+                self.disconnect(key)
+
+    def controller(self, name: str, reconciler: Reconciler) -> Controller:
+        """Make a controller of the ScheduledMachines in the namespaces with access.
+
+        It runs when one of them, its Machine, its Node or its access changes, and again after :class:`NoTurn`.
+        """
+        context = self.context
+
+        def enqueue(key: Key) -> None:
+            controller.enqueue(key)
+
+        taking_turns = _TakingTurns(name, reconciler, self._link_of.get, enqueue)
+        controller: Controller = context.controller(name, taking_turns, workers=_WORKERS, timeout=_RUN_SECONDS)
+        controller.watches(self.scheduled_machines, self._by_name, predicate=not_written_by(name))
+        version = partial(machine_version, wanted=self.settings.capi_version)
+        controller.watches_kind(context.cache.kinds, MACHINE_KIND, self._open_machines, self._by_name, version=version)
+        self._controllers.append(controller)
+        return controller
+
+    def watch_inputs(self, controller: Controller) -> None:
+        """Wake the controller that calls :meth:`connect` when a Cluster or a Secret changes."""
+        kinds = self.context.cache.kinds
+        controller.watches_kind(kinds, CLUSTER_KIND, self._open_clusters, self._by_cluster, predicate=_body_changed)
+        for secrets in self.secrets.values():
+            controller.watches(secrets, self._by_secret, gate=False)
+            secrets.on_status(lambda status: self._wake_namespace(status.namespace or ""))
+
+    def machine_of(self, obj: Object) -> MachineView | None:
+        """Return the Machine of a ScheduledMachine, if there is one that is ours."""
+        found = self._machines.get(obj.key) if self._machines is not None else None
+        return read_machine(found) if found is not None and machine_is_ours(found.head, obj.head.uid) else None
+
+    def node_of(self, key: Key) -> WorkloadNode | None:
+        """Return the Node that the Machine of a ScheduledMachine names; never one that its own status names (F2)."""
+        obj, link = self.scheduled_machines.get(key), self._link_of.get(key)
+        if obj is None or link is None or link.nodes is None or (machine := self.machine_of(obj)) is None:
+            return None
+        node = link.nodes.get(Key("", machine.node))
+        # The name may be that of another host, or the kubeconfig that of another cluster.
+        if node is None or node_spec(node).provider_id not in ("", machine.provider_id):
+            return None
+        return WorkloadNode(obj, machine, node, link)
+
+    def cluster_paused(self, namespace: str, name: str) -> bool:
+        cluster = self._cluster(namespace, name)
+        return cluster is not None and cluster.paused
+
+    async def connect(self, obj: Object, spec: Spec) -> Link | None:
+        """Give a ScheduledMachine its access. None means that an input has not been read yet; it is woken then.
+
+        :raises Problem: it gets none.
+        """
+        namespace, secrets = obj.head.namespace, self.secrets[obj.head.namespace]
+        try:
+            if not self._admission.admits(obj.head) or not _readable(secrets):
+                return None
+            if (cluster := self._cluster(namespace, spec.cluster_name)) is None:
+                raise Problem(Reason.CLUSTER_NOT_FOUND, f"there is no Cluster {spec.cluster_name} in {namespace}")
+        except Problem:
+            self.disconnect(obj.key)
+            raise
+        link = self._join(obj.key, LinkId(namespace, spec.cluster_name, spec.secret))
+        secret = secrets.get(Key(namespace, spec.secret.name))
+        servers = (*_endpoint(cluster.control_plane_endpoint), *self.settings.servers)
+        await link.follow(secret.head.version if secret is not None else None, servers, self._connect)
+        return link
+
+    def disconnect(self, key: Key) -> None:
+        """End the access of a ScheduledMachine, and the connection if it was the last to use it."""
+        link = self._link_of.pop(key, None)
+        if link is not None:
+            link.drop_source(key)
+            del link.users[key]
+            if not link.users:
+                del self._links[link.id]
+                link.close()
+            self._wake(key)
+
+    def _join(self, key: Key, id_: LinkId) -> Link:
+        link = self._link_of.get(key)
+        if link is None or link.id != id_:
+            self.disconnect(key)
+            if id_ not in self._links:
+                self._links[id_] = Link(id_, self._manager, self._wake, partial(self._wake_node, id_.namespace))
+            link = self._link_of[key] = self._links[id_]
+            link.users[key] = None
+            self._wake(key)
+        return link
+
+    def _cluster(self, namespace: str, name: str) -> _ClusterSpec | None:
+        found = self._clusters.get(Key(namespace, name)) if self._clusters is not None else None
+        return found.read(_Cluster).spec if found is not None else None
+
+    def _open_machines(self, resource: Resource) -> Informer:
+        self._machines = self.context.cache.informer(resource, projection=MACHINE)
+        self._machines.add_index(_BY_NODE, self._node_names)
+        return self._machines
+
+    def _open_clusters(self, resource: Resource) -> Informer:
+        self._clusters = self.context.cache.informer(resource, projection=_CLUSTER)
+        return self._clusters
+
+    def _node_names(self, change: Change) -> Iterable[str]:
+        node = read_machine(change.object).node if change.key.namespace in self.secrets else ""
+        return (f"{change.key.namespace}/{node}",) if node else ()
+
+    def _by_name(self, change: Change) -> Iterable[Key]:
+        return (change.key,) if change.key.namespace in self.secrets else ()
+
+    def _by_cluster(self, change: Change) -> Iterable[Key]:
+        namespace = change.key.namespace
+        return [obj.key for obj in self.scheduled_machines.list(namespace)] if namespace in self.secrets else ()
+
+    def _by_secret(self, change: Change) -> Iterable[Key]:
+        namespace, name = change.key
+        if name.endswith(names.KATA_SUFFIX):
+            yield Key(namespace, name.removesuffix(names.KATA_SUFFIX))
+        for id_, link in self._links.items():
+            if (id_.namespace, id_.secret.name) == (namespace, name):
+                yield from link.users
+
+    def _wake(self, key: Key) -> None:
+        for controller in self._controllers:
+            controller.enqueue(key)
+
+    def _wake_namespace(self, namespace: str) -> None:
+        for obj in self.scheduled_machines.list(namespace):
+            self._wake(obj.key)
+
+    def _wake_node(self, namespace: str, name: str) -> None:
+        if self._machines is not None:
+            for key in self._machines.keys_by_index(_BY_NODE, f"{namespace}/{name}"):
+                self._wake(key)
+
+
+@dataclass(frozen=True, slots=True)
+class _TakingTurns:
+    """Lets a run that gets no turn end, and repeats it when there is one."""
+
+    name: str
+    reconciler: Reconciler
+    link_of: Callable[[Key], Link | None]
+    enqueue: Callable[[Key], None]
+
+    async def reconcile(self, key: Key) -> Result:
+        try:
+            return await self.reconciler.reconcile(key)
+        except NoTurn as none:
+            none.link.wait(self.name, key, partial(self.enqueue, key))
+            return DONE
+        finally:
+            # It may have been woken for a turn that it no longer needs.
+            if (link := self.link_of(key)) is not None:
+                link.pass_on()
+
+
+def _readable(secrets: Informer) -> bool:
+    """Whether the Secrets of a namespace have been listed.
+
+    :raises Problem: they cannot be.
+    """
+    status = secrets.status
+    if not status.synced and status.error_since is not None:
+        raise Problem(
+            "SecretUnreadable",
+            f"the manager cannot list the Secrets of {status.namespace}; an administrator grants that with the chart's "
+            "value workloadAccess.namespaces",
+        )
+    return status.synced
+
+
+def _endpoint(endpoint: _Endpoint) -> tuple[str, ...]:
+    host = f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host
+    with suppress(ValueError):
+        # A host with a slash would choose a path on the server.
+        return () if "/" in host else (server_url(f"https://{host}:{endpoint.port}"),)
+    return ()
+
+
+def _body_changed(change: Change) -> bool:
+    return change.type is not ChangeType.MODIFIED or change.old is None or change.old.raw != change.object.raw

@@ -1,0 +1,111 @@
+"""Whether an object has passed the rule that its author may read the kubeconfig (contract F3).
+
+The rule is an admission policy for each namespace, and leaves no mark on what it admits. An object has passed it if
+it was created later, or if it carries the rule's id: nobody knew the id before, and the rule judges whoever sets it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from datetime import datetime, timedelta
+from typing import Final
+
+import msgspec
+
+from fivespot.api import Reason, names
+from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, read_instant, unbound_reason
+from fivespot.runtime import FivespotError, ForbiddenError, Head, Key, ManagerContext, NotFoundError, Object, Resource
+from fivespot.runtime.errors import NotServedError
+
+from .wishes import Problem
+
+__all__ = ["Admission", "rule_id"]
+
+_TAKES_EFFECT: Final = timedelta(seconds=5)
+"""API servers load a new policy within about a second."""
+_INTERVAL: Final = 60.0
+_WHILE_MISSING: Final = 5.0
+_REMEDY: Final = "an administrator installs it with the chart's value workloadAccess.namespaces"
+
+
+def rule_id(policy_uid: str, binding_uid: str) -> str:
+    """Return the value of the annotation that admits an older object; it changes when either part is made again."""
+    return policy_uid[:8] + binding_uid[:8]
+
+
+class _Rule(msgspec.Struct, frozen=True):
+    id: str
+    since: datetime
+
+
+class Admission:
+    """The rules of the namespaces with access.
+
+    :param changed: called with a namespace whose rule has come or gone.
+    """
+
+    def __init__(self, context: ManagerContext, namespaces: Sequence[str], changed: Callable[[str], None]) -> None:
+        self._context = context
+        self._namespaces = namespaces
+        self._changed = changed
+        self._rules: dict[str, _Rule | str] = {}
+        """For each namespace its rule, or why none is in force."""
+
+    async def run(self) -> None:
+        """Follow the rules until cancelled."""
+        try:
+            while True:
+                for namespace in self._namespaces:
+                    found = await self._read(namespace)
+                    if found != self._rules.get(namespace):
+                        self._rules[namespace] = found
+                        self._changed(namespace)
+                missing = any(isinstance(rule, str) for rule in self._rules.values())
+                await asyncio.sleep(_WHILE_MISSING if missing else _INTERVAL)
+        finally:
+            self._rules.clear()
+
+    def admits(self, head: Head) -> bool:
+        """Return True if the object has passed the rule, and False while the rule has not been read.
+
+        :raises Problem: it has not passed.
+        """
+        rule = self._rules.get(head.namespace)
+        if rule is None:
+            return False
+        if isinstance(rule, str):
+            raise Problem(Reason.ADMISSION_POLICY_MISSING, rule)
+        created = read_instant(head.creation_timestamp)
+        if head.annotations.get(names.ANNOTATION_ADMITTED) == rule.id or (created and created >= rule.since):
+            return True
+        raise Problem(
+            Reason.NOT_ADMITTED,
+            "it is older than the rule that its author may read the kubeconfig; somebody who may admits it with: "
+            f"kubectl annotate --overwrite -n {head.namespace} scheduledmachine {head.name} "
+            f"{names.ANNOTATION_ADMITTED}={rule.id}",
+        )
+
+    async def _read(self, namespace: str) -> _Rule | str:
+        name = names.ACCESS_POLICY_PREFIX + namespace
+        try:
+            policy, binding = await self._find(POLICIES, name), await self._find(BINDINGS, name)
+        except ForbiddenError:
+            return f"the manager may not get ValidatingAdmissionPolicy {name} and its binding; {_REMEDY}"
+        except FivespotError as error:
+            return self._rules.get(namespace) or f"ValidatingAdmissionPolicy {name} cannot be read: {error}"
+        bodies = [part.decode() if part is not None else None for part in (policy, binding)]
+        problem = unbound_reason(name, *bodies, whole_cluster=False)
+        if problem or policy is None or binding is None:
+            return f"{problem}; {_REMEDY}"
+        now = self._context.clock.now()
+        since = max(read_instant(part.head.creation_timestamp) or now for part in (policy, binding)) + _TAKES_EFFECT
+        if now < since:
+            return f"ValidatingAdmissionPolicy {name} is new, and counts in a few seconds"
+        return _Rule(rule_id(policy.head.uid, binding.head.uid), since)
+
+    async def _find(self, resource: Resource, name: str) -> Object | None:
+        try:
+            return await self._context.client.get(resource, Key("", name))
+        except (NotFoundError, NotServedError):
+            return None

@@ -1,0 +1,103 @@
+"""Copies the source of ``spec.kata`` into the Secret from which the bootstrap provider takes the file (F7)."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+from typing import Final
+
+from fivespot.api import Reason, names
+from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, machine_is_ours
+from fivespot.runtime import ApiError, ConflictError, Key, Object, Resource, merge_patch, owner_reference
+from fivespot.runtime.errors import ProtocolError
+
+from .access import WorkloadAccess
+from .links import SECRETS, Link, content_of, describe
+from .wishes import Kata, Problem
+
+__all__ = ["KataCopies"]
+
+_SOURCES: Final = {"Secret": SECRETS, "ConfigMap": Resource("", "v1", "configmaps", "ConfigMap")}
+_TYPE: Final = f"{names.GROUP}/kata"
+_HASH: Final = f"{names.GROUP}/kata-hash"
+"""The label of a copy with the hash of its content; of Secrets only the labels are cached."""
+
+
+class KataCopies:
+    """The one Secret that a ScheduledMachine may own. It outlasts its source, so that machines open on time."""
+
+    def __init__(self, access: WorkloadAccess) -> None:
+        self._access = access
+        self._client = access.context.client
+
+    def hash_of(self, obj: Object) -> str | None:
+        """Return the hash of the copy's content; None if there is no copy."""
+        copy = self._own(obj)
+        return copy.head.labels.get(_HASH) if copy is not None else None
+
+    def read_source(self, obj: Object, kata: Kata, link: Link) -> bytes | None:
+        """Return the content of the source from the cache; None until it has been read.
+
+        :raises Problem: there is none.
+        """
+        if kata.namespace not in self._access.settings.kata_namespaces:
+            link.drop_source(obj.key)
+            raise Problem(
+                "SourceNotAllowed",
+                f"spec.kata.namespace: {kata.namespace} is not among {', '.join(self._access.settings.kata_namespaces)}"
+                "; an administrator can add it to --kata-namespaces (in the chart, workloadAccess.kataNamespaces)",
+            )
+        key = Key(kata.namespace, kata.name)
+        informer = link.source(obj.key, _SOURCES[kata.kind], key)
+        if (status := informer.status).error_since is not None:
+            raise Problem("SourceUnreadable", f"{kata}: {describe(status.last_error, 'list and watch it')[1]}")
+        if not informer.synced:
+            return None
+        source = informer.get(key)
+        try:
+            content = content_of(kata.kind, source, kata.key) if source is not None else None
+        except ProtocolError:
+            content = None
+        if content is None:
+            raise Problem("SourceNotFound", f"{kata} does not exist or has no key {kata.key}; create it")
+        return content
+
+    async def write(self, obj: Object, content: bytes) -> None:
+        """Create or update the copy.
+
+        :raises Problem: its name is taken, or the write is refused.
+        """
+        key, copy = _key(obj), self._own(obj)
+        digest = hashlib.sha256(content).hexdigest()[:16]
+        if digest == self.hash_of(obj):
+            return
+        if copy is None and self._access.secrets[key.namespace].get(key) is not None:
+            raise Problem(Reason.NAME_TAKEN, f"Secret {key.name} belongs to somebody else; delete it")
+        labels = {names.LABEL_MACHINE: obj.head.name, _HASH: digest}
+        data = {names.KATA_KEY: base64.b64encode(content).decode()}
+        try:
+            if copy is not None:
+                change = merge_patch({"metadata": {"labels": labels}, "data": data}, copy.head)
+                await self._client.patch(SECRETS, key, change)
+            else:
+                owners = [owner_reference(SCHEDULED_MACHINES, obj.head)]
+                metadata = {"name": key.name, "namespace": key.namespace, "labels": labels, "ownerReferences": owners}
+                await self._client.create(SECRETS, {"metadata": metadata, "type": _TYPE, "data": data})
+        except ConflictError:
+            raise
+        except ApiError as error:
+            # A webhook may quote what it refuses.
+            message = f"Secret {key.name} cannot be written (status {error.status}); check quotas and policies"
+            raise Problem("CopyFailed", message) from None
+
+    async def remove(self, obj: Object) -> None:
+        if (copy := self._own(obj)) is not None:
+            await self._client.delete(SECRETS, copy.key, uid=copy.head.uid)
+
+    def _own(self, obj: Object) -> Object | None:
+        found = self._access.secrets[obj.head.namespace].get(_key(obj))
+        return found if found is not None and machine_is_ours(found.head, obj.head.uid) else None
+
+
+def _key(obj: Object) -> Key:
+    return Key(obj.head.namespace, obj.head.name + names.KATA_SUFFIX)

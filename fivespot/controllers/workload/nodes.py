@@ -1,0 +1,34 @@
+"""The Nodes of workload clusters, and what is kept of them."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import msgspec
+
+from fivespot.api import names
+from fivespot.runtime import Object, Projection, Resource
+
+__all__ = ["NODE", "NODES", "NodeSpec", "node_spec"]
+
+NODES: Final = Resource("", "v1", "nodes", "Node", namespaced=False)
+
+
+class NodeSpec(msgspec.Struct, gc=False, omit_defaults=True):
+    provider_id: str = msgspec.field(default="", name="providerID")
+    taints: list[dict[str, Any]] = []
+
+
+class _Node(msgspec.Struct, gc=False):
+    spec: NodeSpec = msgspec.field(default_factory=NodeSpec)
+
+
+_decoder = msgspec.json.Decoder(_Node)
+
+_REQUEST: Final = (f"{names.GROUP}/reclaim-{name}" for name in ("requested", "reason", "requested-at"))
+NODE: Final = Projection.fields("node", _Node, annotations=frozenset({names.ANNOTATION_APPLIED_TAINTS, *_REQUEST}))
+
+
+def node_spec(node: Object) -> NodeSpec:
+    """:raises ProtocolError: the server has sent something other than a Node."""
+    return node.decode_as(_decoder).spec

@@ -1,0 +1,213 @@
+"""The ``workload`` controller: connects, keeps taints and the Kata configuration, and reports on all three.
+
+It writes three conditions and ``status.kataHash``; the rest of the status is the machine controller's.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from fivespot.api import ConditionType, Reason
+from fivespot.controllers.scheduledmachine import KATA_PATHS, SCHEDULED_MACHINES, read_pause
+from fivespot.runtime import (
+    DONE,
+    Condition,
+    ConflictError,
+    Controller,
+    FivespotError,
+    Key,
+    NotFoundError,
+    Object,
+    ObjectRef,
+    Result,
+    find_condition,
+    merge_diff,
+    merge_patch,
+    set_conditions,
+)
+from fivespot.runtime.errors import NotLeaderError
+from fivespot.runtime.telemetry import EventNote
+
+from .access import WorkloadAccess
+from .kata import KataCopies
+from .links import Link, NoTurn, describe
+from .nodes import NODES, node_spec
+from .taints import plan_taints
+from .wishes import Kata, Problem, Spec, Wishes, read_wishes
+
+__all__ = ["build"]
+
+_REACHABLE: Final = ConditionType.CHILD_CLUSTER_REACHABLE
+_TAINTED: Final = ConditionType.NODE_TAINTED
+_KATA: Final = ConditionType.KATA_CONFIGURED
+
+_BRIEF_OUTAGE: Final = 15.0
+"""Seconds for which a cluster that was read may be away unreported: a restart is not worth a write for each machine."""
+_RETRY: Final = 30.0
+_PATCH_SECONDS: Final = 10.0
+_WRITERS: Final = 8
+
+
+def build(access: WorkloadAccess) -> Controller:
+    controller = access.controller("workload", WorkloadReconciler(access))
+    access.watch_inputs(controller)
+    return controller
+
+
+@dataclass(slots=True)
+class _Report:
+    """What a run has found. A condition that is neither set nor absent stays as it is."""
+
+    conditions: list[Condition] = field(default_factory=list)
+    absent: list[str] = field(default_factory=list)
+    again: float | None = None
+    no_access: Problem | None = None
+
+    def fail(self, type_: str, problem: Problem) -> None:
+        self.conditions.append(Condition(type_, "False", problem.reason, problem.message))
+
+
+class WorkloadReconciler:
+    def __init__(self, access: WorkloadAccess) -> None:
+        self._access = access
+        self._context = access.context
+        self._copies = KataCopies(access)
+        self._writers = asyncio.Semaphore(_WRITERS)
+
+    async def reconcile(self, key: Key) -> Result:
+        obj = self._access.scheduled_machines.get(key)
+        if obj is None:
+            self._access.disconnect(key)
+            return DONE
+        wishes, report = read_wishes(obj), _Report()
+        spec = wishes.spec
+        has_machine = self._access.machine_of(obj) is not None
+        # Access outlasts the last field that needs it, so that what that field did to the Node can be undone.
+        lingers = has_machine and find_condition(wishes.status.conditions, _REACHABLE) is not None
+        if spec.needs_access or lingers:
+            link = await self._connect(obj, spec, report)
+        else:
+            link = None
+            self._access.disconnect(key)
+            report.absent.append(_REACHABLE)
+        report.absent += [type_ for type_, wish in ((_TAINTED, spec.node_taints), (_KATA, spec.kata)) if not wish]
+        try:
+            if self._may_act(obj, spec, report):
+                if spec.kata is not None:
+                    await self._kata(obj, spec, spec.kata, link, report)
+                elif not has_machine:
+                    await self._copies.remove(obj)
+                if link is not None:
+                    if spec.kata is None:
+                        link.drop_source(key)
+                    await self._taints(obj, spec, report)
+        except NoTurn:
+            await self._write(obj, wishes, report)
+            raise
+        await self._write(obj, wishes, report)
+        return Result(requeue_after=report.again)
+
+    def _may_act(self, obj: Object, spec: Spec, report: _Report) -> bool:
+        """B6.2: nothing is changed during a pause."""
+        now, pause = self._context.clock.now(), read_pause(obj.head.annotations)
+        if pause is not None and pause.in_force(now):
+            if pause.until is not None and report.again is None:
+                report.again = (pause.until - now).total_seconds()
+            return False
+        paused = self._access.cluster_paused(obj.head.namespace, spec.cluster_name)
+        return not (paused or obj.head.deleting or self._context.settings.dry_run)
+
+    async def _connect(self, obj: Object, spec: Spec, report: _Report) -> Link | None:
+        """Return the link if the cluster can be read."""
+        try:
+            link = await self._access.connect(obj, spec)
+            if link is None or link.nodes is None:
+                return None
+            if link.reachable:
+                report.conditions.append(Condition(_REACHABLE, "True", "Reachable", "its Nodes can be read"))
+                return link
+            status = link.nodes.status
+            if status.error_since is not None:
+                left = status.error_since + _BRIEF_OUTAGE - self._context.clock.monotonic()
+                if not status.synced or left <= 0:
+                    raise Problem(*describe(status.last_error, "list and watch Nodes"))
+                report.again = left
+        except Problem as problem:
+            report.no_access = problem.with_traceback(None)
+            report.fail(_REACHABLE, problem)
+            if spec.node_taints:
+                report.conditions.append(Condition(_TAINTED, "Unknown", "NoAccess", f"see condition {_REACHABLE}"))
+        return None
+
+    async def _kata(self, obj: Object, spec: Spec, kata: Kata, link: Link | None, report: _Report) -> None:
+        path = KATA_PATHS.get(spec.bootstrap_spec.kind)
+        try:
+            if path is None:
+                message = f"spec.kata needs a bootstrapSpec of kind {' or '.join(KATA_PATHS)}; there is no file"
+                raise Problem(Reason.KATA_UNSUPPORTED, message)
+            if link is None:
+                if report.no_access is not None:
+                    report.fail(_KATA, report.no_access)
+            elif (content := self._copies.read_source(obj, kata, link)) is not None:
+                async with self._writers:
+                    await self._copies.write(obj, content)
+                report.conditions.append(Condition(_KATA, "True", "Copied", f"new machines get {kata} as {path}"))
+        except Problem as problem:
+            report.fail(_KATA, problem)
+            if problem.reason == "CopyFailed":
+                report.again = _RETRY
+
+    async def _taints(self, obj: Object, spec: Spec, report: _Report) -> None:
+        found = self._access.node_of(obj.key)
+        if found is None or found.machine.deleting:
+            condition = Condition(_TAINTED, "Unknown", "NoNodeYet", "there is no Node, or it is leaving")
+        else:
+            node = found.node
+            plan = plan_taints(spec.node_taints, node_spec(node).taints, node.head, found.machine.head)
+            condition = Condition(_TAINTED, "True", "Applied", f"Node {node.head.name} has spec.nodeTaints")
+            if plan.conflicts:
+                message = f"somebody else has set {', '.join(plan.conflicts)} with another value; remove it there"
+                condition = Condition(_TAINTED, "False", "TaintOwnershipConflict", message[:1024])
+            try:
+                if plan.patch is not None:
+                    async with found.turn() as client, asyncio.timeout(_PATCH_SECONDS):
+                        await client.patch(NODES, node.key, merge_patch(plan.patch, node.head))
+            except (ConflictError, NotFoundError):
+                # A heartbeat has changed the version, and wakes nobody.
+                report.again = 1.0
+                return
+            except NotLeaderError:
+                raise
+            except (FivespotError, TimeoutError) as error:
+                condition = Condition(_TAINTED, "False", "PatchFailed", describe(error, "patch Nodes")[1])
+                report.again = _RETRY
+        if spec.node_taints or condition.status == "False":
+            report.conditions.append(condition)
+
+    async def _write(self, obj: Object, wishes: Wishes, report: _Report) -> None:
+        stored, now = wishes.status, self._context.clock.now()
+        absent = [type_ for type_ in report.absent if all(type_ != each.type for each in report.conditions)]
+        conditions = set_conditions(
+            stored.conditions, report.conditions, absent=absent, generation=obj.head.generation, now=now
+        )
+        wanted: dict[str, Any] = {"conditions": conditions, "kataHash": stored.kata_hash}
+        if wishes.spec.kata is None or wishes.spec.bootstrap_spec.kind not in KATA_PATHS:
+            wanted["kataHash"] = None
+        elif self._access.secrets[obj.head.namespace].synced:
+            wanted["kataHash"] = self._copies.hash_of(obj)
+        change = merge_diff({"conditions": stored.conditions, "kataHash": stored.kata_hash}, wanted)
+        if not change or self._context.settings.dry_run:
+            return
+        try:
+            async with self._writers:
+                await self._context.client.patch_status(SCHEDULED_MACHINES, obj.head, change)
+        except (ConflictError, NotFoundError):
+            # That change of the object causes the next run.
+            return
+        for condition in report.conditions:
+            before = find_condition(stored.conditions, condition.type) or {}
+            if condition.status == "False" and before.get("reason") != condition.reason:
+                note = EventNote(reason=condition.reason, message=condition.message, warning=True)
+                self._context.events.note(ObjectRef.of(SCHEDULED_MACHINES, obj), note)

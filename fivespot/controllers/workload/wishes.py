@@ -1,0 +1,78 @@
+"""What a ScheduledMachine wants of its workload cluster. Pure."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+
+from fivespot.api import names
+from fivespot.runtime import Object
+
+__all__ = ["Kata", "Problem", "Spec", "Wishes", "read_wishes"]
+
+
+class Problem(Exception):
+    """Why a wish cannot be met, as the reason and message of a condition. It quotes nothing of a Secret."""
+
+    def __init__(self, reason: str, message: str) -> None:
+        super().__init__(message)
+        self.reason = reason
+        self.message = message
+
+
+class SecretRef(msgspec.Struct, frozen=True):
+    name: str
+    key: str = "value"
+
+
+class Kata(msgspec.Struct, frozen=True):
+    kind: str
+    name: str
+    namespace: str = names.SYSTEM_NAMESPACE
+    key: str = "kata-containers.toml"
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.namespace}/{self.name} of the workload cluster"
+
+
+class _Template(msgspec.Struct, frozen=True):
+    kind: str = ""
+
+
+class Spec(msgspec.Struct, frozen=True, rename="camel"):
+    cluster_name: str = ""
+    bootstrap_spec: _Template = _Template()
+    kubeconfig_secret_ref: SecretRef | None = None
+    node_taints: tuple[dict[str, str], ...] = ()
+    kill_if_commands: tuple[str, ...] = ()
+    kata: Kata | None = None
+
+    @property
+    def needs_access(self) -> bool:
+        """The admission rule has the same list."""
+        return bool(self.kubeconfig_secret_ref or self.node_taints or self.kill_if_commands or self.kata)
+
+    @property
+    def secret(self) -> SecretRef:
+        return self.kubeconfig_secret_ref or SecretRef(f"{self.cluster_name}-kubeconfig")
+
+
+class _Status(msgspec.Struct, frozen=True, rename="camel"):
+    conditions: list[dict[str, Any]] = []
+    kata_hash: str | None = None
+
+
+class Wishes(msgspec.Struct, frozen=True):
+    """The parts of a ScheduledMachine that concern its workload cluster."""
+
+    spec: Spec = Spec()
+    status: _Status = _Status()
+
+
+_decoder = msgspec.json.Decoder(Wishes)
+
+
+def read_wishes(obj: Object) -> Wishes:
+    """:raises ProtocolError: the object does not match the schema."""
+    return obj.decode_as(_decoder, truncate=True)

@@ -1,0 +1,233 @@
+"""Who gets access to a workload cluster, by which kubeconfig, and what happens when it is away."""
+
+import asyncio
+import re
+
+import pytest
+
+from fivespot.api import names
+from fivespot.controllers.scheduledmachine import BINDINGS, SCHEDULED_MACHINES
+from fivespot.controllers.workload.links import SECRETS
+from fivespot.runtime import Key, merge_patch
+from fivespot.runtime.manager import ControllerSettings
+from fivespot.testing.faults import Fail, Latency, Refuse, Rule
+from support.workload import REACHABLE, kubeconfig, workload_rig
+
+pytestmark = pytest.mark.virtual_time
+
+TAINT = {"key": "example.com/lent", "value": "nights", "effect": "NoSchedule"}
+UP = ("True", "Reachable")
+
+
+@pytest.fixture
+async def rig(fivespot_cluster):
+    async with workload_rig(fivespot_cluster) as made:
+        yield made
+
+
+async def remove(rig, resource, key):
+    await rig.client.delete(resource, key, uid=(await rig.client.get(resource, key)).head.uid)
+
+
+@pytest.mark.contract("F1")
+async def test_only_an_object_that_needs_access_in_a_namespace_that_has_it_is_connected(rig):
+    await rig.add("plain")
+    await rig.add("web", killIfCommands=["trader"])
+    async with rig.manager(namespaces=(names.SYSTEM_NAMESPACE,)):
+        await asyncio.sleep(30)
+        assert (rig.connected, await rig.condition(REACHABLE)) == ([], None)
+    async with rig.manager() as running:
+        await asyncio.sleep(30)
+        assert (await rig.condition(REACHABLE), await rig.condition(REACHABLE, "plain")) == (UP, None)
+        assert rig.access.node_of(Key("default", "plain")) is None
+        assert rig.access.node_of(Key("default", "web")).node.head.name == (await rig.node())["metadata"]["name"]
+        assert b'fivespot_cluster_reachable{cluster="default/prod"} 1' in running.manager.context.metrics.render()
+
+        await rig.edit(killIfCommands=None)
+        await rig.turn(on=False)
+        await asyncio.sleep(400)
+        assert await rig.condition(REACHABLE) is None
+        assert b"default/prod" not in running.manager.context.metrics.render()
+
+
+@pytest.mark.contract("F2")
+@pytest.mark.parametrize(
+    ("text", "key", "reason"),
+    [
+        (None, "value", "SecretNotFound"),
+        (kubeconfig("s3cret"), "other", "SecretNotFound"),
+        ("token: [s3cret", "value", "KubeconfigRefused"),
+        (kubeconfig("s3cret", user={"exec": {"command": "s3cret"}}), "value", "KubeconfigRefused"),
+        (kubeconfig("s3cret", "https://s3cret.invalid:6443"), "value", "ServerNotAllowed"),
+        (kubeconfig("s3cret", "https://127.0.0.1:6443/s3cret"), "value", "ServerNotAllowed"),
+    ],
+    ids=["no Secret", "no key", "no YAML", "plugin", "host", "path"],
+)
+async def test_a_reference_that_cannot_be_used_has_no_fallback_and_the_machine_opens(rig, text, key, reason, capsys):
+    asked = [rig.requests(token) for token in ("prod", "s3cret")]
+    if text is not None:
+        await rig.put_secret("own", text, key)
+    await rig.add(kubeconfigSecretRef={"name": "own"})
+    async with rig.manager():
+        await asyncio.sleep(60)
+        assert await rig.condition(REACHABLE) == ("False", reason)
+        assert (await rig.status())["ready"]
+        assert [each.sent for each in asked] == [[], []]
+        assert "s3cret" not in str(await rig.status()) + str(capsys.readouterr())
+
+        await rig.put_secret("own", kubeconfig("own"))
+        await asyncio.sleep(1)
+        assert await rig.condition(REACHABLE) == UP
+
+
+@pytest.mark.contract("F2")
+async def test_the_administrator_may_list_other_servers(rig):
+    await rig.put_secret("prod-kubeconfig", kubeconfig(server="https://Hosted.invalid/k8s/"))
+    await rig.add(nodeTaints=[TAINT])
+    async with rig.manager(servers=("https://hosted.invalid:443/k8s",)):
+        await asyncio.sleep(5)
+        assert await rig.condition(REACHABLE) == UP
+
+
+@pytest.mark.contract("F2")
+async def test_the_node_is_the_machines_whatever_the_status_says_and_only_with_its_provider_id(rig):
+    key = Key("default", "web")
+    await rig.add("other")
+    await rig.add(killIfCommands=["trader"])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        node = await rig.node()
+        forged = {"status": {"nodeRef": {"name": (await rig.node("other"))["metadata"]["name"]}}}
+        await rig.client.patch(SCHEDULED_MACHINES, key, merge_patch(forged), subresource="status")
+        await asyncio.sleep(0.1)
+        found = rig.access.node_of(key)
+        assert found.node.head.uid == node["metadata"]["uid"]
+
+        await rig.system.cluster_api.stop()
+        await remove(rig, found.link.nodes.resource, found.node.key)
+        body = {"metadata": {"name": found.node.head.name}, "spec": {"providerID": "other:///host"}}
+        await rig.client.create(found.link.nodes.resource, body)
+        await asyncio.sleep(1)
+        assert rig.access.node_of(key) is None
+
+
+@pytest.mark.contract("F3")
+async def test_an_object_from_before_the_rule_has_no_access_until_it_is_admitted(fivespot_cluster):
+    async with workload_rig(fivespot_cluster, rule=False) as rig, rig.manager():
+        await rig.add(nodeTaints=[TAINT])
+        await rig.annotate({names.ANNOTATION_ADMITTED: "guessed"})
+        await asyncio.sleep(10)
+        assert await rig.condition(REACHABLE) == ("False", "AdmissionPolicyMissing")
+        await rig.install_rule()
+        await asyncio.sleep(10)
+        assert (await rig.condition(REACHABLE), rig.connected) == (("False", "NotAdmitted"), [])
+
+        name, value = re.search(r"(\S+)=(\S+)$", await rig.message(REACHABLE)).groups()
+        await rig.annotate({name: value})
+        await asyncio.sleep(1)
+        assert await rig.condition(REACHABLE) == UP
+
+        # While the rule is gone anybody may edit, so the one that takes its place starts over.
+        binding = Key("", names.ACCESS_POLICY_PREFIX + "default")
+        spec = (await rig.client.get(BINDINGS, binding)).decode()["spec"]
+        await remove(rig, BINDINGS, binding)
+        await asyncio.sleep(61)
+        assert await rig.condition(REACHABLE) == ("False", "AdmissionPolicyMissing")
+        assert rig.access.node_of(Key("default", "web")) is None
+        await rig.client.create(BINDINGS, {"metadata": {"name": binding.name}, "spec": spec})
+        await asyncio.sleep(15)
+        assert await rig.condition(REACHABLE) == ("False", "NotAdmitted")
+
+
+async def test_a_manager_without_its_role_says_so_and_stays_ready(rig):
+    rig.system.cluster.faults.add(Rule(Fail(403), resource="secrets", namespace="default", verb="watch"))
+    rig.system.cluster.faults.add(Rule(Fail(403), resource="secrets", namespace="default", verb="list"))
+    await rig.add(nodeTaints=[TAINT])
+    async with rig.manager() as running:
+        await asyncio.sleep(60)
+        assert await rig.condition(REACHABLE) == ("False", "SecretUnreadable")
+        assert running.manager.health.ready().ok
+
+
+@pytest.mark.contract("F4")
+async def test_a_rotated_kubeconfig_is_followed_and_a_deleted_one_ends_the_access(rig):
+    old, new = rig.requests("prod"), rig.requests("next")
+    for name in ("web", "other"):
+        await rig.add(name, nodeTaints=[TAINT])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        await rig.put_secret("prod-kubeconfig", "unrelated", "note")
+        await rig.put_secret("prod-kubeconfig", kubeconfig("next"))
+        await asyncio.sleep(1)
+        old.sent.clear()
+        await rig.edit(nodeTaints=[])
+        await asyncio.sleep(1000)
+        assert (rig.connected, old.sent) == (["prod", "next"], [])
+        assert [request.method for request in new.sent].count("PATCH") == 1
+
+        await remove(rig, SECRETS, Key("default", "prod-kubeconfig"))
+        await asyncio.sleep(1)
+        new.sent.clear()
+        await asyncio.sleep(1000)
+        assert (await rig.condition(REACHABLE, "other"), new.sent) == (("False", "SecretNotFound"), [])
+
+
+@pytest.mark.contract("F5")
+@pytest.mark.parametrize(
+    ("fault", "reason"),
+    [(Refuse(), "Unreachable"), (Fail(401), "Unauthorized"), (Fail(403), "Forbidden"), (Fail(500), "Unreachable")],
+)
+async def test_a_cluster_that_cannot_be_read_is_reported_until_it_is_back(rig, fault, reason):
+    requests = rig.requests(fault=fault)
+    await rig.add(nodeTaints=[TAINT])
+    async with rig.manager() as running:
+        await asyncio.sleep(60)
+        assert await rig.condition(REACHABLE) == ("False", reason)
+        assert (await rig.status())["ready"]
+        health = running.manager.health.ready()
+        assert health.ok
+        assert "default/prod" in health.notes["clusters"]
+
+        requests.fault = None
+        await asyncio.sleep(60)
+        assert (await rig.condition(REACHABLE), await rig.condition("NodeTainted")) == (UP, ("True", "Applied"))
+
+
+@pytest.mark.contract("F5")
+async def test_a_cluster_whose_writes_hang_takes_few_workers_and_catches_up(rig):
+    slow = [f"slow-{number}" for number in range(10)]
+    await rig.put_secret("slow", kubeconfig("slow"))
+    for name in slow:
+        await rig.add(name, kubeconfigSecretRef={"name": "slow"})
+    await rig.add(kubeconfigSecretRef={"name": "prod-kubeconfig"})
+    hanging = rig.requests("slow", Latency(8.0), verb="patch")
+    async with rig.manager():
+        await asyncio.sleep(60)
+        for name in (*slow, "web"):
+            await rig.edit(name, nodeTaints=[TAINT])
+        await asyncio.sleep(0.5)
+        assert (await rig.node())["spec"]["taints"] == [TAINT]
+        assert len(hanging.sent) == 4
+        await asyncio.sleep(25)
+        assert [(await rig.node(name))["spec"]["taints"] for name in slow] == [[TAINT]] * 10
+
+
+async def test_a_restart_and_a_steady_day_write_nothing(rig):
+    await rig.add(nodeTaints=[TAINT])
+    async with rig.manager():
+        await asyncio.sleep(60)
+    before = await rig.find(SCHEDULED_MACHINES), await rig.node()
+    async with rig.manager():
+        await asyncio.sleep(1500)
+    assert (await rig.find(SCHEDULED_MACHINES), await rig.node()) == before
+
+
+async def test_a_dry_run_changes_no_node(rig):
+    await rig.add()
+    async with rig.manager():
+        await asyncio.sleep(60)
+    await rig.edit(nodeTaints=[TAINT])
+    requests = rig.requests()
+    async with rig.manager(controllers=ControllerSettings(dry_run=True)):
+        await asyncio.sleep(60)
+    assert {request.method for request in requests.sent} == {"GET"}
