@@ -13,7 +13,7 @@ from fivespot.testing.faults import Refuse, Rule
 pytestmark = pytest.mark.virtual_time
 
 MAPS = Resource("", "v1", "configmaps", "ConfigMap")
-MAP = {"metadata": {"name": "a", "namespace": "default"}}
+MAP = {"metadata": {"name": "a", "namespace": "default"}, "data": {"size": "1"}}
 
 
 @pytest.fixture
