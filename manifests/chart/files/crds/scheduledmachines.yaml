@@ -412,7 +412,8 @@ spec:
                 default: false
               nodeTaints:
                 description: Taints that the Node registers with. Bootstrap kinds other than KubeadmConfig and K0sWorkerConfig
-                  need Cluster API's MachineTaintPropagation feature for them.
+                  need Cluster API's MachineTaintPropagation feature for them. With access to workload clusters,
+                  edits reach the running Node.
                 type: array
                 items:
                   description: A taint that the machine's Node carries from the start.
@@ -460,8 +461,8 @@ spec:
                   minLength: 1
                 maxItems: 100
               kubeconfigSecretRef:
-                description: A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition
-                  UnsupportedFields.
+                description: The kubeconfig of the workload cluster; by default Secret <clusterName>-kubeconfig,
+                  key value. Used only where the administrator has turned on access to workload clusters.
                 type: object
                 properties:
                   name:
@@ -478,8 +479,8 @@ spec:
                 required:
                 - name
               kata:
-                description: A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition
-                  UnsupportedFields.
+                description: A containerd configuration for Kata Containers that the machine gets before its first
+                  start, with a KubeadmConfig or K0sWorkerConfig. Needs access to workload clusters.
                 type: object
                 properties:
                   kind:
@@ -494,7 +495,7 @@ spec:
                     maxLength: 253
                     minLength: 1
                   namespace:
-                    description: Namespace of the object.
+                    description: Namespace of the object; one that the administrator lists.
                     type: string
                     default: 5spot-system
                     maxLength: 63
@@ -506,7 +507,7 @@ spec:
                     maxLength: 253
                     minLength: 1
                   restartService:
-                    description: The systemd unit to restart after a change.
+                    description: 'Has no effect: a changed source reaches the next machine, and nothing is restarted.'
                     type: string
                     default: k0sworker.service
                     maxLength: 253
@@ -818,6 +819,9 @@ spec:
                       starts, hand-backs, late hand-backs, and the seconds of the longest start and of the longest
                       teardown.'
                     type: string
+              kataHash:
+                description: Hash of the Kata configuration that the next machine gets.
+                type: string
         required:
         - spec
         x-kubernetes-validations:
