@@ -61,7 +61,8 @@ class _Watcher:
     def configure(self, key: Key, config_map: Object | None) -> None:
         text = (config_map.decode().get("data") or {}).get(agent.SETTINGS_KEY) if config_map is not None else None
         if text is None:
-            self._settings, self._unsent, self._request = None, {}, {}
+            self._unsent = {agent.WATCHING: ""} if self._settings is not None else {}
+            self._settings, self._request = None, {}
             _log.info("idle: there are no settings", config_map=str(key), key=agent.SETTINGS_KEY)
             return
         try:
@@ -75,9 +76,8 @@ class _Watcher:
 
     async def step(self) -> float | None:
         """Scan once and send what is due; return the seconds until the next step, or None while idle."""
-        if self._settings is None:
-            return None
-        match = self._find(self._settings)
+        settings = self._settings
+        match = self._find(settings) if settings is not None else None
         if match is None:
             self._request = {}
         elif not self._request:
@@ -97,4 +97,6 @@ class _Watcher:
                 _log.error("cannot annotate the Node; will be retried", node=self._node, error=str(error))
                 return _RETRY
             self._unsent = {}
-        return _REPEAT if match else self._settings.poll_interval_ms / 1000
+        if settings is None:
+            return None
+        return _REPEAT if match else settings.poll_interval_ms / 1000

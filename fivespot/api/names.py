@@ -141,6 +141,7 @@ class ConditionType(StrEnum):
     CHILD_CLUSTER_REACHABLE = "ChildClusterReachable"
     NODE_TAINTED = "NodeTainted"
     KATA_CONFIGURED = "KataConfigured"
+    RECLAIM_ARMED = "ReclaimArmed"
 
 
 class Reason(StrEnum):

@@ -186,6 +186,14 @@ class HandbackSpec(ApiModel):
     """The drain is not shortened below this, even if the deadline is missed."""
 
 
+class EmergencyReclaimSpec(ApiModel):
+    """The end of an emergency reclaim."""
+
+    until: Literal["Ended", "NextOpening"] = "Ended"
+    """Ended: the machine stays down until fivespot reclaim --end. NextOpening: at most until its schedule has closed
+    and opened again. An edit applies to later reclaims."""
+
+
 ReadyTimeout = Annotated[
     Duration,
     Cel(
@@ -239,7 +247,10 @@ class ScheduledMachineSpec(ApiModel):
     kill_if_commands: Annotated[
         list[Annotated[str, Field(min_length=1, max_length=256)]], Field(max_length=100), undefaulted()
     ] = Field(default=[])
-    """A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition UnsupportedFields."""
+    """Names of the owner's programs, such as java. When one runs on the host outside of a Pod, the machine is removed
+    without grace period and stays down. Needs the agent, and access to workload clusters."""
+    emergency_reclaim: EmergencyReclaimSpec | None = None
+    """What follows an emergency reclaim."""
     kubeconfig_secret_ref: SecretKeyReference | None = None
     """The kubeconfig of the workload cluster; by default Secret <clusterName>-kubeconfig, key value. Used only where
     the administrator has turned on access to workload clusters."""

@@ -1,6 +1,6 @@
 """What the manager and the agent exchange in a workload cluster: settings in a ConfigMap, and marks on the Node.
 
-The names are 5-Spot's, except for ``WATCHING``.
+The names are 5-Spot's, except for ``GIVEN`` and ``WATCHING``.
 """
 
 from __future__ import annotations
@@ -12,8 +12,10 @@ import msgspec
 
 __all__ = [
     "ARMED",
+    "GIVEN",
     "NAMESPACE",
     "REASON",
+    "REQUEST",
     "REQUESTED",
     "REQUESTED_AT",
     "SETTINGS_KEY",
@@ -28,12 +30,15 @@ SETTINGS_KEY: Final = "reclaim.toml"
 
 ARMED: Final = "5spot.finos.org/reclaim-agent"
 """The label that brings the agent to a Node, with the value ``enabled``."""
+GIVEN: Final = "5spot.finos.org/reclaim-settings"
+"""The digest of the settings that the manager has written."""
 WATCHING: Final = "5spot.finos.org/reclaim-watching"
-"""The agent's confirmation: the digest of the settings that it uses."""
+"""The agent's confirmation: the digest of the settings that it uses, or "" once it has lost them."""
 REQUESTED: Final = "5spot.finos.org/reclaim-requested"
 """With the value ``true``, and no other, it asks for an emergency reclaim."""
 REASON: Final = "5spot.finos.org/reclaim-reason"
 REQUESTED_AT: Final = "5spot.finos.org/reclaim-requested-at"
+REQUEST: Final = (REQUESTED, REASON, REQUESTED_AT)
 
 _Pattern = Annotated[str, msgspec.Meta(min_length=1, max_length=256)]
 

@@ -98,6 +98,9 @@ def _by_the_deadline(j: Evaluated) -> Iterator[Next]:
 
 def _by_the_reclaim(j: Evaluated) -> Iterator[Next]:
     reclaim, cleanup = j.snapshot.reclaim, j.plan.next_cleanup
+    if reclaim is not None and reclaim.until_opening and not j.snapshot.head.deleting:
+        at = None if j.plan.verdict.active else j.announced
+        yield Next(at, f"{j.snapshot.spec.schedule} opens again: the emergency reclaim ends")
     if reclaim is None or reclaim.until is None or j.snapshot.head.deleting:
         return
     if cleanup is not None and reclaim.until <= cleanup:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from fivespot.contract.reclaim import Reclaim
+from fivespot.contract.reclaim import Emergency, Reclaim
 from fivespot.explanation.explain import Explanation, Said
 from fivespot.explanation.remedies import right_to_read
 from fivespot.explanation.wording import stable_word
@@ -65,7 +65,8 @@ def to_json(e: Explanation) -> dict[str, Any]:
 
 
 def _reclaim_json(reclaim: Reclaim) -> dict[str, Any]:
-    return {"by": reclaim.by, "until": reclaim.until and rfc3339(reclaim.until), "reason": reclaim.reason}
+    shown = {"by": reclaim.by, "until": reclaim.until and rfc3339(reclaim.until), "reason": reclaim.reason}
+    return {**shown, "emergency": True} if isinstance(reclaim, Emergency) else shown
 
 
 def _statement_json(said: Said) -> dict[str, Any]:

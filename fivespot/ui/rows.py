@@ -105,6 +105,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     handback_deadline: int | None = None
     reclaim: str = ""
     reclaim_end: int | None = None
+    reclaim_until_opening: bool = False
     history: Sequence[int] = ()
 
 
@@ -238,6 +239,7 @@ def machine_row(obj: Object) -> MachineRow:
         handback_deadline=seconds(status.get("handbackDeadline")),
         reclaim=str(reclaim or ""),
         reclaim_end=int(reclaim.until.timestamp()) if reclaim is not None and reclaim.until is not None else None,
+        reclaim_until_opening=reclaim is not None and reclaim.until_opening,
     )
 
 
@@ -261,7 +263,7 @@ def _machine_state(status: Mapping[str, Any]) -> tuple[State, int | None]:
             return "up", None
         if not status.get("machineRef"):
             return "down", None
-    if phase == Phase.SHUTTING_DOWN:
+    if phase in (Phase.SHUTTING_DOWN, Phase.EMERGENCY_REMOVE):
         return "draining", seconds(status.get("shutdownRequestedTime"))
     if status.get("ready") is True:
         return "up", None

@@ -48,6 +48,7 @@ spec:
         && object.spec.?nodeDrainTimeout == oldObject.spec.?nodeDrainTimeout
         && object.spec.?nodeTaints == oldObject.spec.?nodeTaints
         && object.spec.?killIfCommands == oldObject.spec.?killIfCommands
+        && object.spec.?emergencyReclaim == oldObject.spec.?emergencyReclaim
         && object.spec.?kubeconfigSecretRef == oldObject.spec.?kubeconfigSecretRef
         && object.spec.?kata == oldObject.spec.?kata
         && (object.spec.?killSwitch == oldObject.spec.?killSwitch || object.spec.?killSwitch.orValue(false))

@@ -12,6 +12,7 @@ conditions:
   Stalled: Nothing will change until a person acts.
   Paused: A pause, a hold or an administrator's stop keeps the machine as it is.
   UnsupportedFields: The spec has fields that need access to the workload cluster, which is off in its namespace.
+  ReclaimArmed: The agent on the Node has confirmed `spec.killIfCommands`. Absent without a Node, and during an emergency.
   ChildClusterReachable: The manager can read the Nodes of the workload cluster. Comes with a Warning event when it cannot.
   NodeTainted: The running Node has `spec.nodeTaints`.
   KataConfigured: The source of `spec.kata` is copied, and new machines get it.
@@ -59,6 +60,13 @@ reasons:
   NoMachine: There is no Machine.
   NodeLost: The machine's node was ready, and is not any more.
   NotReadyInTime: The machine has been wanted for longer than `spec.readyTimeout`, and is not ready.
+  AgentSilent: No agent has confirmed the list for five minutes. Comes with a Warning event.
+  ArmingFailed: The agent's ConfigMap or label could not be written. Comes with a Warning event.
+  AwaitingAgent: The agent has not confirmed the list yet.
+  Watching: The agent looks for the listed programs.
+  EmergencyReclaim: The Node has asked for an emergency reclaim, and the machine is being removed.
+  EmergencyReclaimDisabledSchedule: The machine stays down after an emergency reclaim. Its spec is unchanged.
+  RapidReReclaim: The third emergency reclaim of the machine in ten minutes.
   ReclaimEnded: A reclaim has expired or was removed.
   Reclaimed: Somebody has taken the machine back for a time. The message says who, why and until when.
   NoTemplateHash: The Machine was created by 5-Spot, so its template is unknown.

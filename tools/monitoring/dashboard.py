@@ -22,6 +22,7 @@ _PHASE_COLOURS = {
     Phase.ACTIVE: "green",
     Phase.PENDING: "yellow",
     Phase.SHUTTING_DOWN: "orange",
+    Phase.EMERGENCY_REMOVE: "dark-orange",
     Phase.INACTIVE: "blue",
     Phase.DISABLED: "gray",
     Phase.TERMINATED: "purple",

@@ -158,6 +158,23 @@ Fleet:
     meaning: Duration of reconciles of ScheduledMachines.
 
 Lending:
+  - name: fivespot_emergency_reclaims_total
+    type: counter
+    labels: [namespace, name]
+    meaning: Emergency reclaims that Nodes have asked for. Only with access to workload clusters, as are the next two.
+    panels:
+      - {title: Emergency reclaims since the start, queries: {"{{namespace}}/{{name}}": $metric}}
+
+  - name: fivespot_rapid_re_reclaims_total
+    type: counter
+    labels: [namespace, name]
+    meaning: Emergency reclaims that were at least the third of their machine in ten minutes.
+
+  - name: fivespot_emergency_drain_duration_seconds
+    type: histogram
+    labels: [outcome]
+    meaning: "Time from the deletion of a Machine in an emergency to the end of its drain: `success`, `timeout`, `error`."
+
   - name: fivespot_machine_late
     type: gauge
     labels: [namespace, name, reason]

@@ -12,6 +12,7 @@ from fivespot.api import names
 from fivespot.cli.cluster.kinds import MACHINE, SCHEDULED_MACHINE
 from fivespot.cli.cluster.session import Session
 from fivespot.contract import clean
+from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
 from fivespot.runtime import Cache, Change, ForbiddenError, Informer, Projection, Resource, Selector
 from fivespot.runtime.objects import EVERYTHING, Exists
 from fivespot.runtime.objects.wire import decode, encode_exact
@@ -42,7 +43,8 @@ def _keep_machine(raw: bytes | msgspec.Raw) -> bytes:
 
 
 # Embedded specs may be large and hold credentials, so they are not kept.
-_MACHINES: Final = Projection("board", _keep_machine, annotations=frozenset({names.ANNOTATION_PAUSED}))
+_CLAIMS: Final = frozenset({names.ANNOTATION_PAUSED, ANNOTATION_RECLAIM, ANNOTATION_EMERGENCY})
+_MACHINES: Final = Projection("board", _keep_machine, annotations=_CLAIMS)
 _STATUS: Final = Projection.fields("board", _Status, annotations=frozenset())
 
 

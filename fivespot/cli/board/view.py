@@ -41,6 +41,7 @@ _LEGEND: Final = (
     ("Pending", "wanted, and cannot be created yet"),
     ("Active", "its Machine exists"),
     ("ShuttingDown", "kept for the grace period, then drained and deleted"),
+    ("EmergencyRemove", "its owner needs the host: drained for 60 s at most"),
     ("Inactive", "down: the schedule is inactive, or it is reclaimed"),
     ("Disabled", "down: spec.enabled is false"),
     ("Terminated", "down: the kill switch is on"),

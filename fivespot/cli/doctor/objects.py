@@ -116,7 +116,7 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
             result.warning("HeldForever", f"{key} is {machine.pause}", advice, f"fivespot release {key} --force")
         if (reclaim := machine.reclaimed(now)) is not None:
             reclaimed.append(f"{key} is {reclaim}")
-            if reclaim.until is None:
+            if reclaim.until is None and not reclaim.until_opening:
                 advice = "It stays down whatever its schedule says. If the reclaim was forgotten:"
                 result.warning("ReclaimedForever", reclaimed[-1], advice, f"fivespot reclaim {key} --end --force")
     for first, *others in same_hosts(machines):

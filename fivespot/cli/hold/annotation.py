@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -135,9 +135,9 @@ class Annotator:
         """Whether it is somebody else's, and has to stay."""
         return claim is not None and claim.in_force(self.now) and claim.by != self.user and not self.force
 
-    async def annotate(self, obj: Object, name: str, value: str | None, *, field_manager: str) -> Object:
-        """Set or (None) remove an annotation. The version in the patch protects one that was set meanwhile."""
-        patch = merge_patch({"metadata": {"annotations": {name: value}}}, obj.head)
+    async def annotate(self, obj: Object, values: Mapping[str, str | None], *, field_manager: str) -> Object:
+        """Set or (None) remove annotations. The version in the patch protects one that was set meanwhile."""
+        patch = merge_patch({"metadata": {"annotations": values}}, obj.head)
         return await self.session.client.patch(
             SCHEDULED_MACHINE.resource, obj.key, patch, field_manager=field_manager, dry_run=self.dry_run
         )

@@ -130,7 +130,7 @@ def reclaim(
 
     Sets the annotation 5spot.finos.org/reclaim with your name and the end. The machine gets its grace period, is
     drained and deleted, and is not created again before that end. The manager's limit on deletions applies to
-    machines that -l, --all or the name of a schedule chooses.
+    machines that -l, --all or the name of a schedule chooses. --end also ends an emergency reclaim.
 
     \b
     fivespot reclaim web-1 --for 4h --reason "replacing a disk"

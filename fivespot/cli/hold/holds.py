@@ -31,7 +31,7 @@ async def set_holds(run: Annotator, terms: Terms | None) -> list[Outcome]:
             action = "replaces" if pause else "ends"
             return Outcome(obj.key, f"is {before}; --force {action} a hold that is not yours", before, failed=True)
         await run.annotate(
-            obj, names.ANNOTATION_PAUSED, pause.encode() if pause else None, field_manager=_FIELD_MANAGER
+            obj, {names.ANNOTATION_PAUSED: pause.encode() if pause else None}, field_manager=_FIELD_MANAGER
         )
         message = f"{pause}{await _caveat(run, obj)}" if pause else f"released{_reclaimed(run, obj)}"
         return Outcome(obj.key, message, pause)

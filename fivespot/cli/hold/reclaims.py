@@ -10,7 +10,14 @@ from typing import Final
 from fivespot.api import Reason
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.summaries import summarize_machine
-from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
+from fivespot.contract.reclaim import (
+    ANNOTATION_EMERGENCY,
+    ANNOTATION_RECLAIM,
+    Emergency,
+    Reclaim,
+    read_emergency,
+    read_ordinary_reclaim,
+)
 from fivespot.controllers.scheduledmachine import Answers
 from fivespot.explanation.explain import Settled, explain
 from fivespot.explanation.judge import judge_object
@@ -39,8 +46,11 @@ async def set_reclaims(run: Annotator, terms: Terms | None, *, at_once: bool) ->
 
     async def write(obj: Object) -> Outcome:
         summary = summarize_machine(obj)
-        before = summary.reclaimed(run.now)
+        # An emergency has its own annotation, and is not replaced.
+        before = read_ordinary_reclaim(obj.head.annotations) if terms else summary.reclaimed(run.now)
         if terms is None:
+            if isinstance(before, Emergency):
+                return Outcome(obj.key, f"is {before}", before)
             if before is None:
                 return Outcome(obj.key, "is not reclaimed any more", failed=True)
             # Hurrying takes nothing from the author, so it needs no --force.
@@ -50,7 +60,7 @@ async def set_reclaims(run: Annotator, terms: Terms | None, *, at_once: bool) ->
         else:
             limited = obj.key in in_bulk
             reclaim = Reclaim(run.user, ends[obj.key], terms.reason, now=at_once, limited=limited, node=summary.node)
-        changed[obj.key] = await run.annotate(obj, ANNOTATION_RECLAIM, reclaim.encode(), field_manager=_FIELD_MANAGER)
+        changed[obj.key] = await run.annotate(obj, {ANNOTATION_RECLAIM: reclaim.encode()}, field_manager=_FIELD_MANAGER)
         return Outcome(obj.key, str(reclaim), reclaim)
 
     changed: dict[Key, Object] = {}
@@ -58,15 +68,20 @@ async def set_reclaims(run: Annotator, terms: Terms | None, *, at_once: bool) ->
 
 
 async def end_reclaims(run: Annotator) -> list[Outcome]:
-    """End reclaims, and remove those that have ended."""
+    """End reclaims and emergencies, and remove those that have ended."""
+    in_bulk = {obj.key for obj, in_bulk in run.machines if in_bulk}
 
     async def write(obj: Object) -> Outcome:
-        before = summarize_machine(obj).reclaim
-        if before is None:
+        before, emergency = read_ordinary_reclaim(obj.head.annotations), read_emergency(obj.head.annotations)
+        if before is None and emergency is None:
             return Outcome(obj.key, "is not reclaimed")
         if run.in_the_way(before):
             return Outcome(obj.key, f"is {before}; --force ends a reclaim that is not yours", before, failed=True)
-        changed[obj.key] = await run.annotate(obj, ANNOTATION_RECLAIM, None, field_manager=_FIELD_MANAGER)
+        if emergency is not None and obj.key in in_bulk and run.in_the_way(emergency):
+            # Somebody may be working at that host.
+            return Outcome(obj.key, f"is {emergency}; name it, or add --force", emergency, failed=True)
+        ended = dict.fromkeys((ANNOTATION_RECLAIM, ANNOTATION_EMERGENCY))
+        changed[obj.key] = await run.annotate(obj, ended, field_manager=_FIELD_MANAGER)
         return Outcome(obj.key, "is no longer reclaimed")
 
     changed: dict[Key, Object] = {}

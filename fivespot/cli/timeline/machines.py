@@ -90,8 +90,12 @@ def machine_timelines(
     found = []
     for situation, members in alike.items():
         away = situation.away
-        never = situation.off or (away is not None and away.until is None)
-        windows = [] if never else lendings(situation.terms, forecast, period, not_before=away.until if away else None)
+        until = away.until if away else None
+        if isinstance(away, Reclaim) and away.until_opening:
+            openings = (interval.start for interval in forecast.intervals(period))
+            until = next((at for at in openings if at > max(now, period.start)), None)
+        never = situation.off or (away is not None and until is None)
+        windows = [] if never else lendings(situation.terms, forecast, period, not_before=until)
         found.append(MachineTimeline(members, situation, windows))
     return found
 

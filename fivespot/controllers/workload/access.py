@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from contextlib import AbstractAsyncContextManager, suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
@@ -37,6 +37,7 @@ from fivespot.runtime import (
     Object,
     Projection,
     Reconciler,
+    Records,
     Resource,
     Result,
     not_written_by,
@@ -128,7 +129,7 @@ class WorkloadAccess:
             for key in list(self._link_of):
                 self.disconnect(key)
 
-    def controller(self, name: str, reconciler: Reconciler) -> Controller:
+    def controller(self, name: str, reconciler: Reconciler, records: Records[Any] | None = None) -> Controller:
         """Make a controller of the ScheduledMachines in the namespaces with access.
 
         It runs when one of them, its Machine, its Node or its access changes, and again after :class:`NoTurn`.
@@ -139,7 +140,9 @@ class WorkloadAccess:
             controller.enqueue(key)
 
         taking_turns = _TakingTurns(name, reconciler, self._link_of.get, enqueue)
-        controller: Controller = context.controller(name, taking_turns, workers=_WORKERS, timeout=_RUN_SECONDS)
+        controller: Controller = context.controller(
+            name, taking_turns, workers=_WORKERS, timeout=_RUN_SECONDS, records=records
+        )
         controller.watches(self.scheduled_machines, self._by_name, predicate=not_written_by(name))
         version = partial(machine_version, wanted=self.settings.capi_version)
         controller.watches_kind(context.cache.kinds, MACHINE_KIND, self._open_machines, self._by_name, version=version)

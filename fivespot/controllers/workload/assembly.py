@@ -7,7 +7,7 @@ from functools import partial
 from fivespot.runtime import Manager
 from fivespot.runtime.client import connect_untrusted
 
-from . import reconciler
+from . import emergency, reconciler
 from .access import WorkloadAccess
 from .links import Connect
 from .settings import WorkloadSettings
@@ -25,4 +25,5 @@ def add_controllers(manager: Manager, settings: WorkloadSettings, connect: Conne
     access = WorkloadAccess(manager, settings, connect)
     manager.add_runnable("workload access", access.run, leader_only=True)
     manager.add(lambda _: reconciler.build(access))
+    manager.add(lambda _: emergency.build(access))
     return access

@@ -7,6 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from fivespot.api import names
+from fivespot.contract import agent
 from fivespot.runtime import Object, Projection, Resource
 
 __all__ = ["NODE", "NODES", "NodeSpec", "node_spec"]
@@ -25,8 +26,8 @@ class _Node(msgspec.Struct, gc=False):
 
 _decoder = msgspec.json.Decoder(_Node)
 
-_REQUEST: Final = (f"{names.GROUP}/reclaim-{name}" for name in ("requested", "reason", "requested-at"))
-NODE: Final = Projection.fields("node", _Node, annotations=frozenset({names.ANNOTATION_APPLIED_TAINTS, *_REQUEST}))
+_KEPT: Final = frozenset({names.ANNOTATION_APPLIED_TAINTS, agent.GIVEN, agent.WATCHING, *agent.REQUEST})
+NODE: Final = Projection.fields("node", _Node, annotations=_KEPT)
 
 
 def node_spec(node: Object) -> NodeSpec:

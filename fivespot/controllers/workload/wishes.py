@@ -40,12 +40,17 @@ class _Template(msgspec.Struct, frozen=True):
     kind: str = ""
 
 
+class _EmergencyReclaim(msgspec.Struct, frozen=True):
+    until: str = ""
+
+
 class Spec(msgspec.Struct, frozen=True, rename="camel"):
     cluster_name: str = ""
     bootstrap_spec: _Template = _Template()
     kubeconfig_secret_ref: SecretRef | None = None
     node_taints: tuple[dict[str, str], ...] = ()
     kill_if_commands: tuple[str, ...] = ()
+    emergency_reclaim: _EmergencyReclaim = _EmergencyReclaim()
     kata: Kata | None = None
 
     @property
@@ -58,9 +63,14 @@ class Spec(msgspec.Struct, frozen=True, rename="camel"):
         return self.kubeconfig_secret_ref or SecretRef(f"{self.cluster_name}-kubeconfig")
 
 
+class _Verdict(msgspec.Struct, frozen=True):
+    active: bool | None = None
+
+
 class _Status(msgspec.Struct, frozen=True, rename="camel"):
     conditions: list[dict[str, Any]] = []
     kata_hash: str | None = None
+    spot_schedule: _Verdict = _Verdict()
 
 
 class Wishes(msgspec.Struct, frozen=True):

@@ -30,6 +30,7 @@ const PHASE_TONES = new Map([
   ["Active", "up"],
   ["Pending", "starting"],
   ["ShuttingDown", "grace"],
+  ["EmergencyRemove", "grace"],
   ["Error", "error"],
   ["Inactive", "down"],
   ["Disabled", "off"],
@@ -131,9 +132,15 @@ export function shutdown(machine, close) {
   return { ...planned, drain: machine.handback_start ?? planned.drain, gone: machine.handback_deadline ?? planned.gone };
 }
 
+/** When a machine's reclaim ends; Infinity if that is not known. */
+export function reclaimEnd(machine, windows, now) {
+  const opening = machine.reclaim_until_opening ? windows.find(([opens]) => opens > now)?.[0] : null;
+  return machine.reclaim_end ?? opening ?? Infinity;
+}
+
 /** The coming windows of a machine's schedule, as far as a reclaim leaves them; `used` unless one is too short. */
 export function lendings(machine, windows, end, now) {
-  const earliest = machine.reclaim ? (machine.reclaim_end ?? Infinity) : -Infinity;
+  const earliest = machine.reclaim ? reclaimEnd(machine, windows, now) : -Infinity;
   return windows
     .filter(([, to]) => to > Math.max(now, earliest))
     .map(([opens, close]) => {

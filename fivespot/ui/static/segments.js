@@ -1,6 +1,6 @@
 // Turns a row into the segments of its timeline: {start, end, look, label, planned}. Later ones lie on top. Pure.
 
-import { followsSchedule, hasVerdict, isActive, LABELS, lendings } from "./model.js";
+import { followsSchedule, hasVerdict, isActive, LABELS, lendings, reclaimEnd } from "./model.js";
 
 // The codes of history.py.
 const STATES = "unknown down starting up grace draining error active inactive forced-on forced-off unresolved".split(
@@ -75,7 +75,7 @@ function machineFuture(machine, now) {
   const { windows, end, beyond } = foresight(machine.parent, now);
   const all = follows ? lendings(machine, windows, end, now) : [];
   const coming = all.filter(({ used }) => used);
-  const found = reclaimed ? [segment(now, machine.reclaim_end ?? Infinity, "down", LABELS.reclaimed)] : [];
+  const found = reclaimed ? [segment(now, reclaimEnd(machine, windows, now), "down", LABELS.reclaimed)] : [];
   const gone = machine.handback_deadline;
   if (state === "grace") {
     const reopens = coming.find(({ start }) => start > now)?.start;

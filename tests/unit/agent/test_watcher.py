@@ -66,7 +66,7 @@ async def test_without_settings_of_its_own_it_is_idle(host):
     await host.client.delete(MAPS, SETTINGS, uid=(await host.client.get(MAPS, SETTINGS)).head.uid)
     await asyncio.sleep(1)
     host.programs.add("java")
-    assert "requested" not in await host.marks(after=60)
+    assert await host.marks(after=60) == {"watching": ""}
 
 
 @pytest.mark.contract("F10")

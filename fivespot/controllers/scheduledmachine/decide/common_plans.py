@@ -22,6 +22,7 @@ __all__ = [
     "invalid",
     "is_our_status",
     "known_refusal",
+    "removal_phase",
     "search_needed",
     "undecided",
     "unprepared",
@@ -121,13 +122,18 @@ def unprepared(s: Snapshot) -> Refusal | None:
     return refusal if refusal is not None and refusal.optional and s.monotonic < refusal.due else None
 
 
+def removal_phase(s: Snapshot, want: Want) -> Phase:
+    """Return the phase of a machine that is not wanted and not gone."""
+    return Phase.EMERGENCY_REMOVE if want is Want.RECLAIMED and s.emergency else Phase.SHUTTING_DOWN
+
+
 def undecided(s: Snapshot, verdict: EffectiveVerdict, want: Want, message: str, *, stalled: bool = False) -> Plan:
     """Report that nothing can be concluded about the machine; status keeps its last known state."""
     before = {phase.value: phase for phase in Phase}.get(s.stored.phase)
     if stalled:
         phase = Phase.ERROR
     elif s.head.deleting or want.down:
-        phase = Phase.SHUTTING_DOWN
+        phase = removal_phase(s, want)
     else:
         phase = before if before is not None and s.world.machine_known is Known.UNKNOWN else Phase.PENDING
     return Plan(

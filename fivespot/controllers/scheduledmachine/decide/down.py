@@ -6,13 +6,25 @@ from datetime import datetime, timedelta
 
 from fivespot.api import Phase, Reason
 from fivespot.contract import EffectiveVerdict, Unreadable, Unresolved
+from fivespot.contract.reclaim import EMERGENCY_DRAIN
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.runtime.telemetry import EventNote
 
 from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import read_instant, whole_second
 from ..observe.snapshot import Question, Slot, Snapshot
-from .common_plans import ask, child_in, error, invalid, known_refusal, search_needed, unreadable, waiting, waking
+from .common_plans import (
+    ask,
+    child_in,
+    error,
+    invalid,
+    known_refusal,
+    removal_phase,
+    search_needed,
+    unreadable,
+    waiting,
+    waking,
+)
 from .drain import drain_message, drain_patch
 from .handback import close_of, cut_off, early_message
 from .plan import DeleteChildren, DeleteMachine, DropFinalizer, Plan, Want
@@ -220,6 +232,10 @@ def _delete(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: Machine
     What could not be set before the deletion is set during it: Cluster API rereads it at each step of the drain.
     """
     ends = cut_off(s, verdict, machine) if s.spec.handback is not None and not s.stopped else None
+    if s.emergency and not s.stopped:
+        # F13: a drain that was under way has had its time.
+        limit = (read_instant(machine.head.deletion_timestamp) or s.now) + EMERGENCY_DRAIN
+        ends = min(ends or limit, limit)
     patch = drain_patch(s, want, machine, ends)
     deletion = () if machine.deleting else (DeleteMachine(machine),)
     return replace(
@@ -301,11 +317,13 @@ def _without_verdict(s: Snapshot) -> str:
 
 
 def _base(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView | None) -> Plan:
+    phase = removal_phase(s, want)
+    draining = Reason.EMERGENCY_RECLAIM if phase is Phase.EMERGENCY_REMOVE else Reason.NODE_DRAINING
     return Plan(
         want,
         verdict,
-        Phase.SHUTTING_DOWN,
-        Reason.KILL_SWITCH_ACTIVATED if want is Want.KILLED else Reason.NODE_DRAINING,
+        phase,
+        Reason.KILL_SWITCH_ACTIVATED if want is Want.KILLED else draining,
         "",
         machine=machine,
         bootstrap=child_in(s, Slot.BOOTSTRAP),

@@ -24,22 +24,12 @@ _NO_DRAIN_BY_KILL: Final = (
 )
 DRAIN_AGAIN: Final = ((EXCLUDE_DRAIN, None), (EXCLUDE_VOLUMES, None), (names.ANNOTATION_DRAIN_EXCLUDED_BY, None))
 """Annotations that undo those of the kill switch, for a machine that outlives it."""
-_PAST_THE_DRAIN: Final = frozenset(
-    {
-        "WaitingForPreTerminateHook",
-        "WaitingForInfrastructureDeletion",
-        "WaitingForBootstrapDeletion",
-        "DeletingNode",
-        "DeletionCompleted",
-    }
-)
-"""Reasons of a Machine's condition Deleting once Cluster API waits for neither Pods nor volumes."""
 
 
 def drain_patch(s: Snapshot, want: Want, machine: MachineView, ends: datetime | None) -> tuple[PatchMachine, ...]:
     """Return the patch that gives a Machine the drain that is wanted now, if it has another.
 
-    :param ends: when a deadline ends the drain and the wait for volumes.
+    :param ends: when a deadline or an emergency ends the drain and the wait for volumes.
     """
     if unprepared(s) is not None:
         return ()
@@ -64,7 +54,7 @@ def _within_deadline(s: Snapshot, machine: MachineView, ends: datetime, given: i
     take the time for volumes from every drain. Both are ended at ``ends`` instead; the shorter timeout serves while no
     manager runs.
     """
-    if given is not None and machine.deleting_reason in _PAST_THE_DRAIN:
+    if given is not None and machine.past_the_drain:
         return given
     if ends <= s.now:
         return 0
@@ -96,8 +86,9 @@ def drain_message(s: Snapshot, want: Want, machine: MachineView, patch: tuple[Pa
         text = "the kill switch is on: the machine is deleted without drain"
     elif seconds == 0 if patch else EXCLUDE_DRAIN in machine.head.annotations:
         text = "the machine is deleted without drain" + ("" if s.spec.drains else " (nodeDrainTimeout is 0s)")
-        if s.spec.drains and s.spec.handback is not None:
-            text = "the machine is deleted; spec.handback leaves no more time for draining"
+        if s.spec.drains and (s.emergency or s.spec.handback is not None):
+            cause = "the emergency" if s.emergency else "spec.handback"
+            text = f"the machine is deleted; {cause} leaves no more time for draining"
     elif seconds:
         text = f"the machine is drained and deleted; draining may take {seconds} s"
     else:

@@ -20,7 +20,7 @@ from ..observe.record import Record
 from ..observe.snapshot import Slot, Snapshot
 from ..observe.stored_status import ReplacementCount
 from ..timings import Timings
-from .common_plans import child_in, undecided
+from .common_plans import child_in, removal_phase, undecided
 from .down import overdue
 from .plan import CreateChildren, DeleteChildren, DeleteMachine, DropFinalizer, Plan, StepResults
 from .step_errors import RefusedStep
@@ -161,7 +161,7 @@ def after_failure(s: Snapshot, plan: Plan, error: Exception) -> Plan:
         phase, reason = Phase.PENDING, Reason.MACHINE_CREATION_FAILED
     elif any(isinstance(step, DeleteMachine | DeleteChildren) for step in plan.steps):
         reason = Reason.MACHINE_DELETION_FAILED
-        phase = Phase.SHUTTING_DOWN
+        phase = removal_phase(s, plan.want)
     elif any(isinstance(step, DropFinalizer) for step in plan.steps):
         phase, reason = Phase.SHUTTING_DOWN, Reason.RECONCILE_FAILED
         message = f"the finalizer cannot be removed; {message}"

@@ -55,6 +55,16 @@ _CONDITIONS: Final = frozenset({"Ready", "Deleting", "OwnerRemediated", "HealthC
 _INFRASTRUCTURE_MISSING: Final = ("InfrastructureReady", "ObjectDoesNotExist")
 _NAMED: Final = "*"
 """Stands for the name of bootstrap data in the cache."""
+_PAST_THE_DRAIN: Final = frozenset(
+    {
+        "WaitingForPreTerminateHook",
+        "WaitingForInfrastructureDeletion",
+        "WaitingForBootstrapDeletion",
+        "DeletingNode",
+        "DeletionCompleted",
+    }
+)
+"""Reasons of a Machine's condition Deleting once Cluster API waits for neither Pods nor volumes."""
 
 
 class Known(Enum):
@@ -218,6 +228,10 @@ class MachineView(msgspec.Struct, frozen=True):
     @property
     def provisioned(self) -> bool:
         return bool(self.provider_id or self.node)
+
+    @property
+    def past_the_drain(self) -> bool:
+        return self.deleting_reason in _PAST_THE_DRAIN
 
     @property
     def excludes_drain(self) -> bool:

@@ -12,7 +12,7 @@ import msgspec
 from fivespot.api import names
 from fivespot.contract import Resolution
 from fivespot.contract.late import READY_TIMEOUT
-from fivespot.contract.reclaim import Reclaim, reclaim_in_force
+from fivespot.contract.reclaim import Emergency, Reclaim, reclaim_in_force
 from fivespot.runtime import GroupKind, Head, Resource
 
 from ..timings import Timings
@@ -288,6 +288,11 @@ class Snapshot(msgspec.Struct, frozen=True):
     def reclaim(self) -> Reclaim | None:
         """Return the reclaim that is in force."""
         return reclaim_in_force(self.head.annotations, self.now) if self.head.annotations else None
+
+    @property
+    def emergency(self) -> bool:
+        """Whether that reclaim is an emergency."""
+        return bool(self.head.annotations) and isinstance(self.reclaim, Emergency)
 
     @property
     def own_pause(self) -> Pause | None:

@@ -32,7 +32,9 @@ _metadata_decoder: msgspec.json.Decoder[Mapping[str, Any]] = msgspec.json.Decode
 def status_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
     """B4.7: return the events of this run: a change of phase, a resolution lost or regained, a new obstacle."""
     events = [*plan.events, *calendar_events(s, new)]
-    if plan.phase != s.stored.phase:
+    if plan.phase != s.stored.phase and plan.phase is Phase.EMERGENCY_REMOVE:
+        events.append(EventNote(reason=Reason.EMERGENCY_RECLAIM, message=str(s.reclaim), warning=True))
+    elif plan.phase != s.stored.phase:
         warning = plan.phase is Phase.ERROR
         events.append(EventNote(reason=plan.reason, message=plan.message[:MESSAGE_LIMIT], warning=warning))
     resolved = find_condition(new.get("conditions"), ConditionType.SPOT_SCHEDULE_RESOLVED)
@@ -81,7 +83,7 @@ def switch_events(s: Snapshot, plan: Plan, written: Object) -> Iterator[EventNot
     ):
         if (want is plan.want or (want == before and not is_set)) and (who := writer("spec", field)) is not None:
             yield EventNote(reason=Reason.SWITCHED, message=f"spec.{field} is {value}, {who}", warning=False)
-    if plan.want is Want.RECLAIMED:
+    if plan.want is Want.RECLAIMED and not s.emergency:
         who = writer("metadata", "annotations", ANNOTATION_RECLAIM)
         yield EventNote(reason=Reason.RECLAIMED, message=f"{s.reclaim}" + (f" ({who})" if who else ""), warning=False)
     elif before == Want.RECLAIMED and s.reclaim is None:

@@ -10,7 +10,8 @@
 # - A change of a Machine can prepare its drain, and restore the label; it cannot make the Machine another.
 # - The only bootstrap data that it can give a Machine are 5spot-no-bootstrap-data, a Secret that does not exist, and only
 #   in place of none: some providers release no object before its Machine names any.
-# - A change of a ScheduledMachine can add and remove our finalizer, and nothing else.
+# - A change of a ScheduledMachine can add and remove our finalizer. In a namespace with access to workload clusters it can
+#   also record an emergency reclaim. It can never remove that record, and change only one that has an end.
 #
 # Where the manager runs under another ServiceAccount, change the first match condition. Groups that you allow in policy.yaml
 # belong in the list below as well.
@@ -71,6 +72,8 @@ spec:
         ['machine.cluster.x-k8s.io/exclude-node-draining',
         'machine.cluster.x-k8s.io/exclude-wait-for-node-volume-detach', '5spot.finos.org/drain-excluded-by',
         '5spot.finos.org/drain-seconds', '5spot.finos.org/infrastructure-uid']
+    - name: emergency
+      expression: "'5spot.finos.org/emergency-reclaim'"
     - name: noData
       expression: "'5spot-no-bootstrap-data'"
   validations:
@@ -133,11 +136,23 @@ spec:
     - expression: >-
         request.operation != 'UPDATE' || !variables.isScheduledMachine
         || (object.metadata.?labels == oldObject.metadata.?labels
-        && object.metadata.?annotations == oldObject.metadata.?annotations
+        && variables.oldAnnotations.all(key, key in variables.annotations)
+        && variables.annotations.all(key, key == variables.emergency
+        || variables.oldAnnotations[?key] == optional.of(variables.annotations[key]))
         && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
         && object.metadata.?finalizers.orValue([]).all(finalizer, finalizer == '5spot.finos.org/scheduledmachine'
         || finalizer in oldObject.metadata.?finalizers.orValue([]))
         && oldObject.metadata.?finalizers.orValue([]).all(finalizer, finalizer == '5spot.finos.org/scheduledmachine'
         || finalizer in object.metadata.?finalizers.orValue([])))
       message: the manager's account changes nothing of a ScheduledMachine's metadata but its own finalizer
+      reason: Forbidden
+    # The right to list Secrets is what an administrator grants with access to workload clusters.
+    - expression: >-
+        request.operation != 'UPDATE' || !variables.isScheduledMachine
+        || variables.annotations[?variables.emergency] == variables.oldAnnotations[?variables.emergency]
+        || (variables.oldAnnotations[?variables.emergency].orValue('"until":').contains('"until":')
+        && authorizer.group('').resource('secrets').namespace(request.namespace).check('list').allowed())
+      message: >-
+        the manager's account records an emergency reclaim only where it has access to workload clusters, and changes
+        none that waits for a person
       reason: Forbidden

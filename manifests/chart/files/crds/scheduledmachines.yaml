@@ -452,14 +452,27 @@ spec:
                 - message: nodeTaints must not hold the same key with the same effect twice
                   rule: self.all(taint, self.exists_one(other, other.key == taint.key && other.effect == taint.effect))
               killIfCommands:
-                description: A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition
-                  UnsupportedFields.
+                description: Names of the owner's programs, such as java. When one runs on the host outside of a
+                  Pod, the machine is removed without grace period and stays down. Needs the agent, and access to
+                  workload clusters.
                 type: array
                 items:
                   type: string
                   maxLength: 256
                   minLength: 1
                 maxItems: 100
+              emergencyReclaim:
+                description: What follows an emergency reclaim.
+                type: object
+                properties:
+                  until:
+                    description: 'Ended: the machine stays down until fivespot reclaim --end. NextOpening: at most
+                      until its schedule has closed and opened again. An edit applies to later reclaims.'
+                    type: string
+                    default: Ended
+                    enum:
+                    - Ended
+                    - NextOpening
               kubeconfigSecretRef:
                 description: The kubeconfig of the workload cluster; by default Secret <clusterName>-kubeconfig,
                   key value. Used only where the administrator has turned on access to workload clusters.

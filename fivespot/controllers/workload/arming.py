@@ -1,0 +1,95 @@
+"""Decides the record of an emergency, and what a Node needs for its agent (contract F12 to F15). Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any, Final
+
+from fivespot.api import ConditionType
+from fivespot.contract import agent, clean
+from fivespot.contract.agent import AgentSettings
+from fivespot.contract.reclaim import Emergency
+from fivespot.controllers.scheduledmachine import TEXT_BYTES, read_instant
+from fivespot.runtime import Condition, Head
+
+from .wishes import Wishes
+
+__all__ = ["Arming", "armed_condition", "next_record", "plan_arming"]
+
+_ARMED: Final = ConditionType.RECLAIM_ARMED
+_PATIENCE: Final = 300.0
+"""Seconds in which a new Node is expected to get its network, pull the image and start the agent."""
+
+
+def next_record(stored: Emergency | None, wishes: Wishes, node: Head | None, now: datetime) -> Emergency | None:
+    """Return the record to write, if it has to change."""
+    if stored is None or not stored.in_force(now):
+        if node is None or node.annotations.get(agent.REQUESTED) != "true":
+            return None
+        return Emergency(
+            since=min(read_instant(node.annotations.get(agent.REQUESTED_AT)) or now, now),
+            reason=clean(node.annotations.get(agent.REASON, ""), TEXT_BYTES),
+            node=node.name,
+            until_opening=wishes.spec.emergency_reclaim.until == Emergency.NEXT_OPENING,
+        )
+    # The close is noted, because a provider need not say when it last changed, or say it truthfully.
+    active = wishes.status.spot_schedule.active
+    if stored.until_opening and not stored.closed and active is False:
+        return replace(stored, closed=True)
+    if stored.until_opening and stored.closed and active:
+        return replace(stored, until=now, until_opening=False, closed=False)
+    return None
+
+
+@dataclass(frozen=True, slots=True)
+class Arming:
+    """Writes to the workload cluster.
+
+    :param metadata: a merge patch of the Node's.
+    :param settings: for the ConfigMap.
+    :param disarms: the ConfigMap is to go.
+    """
+
+    metadata: Mapping[str, Any]
+    settings: AgentSettings | None = None
+    disarms: bool = False
+
+
+def plan_arming(commands: tuple[str, ...], node: Head, *, recorded: bool) -> Arming | None:
+    """Return what a Node lacks, or has too much of. An agent that somebody else has armed is left alone.
+
+    :param recorded: an emergency is in force. Its request has to go, or it would outlast ``reclaim --end``.
+    """
+    marks = node.annotations
+    if commands:
+        settings = AgentSettings(commands)
+        digest = settings.digest
+        # An agent that reports other settings may have had its ConfigMap edited or deleted.
+        current = marks.get(agent.GIVEN) == digest == marks.get(agent.WATCHING, digest)
+        if current and node.labels.get(agent.ARMED) == "enabled":
+            return None
+        return Arming({"labels": {agent.ARMED: "enabled"}, "annotations": {agent.GIVEN: digest}}, settings)
+    request = dict.fromkeys(agent.REQUEST) if recorded and agent.REQUESTED in marks else {}
+    if agent.GIVEN in marks:
+        annotations = {**request, agent.GIVEN: None, agent.WATCHING: None}
+        return Arming({"labels": {agent.ARMED: None}, "annotations": annotations}, disarms=True)
+    return Arming({"annotations": request}) if request else None
+
+
+def armed_condition(
+    commands: tuple[str, ...], node: Head, before: Mapping[str, Any] | None, now: datetime
+) -> tuple[Condition | None, float | None]:
+    """Return condition ReclaimArmed, and the seconds after which it changes if nothing happens."""
+    if not commands:
+        return None, None
+    if node.annotations.get(agent.WATCHING) == AgentSettings(commands).digest:
+        return Condition(_ARMED, "True", "Watching", f"the agent on {node.name} looks for spec.killIfCommands"), None
+    before = before or {}
+    since = read_instant(before.get("lastTransitionTime")) if before.get("status") == "Unknown" else None
+    left = _PATIENCE - (now - (since or now)).total_seconds()
+    if left > 0 and before.get("reason") != "AgentSilent":
+        return Condition(_ARMED, "Unknown", "AwaitingAgent", f"the agent on {node.name} has not confirmed yet"), left
+    message = f"no agent on {node.name} has confirmed spec.killIfCommands; install or repair its DaemonSet"
+    return Condition(_ARMED, "False", "AgentSilent", message), None

@@ -1,0 +1,207 @@
+"""The ``emergency`` controller: arms the agent, and turns a request on the Node into the record of an emergency.
+
+The machine controller acts on that record alone. It is written before the request is removed, so a crash in between
+loses nothing. Nothing that is remembered here is needed for more than events and metrics.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Final
+
+from fivespot.api import ConditionType, names
+from fivespot.contract import agent
+from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, EMERGENCY_DRAIN, Emergency, read_emergency
+from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, MachineView, read_instant
+from fivespot.runtime import (
+    DONE,
+    Client,
+    Condition,
+    ConflictError,
+    Controller,
+    FivespotError,
+    Key,
+    NotFoundError,
+    Object,
+    ObjectRef,
+    Records,
+    Resource,
+    Result,
+    find_condition,
+    merge_patch,
+    owner_reference,
+    set_conditions,
+)
+from fivespot.runtime.errors import NotLeaderError
+from fivespot.runtime.telemetry import EventNote
+
+from .access import WorkloadAccess, WorkloadNode
+from .arming import Arming, armed_condition, next_record, plan_arming
+from .links import describe
+from .nodes import NODES
+from .wishes import Wishes, read_wishes
+
+__all__ = ["build"]
+
+_CONFIG_MAPS: Final = Resource("", "v1", "configmaps", "ConfigMap")
+_LABELS: Final = {"app.kubernetes.io/name": "5spot", "app.kubernetes.io/component": "reclaim-agent"}
+_FIELD_MANAGER: Final = f"{names.FIELD_MANAGER}-reclaim-agent"
+_ARMED: Final = ConditionType.RECLAIM_ARMED
+_RETRY: Final = 30.0
+_WRITE_SECONDS: Final = 10.0
+_RAPID_COUNT: Final = 3
+_RAPID_SECONDS: Final = 600.0
+_DRAIN_BUCKETS: Final = (0.5, 1.0, 2.5, 5.0, 10.0, 15.0, 20.0, 30.0, 45.0, 60.0, 90.0)
+
+
+def build(access: WorkloadAccess) -> Controller:
+    reconciler = EmergencyReconciler(access)
+    return access.controller("emergency", reconciler, records=reconciler.records)
+
+
+@dataclass(slots=True)
+class _Record:
+    """:ivar draining: the Machine as last seen, from an emergency until the end of its drain."""
+
+    reclaims: deque[float] = field(default_factory=lambda: deque(maxlen=_RAPID_COUNT))
+    draining: MachineView | None = None
+
+
+class EmergencyReconciler:
+    def __init__(self, access: WorkloadAccess) -> None:
+        self._access = access
+        self._context = access.context
+        self._writers = asyncio.Semaphore(8)
+        self.records = Records(_Record, dropped=self._dropped)
+        metrics, labels = access.context.metrics, ("namespace", "name")
+        self._reclaims = metrics.counter("fivespot_emergency_reclaims_total", "Emergency reclaims.", labels)
+        self._rapid = metrics.counter("fivespot_rapid_re_reclaims_total", "Emergency reclaims in a loop.", labels)
+        self._drains = metrics.histogram(
+            "fivespot_emergency_drain_duration_seconds", "Drains in emergencies.", ("outcome",), _DRAIN_BUCKETS
+        )
+
+    async def reconcile(self, key: Key) -> Result:
+        obj = self._access.scheduled_machines.get(key)
+        if obj is None or self._context.settings.dry_run:
+            return DONE
+        wishes, found, now = read_wishes(obj), self._access.node_of(key), self._context.clock.now()
+        stored = read_emergency(obj.head.annotations)
+        if (new := next_record(stored, wishes, found.node.head if found else None, now)) is not None:
+            obj = await self._record(obj, new)
+            if stored is None or not stored.in_force(now):
+                self._announce(obj, new)
+        in_force = (emergency := new or stored) is not None and emergency.in_force(now)
+        self._time_drain(obj, in_force, now)
+
+        commands = () if in_force else wishes.spec.kill_if_commands
+        if found is None:
+            # Without a connection nothing is known of a Node that exists, as after a start.
+            machine = self._access.machine_of(obj)
+            known = machine is None or not machine.node or machine.deleting or not commands
+            return await self._report(obj, wishes, None) if known else DONE
+        before = find_condition(wishes.status.conditions, _ARMED)
+        condition, again = armed_condition(commands, found.node.head, before, now)
+        arming = plan_arming(commands, found.node.head, recorded=in_force)
+        if arming is not None and not self._access.cluster_paused(key.namespace, wishes.spec.cluster_name):
+            try:
+                async with found.turn() as client, asyncio.timeout(_WRITE_SECONDS):
+                    await _arm(client, found, arming)
+            except NotLeaderError:
+                raise
+            except (FivespotError, TimeoutError) as error:
+                condition, again = _failure(error) if commands else None, _RETRY
+        return await self._report(obj, wishes, condition, again)
+
+    async def _record(self, obj: Object, emergency: Emergency) -> Object:
+        patch = merge_patch({"metadata": {"annotations": {ANNOTATION_EMERGENCY: emergency.encode()}}}, obj.head)
+        try:
+            return await self._context.client.patch(SCHEDULED_MACHINES, obj.key, patch)
+        except (ConflictError, NotFoundError, NotLeaderError):
+            raise
+        except FivespotError as error:
+            message = f"the emergency reclaim cannot be recorded, and will be retried: {error}"
+            self._note(obj, EventNote(reason="ReconcileFailed", message=message, warning=True))
+            raise
+
+    def _announce(self, obj: Object, emergency: Emergency) -> None:
+        self._reclaims.child(*obj.key).inc()
+        ends = "the schedule's next opening, or " if emergency.until_opening else ""
+        message = f"the machine stays down until {ends}`fivespot reclaim {obj.key} --end`"
+        self._note(obj, EventNote(reason="EmergencyReclaimDisabledSchedule", message=message, warning=True))
+        times = self.records.of(obj).reclaims
+        times.append(self._context.clock.monotonic())
+        if len(times) == _RAPID_COUNT and times[-1] - times[0] <= _RAPID_SECONDS:
+            self._rapid.child(*obj.key).inc()
+            message = f"{_RAPID_COUNT} emergency reclaims in ten minutes; wait until the owner has finished"
+            self._note(obj, EventNote(reason="RapidReReclaim", message=message, warning=True))
+
+    def _time_drain(self, obj: Object, in_force: bool, now: datetime) -> None:
+        record, machine = self.records.of(obj), self._access.machine_of(obj)
+        last, record.draining = record.draining, None
+        if last is not None and machine is not None and machine.head.uid != last.head.uid:
+            machine = None
+        if machine is not None and not machine.past_the_drain:
+            if in_force or (last is not None and machine.deleting):
+                record.draining = machine
+        elif last is not None and (started := read_instant((machine or last).head.deletion_timestamp)) is not None:
+            seconds, limit = max((now - started).total_seconds(), 0.0), EMERGENCY_DRAIN.total_seconds()
+            outcome = "timeout" if seconds >= min(last.drain_seconds or limit, limit) else "success"
+            # Cluster API retries a drain that fails, and says so in this message only.
+            failed = outcome == "timeout" and last.deleting_message.startswith("Error")
+            self._drains.child("error" if failed else outcome).observe(seconds)
+
+    async def _report(
+        self, obj: Object, wishes: Wishes, condition: Condition | None, again: float | None = None
+    ) -> Result:
+        stored, now = wishes.status.conditions, self._context.clock.now()
+        before = find_condition(stored, _ARMED)
+        if condition is None and before is None:
+            return Result(requeue_after=again)
+        wanted, absent = ([condition], []) if condition is not None else ([], [_ARMED])
+        conditions = set_conditions(stored, wanted, absent=absent, generation=obj.head.generation, now=now)
+        if conditions != stored:
+            # After a conflict, that change of the object causes the next run.
+            with suppress(ConflictError, NotFoundError):
+                async with self._writers:
+                    await self._context.client.patch_status(SCHEDULED_MACHINES, obj.head, {"conditions": conditions})
+                if condition and condition.status == "False" and condition.reason != (before or {}).get("reason"):
+                    self._note(obj, EventNote(reason=condition.reason, message=condition.message, warning=True))
+        return Result(requeue_after=again)
+
+    def _note(self, obj: Object, note: EventNote) -> None:
+        self._context.events.note(ObjectRef.of(SCHEDULED_MACHINES, obj), note)
+
+    def _dropped(self, key: Key, record: _Record) -> None:
+        if record.reclaims:
+            self._reclaims.remove_matching(*key)
+            self._rapid.remove_matching(*key)
+
+
+async def _arm(client: Client, found: WorkloadNode, arming: Arming) -> None:
+    """Write the ConfigMap, and then the Node, whose annotation says that the ConfigMap was written."""
+    node = found.node.head
+    key = Key(agent.NAMESPACE, agent.config_map_name(node.name))
+    if arming.settings is not None:
+        # With the Node goes our access, so the garbage collector has to remove it.
+        owner = owner_reference(NODES, node, controller=False, block=False)
+        metadata = {"name": key.name, "namespace": key.namespace, "labels": _LABELS, "ownerReferences": [owner]}
+        body = {"metadata": metadata, "data": {agent.SETTINGS_KEY: arming.settings.toml}}
+        await client.apply(_CONFIG_MAPS, key, body, force=True, field_manager=_FIELD_MANAGER)
+    elif arming.disarms:
+        with suppress(NotFoundError):
+            await client.delete(_CONFIG_MAPS, key, uid=(await client.get(_CONFIG_MAPS, key)).head.uid)
+    # Without a version, which every heartbeat changes. A late write is corrected by the run that it causes.
+    patch = merge_patch({"metadata": {"uid": node.uid, **arming.metadata}})
+    with suppress(NotFoundError):
+        await client.patch(NODES, found.node.key, patch, field_manager=_FIELD_MANAGER)
+
+
+def _failure(error: Exception) -> Condition:
+    message = describe(error, f"patch Nodes, or create and patch ConfigMaps in {agent.NAMESPACE}")[1]
+    if isinstance(error, NotFoundError):
+        message = f"the workload cluster has no namespace {agent.NAMESPACE}; install the agent there"
+    return Condition(_ARMED, "False", "ArmingFailed", message)
