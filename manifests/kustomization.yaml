@@ -5,7 +5,9 @@ kind: Kustomization
 resources:
   - crds/capitalmarketsschedules.yaml
   - crds/changefreezeschedules.yaml
+  - crds/scheduledcapacities.yaml
   - crds/scheduledmachines.yaml
+  - crds/scheduledmachinesets.yaml
   - crds/compositeschedules.yaml
   - crds/manualschedules.yaml
   - crds/mirroredschedules.yaml
@@ -23,6 +25,8 @@ resources:
   - rbac/mirroredschedule-controller.yaml
   - rbac/prometheusschedule-controller.yaml
   - rbac/timebasedspotschedule-controller.yaml
+  - rbac/scheduledcapacity-controller.yaml
+  - rbac/scheduledmachineset-controller.yaml
   - rbac/leader-election.yaml
   - rbac/metrics-auth.yaml
   - users/user-roles.yaml
@@ -30,7 +34,10 @@ resources:
   - admission/binding.yaml
   - admission/controller-policy.yaml
   - admission/controller-binding.yaml
+  - admission/capacity-policies.yaml
+  - admission/set-policies.yaml
   - manager/deployment.yaml
   - manager/service.yaml
   - manager/pod-disruption-budget.yaml
   - manager/network-policy.yaml
+  - manager/fleet.yaml
