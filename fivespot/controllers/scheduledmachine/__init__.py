@@ -30,6 +30,7 @@ from .observe.ownership import child_is_ours, machine_is_ours
 from .observe.pause import TEXT_BYTES, Pause, read_pause
 from .observe.protocols import Inputs, NamedKind, ObjectReader
 from .observe.provider_kinds import KATA_PATHS
+from .observe.redact import conceal
 from .observe.snapshot import Answers, CreationHold, Question, Refusal, Slot, Snapshot
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_handback, read_references, read_spec
@@ -85,6 +86,7 @@ __all__ = [
     "build",
     "build_status",
     "child_is_ours",
+    "conceal",
     "decide_machine",
     "deletion_limit",
     "evaluate",

@@ -12,6 +12,7 @@ import yaml
 from fivespot.api import names
 from fivespot.api.scheduledmachine import definition as machine_definition
 from fivespot.cli.crds.definitions import definitions, render, write
+from fivespot.cli.options import FLEET_CONTROLLERS
 from fivespot.providers.registry import shipped_provider
 
 MANIFESTS = Path(__file__).resolve().parents[3] / "manifests"
@@ -202,6 +203,10 @@ def test_every_field_is_explained(definition: dict[str, Any]) -> None:
     assert silent == [".metadata"]
 
 
+def bounded_by_rule(member: dict[str, Any]) -> bool:
+    return any(each["rule"].startswith("size(self) <= ") for each in member.get("x-kubernetes-validations", ()))
+
+
 @pytest.mark.parametrize("definition", definitions(), ids=lambda definition: definition["spec"]["names"]["plural"])
 def test_every_string_and_list_of_a_spec_is_bounded(definition: dict[str, Any]) -> None:
     """The server estimates the cost of rules from these bounds, and a user's typing error cannot fill the store."""
@@ -210,7 +215,7 @@ def test_every_string_and_list_of_a_spec_is_bounded(definition: dict[str, Any]) 
         path
         for path, member in fields(spec, "spec")
         if (member.get("type") == "string" and not {"maxLength", "enum"} & set(member))
-        or (member.get("type") == "array" and "maxItems" not in member)
+        or (member.get("type") == "array" and "maxItems" not in member and not bounded_by_rule(member))
     ]
     assert unbounded == []
 
@@ -274,13 +279,17 @@ def test_the_other_roles_have_exactly_their_rights() -> None:
     assert [rule.get("resourceNames") for rule in election["rules"]] == [None, [names.LEADER_LEASE]]
 
 
-def test_every_role_is_bound_to_the_one_service_account() -> None:
+def test_every_role_is_bound_to_the_account_of_its_deployment() -> None:
     documents = [document for path in sorted((MANIFESTS / "rbac").iterdir()) for document in load(f"rbac/{path.name}")]
     roles = {(d["kind"], d["metadata"]["name"]) for d in documents if d["kind"] in {"Role", "ClusterRole"}}
     bindings = [d for d in documents if d["kind"].endswith("Binding")]
     assert {(d["roleRef"]["kind"], d["roleRef"]["name"]) for d in bindings} == roles
-    account = {"kind": "ServiceAccount", "name": "5spot-controller", "namespace": names.SYSTEM_NAMESPACE}
-    assert all(d["subjects"] == [account] for d in bindings)
+    expected = {f"5spot-{name}-controller": ["5spot-fleet"] for name in FLEET_CONTROLLERS}
+    expected |= dict.fromkeys(("5spot-runtime", "5spot-metrics-auth"), ("5spot-controller", "5spot-fleet"))
+    for binding in bindings:
+        accounts = expected.get(binding["roleRef"]["name"], ["5spot-controller"])
+        subjects = [{"kind": "ServiceAccount", "name": name, "namespace": names.SYSTEM_NAMESPACE} for name in accounts]
+        assert binding["subjects"] == subjects
 
 
 def test_the_policy_knows_the_same_groups_and_prefixes_as_the_code() -> None:
