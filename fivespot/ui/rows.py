@@ -16,7 +16,7 @@ import msgspec
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import Resolved, clean, cut_provider, read_provider
 from fivespot.contract.late import late_reason
-from fivespot.contract.reclaim import read_reclaim
+from fivespot.contract.reclaim import Reclaim, read_reclaim
 from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_instant, read_shortest_grace
 from fivespot.forecast.lending import ShutdownTerms
 from fivespot.providers.sdk.overrides import OVERRIDDEN
@@ -104,8 +104,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     handback_start: int | None = None
     handback_deadline: int | None = None
     reclaim: str = ""
-    reclaim_end: int | None = None
-    reclaim_until_opening: bool = False
+    reclaim_end: int | Literal["opening"] | None = None
     history: Sequence[int] = ()
 
 
@@ -238,9 +237,12 @@ def machine_row(obj: Object) -> MachineRow:
         handback_start=seconds(status.get("handbackStart")),
         handback_deadline=seconds(status.get("handbackDeadline")),
         reclaim=str(reclaim or ""),
-        reclaim_end=int(reclaim.until.timestamp()) if reclaim is not None and reclaim.until is not None else None,
-        reclaim_until_opening=reclaim is not None and reclaim.until_opening,
+        reclaim_end=reclaim and _reclaim_end(reclaim),
     )
+
+
+def _reclaim_end(reclaim: Reclaim) -> int | Literal["opening"] | None:
+    return "opening" if reclaim.until_opening else reclaim.until and int(reclaim.until.timestamp())
 
 
 @lru_cache(maxsize=128)

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from controlplane import Api, ApiError, ControlPlane, read_crds
+from fivespot.contract.reclaim import Emergency
 from harness import MANAGER_USER, SERVICE_ACCOUNT, SYSTEM_NAMESPACE, install
 from support import eventually, make_namespace
 from support.machines import MACHINE, machine
@@ -288,6 +289,30 @@ def test_a_scheduled_machine_is_not_changed(thief: Api, admin: Api, namespace: s
     thief.patch(*MACHINE, "theirs", namespace, {"metadata": {"finalizers": ["example.com/hold"]}})
     thief.patch_status(*MACHINE, "theirs", namespace, {"phase": "Active"})
     admin.patch(*MACHINE, "theirs", namespace, {"metadata": {"finalizers": []}})
+
+
+@pytest.mark.contract("F14")
+def test_an_emergency_is_recorded_only_with_access_and_never_removed(thief, admin, plane, namespace):
+    def refused(value):
+        try:
+            change = {"metadata": {"annotations": {"5spot.finos.org/emergency-reclaim": value}}}
+            thief.patch(*MACHINE, "desk", namespace, change)
+        except ApiError as error:
+            return policy_message(error)
+        return ""
+
+    admin.create(machine("desk", namespace))
+    ending, lasting = Emergency(until_opening=True).encode(), Emergency(reason='"until":').encode()
+    assert refused(ending)
+    plane.kubectl("create", "role", "access", "--verb=list", "--resource=secrets", "-n", namespace)
+    plane.kubectl("create", "rolebinding", "access", "--role=access", f"--user={MANAGER_USER}", "-n", namespace)
+    eventually(lambda: not refused(ending), what="the right is in force")
+    assert refused(None)
+    assert not refused(lasting)
+    assert refused(None)
+    assert refused(ending)
+    thief.patch(*MACHINE, "desk", namespace, {"metadata": {"finalizers": [FINALIZER]}})
+    thief.patch(*MACHINE, "desk", namespace, {"metadata": {"finalizers": []}})
 
 
 def test_no_other_account_is_bounded(thief: Api, admin: Api, namespace: str) -> None:

@@ -134,8 +134,8 @@ export function shutdown(machine, close) {
 
 /** When a machine's reclaim ends; Infinity if that is not known. */
 export function reclaimEnd(machine, windows, now) {
-  const opening = machine.reclaim_until_opening ? windows.find(([opens]) => opens > now)?.[0] : null;
-  return machine.reclaim_end ?? opening ?? Infinity;
+  const end = machine.reclaim_end;
+  return (end === "opening" ? windows.find(([opens]) => opens > now)?.[0] : end) ?? Infinity;
 }
 
 /** The coming windows of a machine's schedule, as far as a reclaim leaves them; `used` unless one is too short. */

@@ -28,6 +28,15 @@ def test_a_long_message_keeps_its_cause() -> None:
     assert (message[:8], message[-20:], len(message)) == ("creating", "the quota is used up", 320)
 
 
+def test_an_emergency_is_drawn_as_a_drain_and_a_reclaim() -> None:
+    annotations = {"5spot.finos.org/emergency-reclaim": '{"until": "NextOpening", "reason": "java"}'}
+    metadata = {"namespace": "a", "name": "m", "uid": "m", "resourceVersion": "1", "annotations": annotations}
+    scheduled = {"type": "Scheduled", "status": "False", "reason": "Reclaimed"}
+    row = machine_row(stored(metadata=metadata, status={"phase": "EmergencyRemove", "conditions": [scheduled]}))
+    assert (row.state, row.pinned, row.reclaim_end) == ("draining", "Reclaimed", "opening")
+    assert "java" in row.reclaim
+
+
 def test_a_history_keeps_the_latest_changes() -> None:
     history = b""
     for at in range(1, 1001):

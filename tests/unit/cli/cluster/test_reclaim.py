@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim, read_reclaim
+from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Emergency, Reclaim, read_reclaim
 from simulation.fleet import SCHEDULED_MACHINES
 from unit.cli.cluster.terminal import Terminal
 
@@ -108,3 +108,24 @@ def test_the_outcome_is_reported_although_the_future_cannot_be_read(terminal: Te
         [result] = terminal.json("reclaim web --for 1h")
     assert result["ok"]
     assert "fivespot why" in result["next"][0]["what"]
+
+
+@pytest.mark.contract("F14")
+@pytest.mark.parametrize("until_opening", [False, True])
+def test_an_emergency_is_shown_and_is_ended_only_on_purpose(terminal: Terminal, until_opening: bool) -> None:
+    emergency = Emergency(reason="process-match: java", node="desk", until_opening=until_opening)
+    marks = {"annotations": {ANNOTATION_EMERGENCY: emergency.encode()}, "labels": {"rack": "r1"}}
+    terminal.patch(SCHEDULED_MACHINES, "web", metadata=marks)
+    terminal.wait(30)
+    why = terminal.json("why web")
+    assert (why["verdict"], why["reclaim"]["emergency"], len(why["next"])) == ("AsWanted", True, until_opening)
+    for command in ("why web", "tree web", "timeline web", f"doctor -n {terminal.namespace} --check machines"):
+        assert str(emergency).removeprefix("reclaimed") in " ".join(terminal.run(command).output.split()), command
+    for command, code in (("release web --force", 0), ("reclaim web --now", 0), ("reclaim -l rack=r1 --end", 1)):
+        assert terminal.run(command).exit_code == code, command
+    assert terminal.run("reclaim web --for 1m").exit_code == 0
+    terminal.wait(120)
+    assert (stored(terminal), phase(terminal)) == (emergency, "Inactive")
+    assert terminal.run("reclaim --node desk --end").exit_code == 0
+    terminal.wait(10)
+    assert (stored(terminal), phase(terminal)) == (None, "Active")

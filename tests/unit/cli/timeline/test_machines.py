@@ -11,7 +11,7 @@ from click.testing import CliRunner
 
 from fivespot.cli.main import cli
 from fivespot.contract.handback import Handback
-from fivespot.contract.reclaim import ANNOTATION_RECLAIM
+from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
 from fivespot.forecast.lending import ShutdownTerms
 from fivespot.runtime import ConfigError
 from support.machines import machine, reference, schedule
@@ -82,6 +82,13 @@ def test_a_machine_outlasts_a_gap_within_its_grace_period() -> None:
 )
 def test_a_reclaim_takes_its_time_from_the_windows(until: str, expected: list[tuple[str, ...]]) -> None:
     assert rows(member(annotations={ANNOTATION_RECLAIM: json.dumps({"until": until})}), NIGHT) == expected
+
+
+def test_an_emergency_lasts_until_further_notice_or_the_next_opening() -> None:
+    windows = (("00:00", "07:00"), ("09:00", "12:00"))
+    assert rows(member(annotations={ANNOTATION_EMERGENCY: "{}"}), *windows) == []
+    ending = member(annotations={ANNOTATION_EMERGENCY: '{"until": "NextOpening"}'})
+    assert rows(ending, *windows) == [("09:00", "11:38", "12:00")]
 
 
 def test_machines_that_behave_alike_are_shown_once_and_others_not_at_all() -> None:

@@ -1,0 +1,301 @@
+"""From a process on the host to a machine that stays down, with the agent's own loop."""
+
+import asyncio
+import contextlib
+import json
+from dataclasses import dataclass, field
+
+import pytest
+
+from fivespot.agent import Match, watch
+from fivespot.contract import agent
+from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Emergency, read_emergency, read_reclaim
+from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.controllers.workload.nodes import NODES
+from fivespot.runtime import Key, Resource
+from fivespot.runtime.clock import system_random
+from fivespot.testing.clusterapi.core import MACHINES
+from fivespot.testing.faults import Fail, Rule
+from support.workload import workload_rig
+from unit.controllers.one_machine import EVENTS, OfManager
+
+pytestmark = pytest.mark.virtual_time
+
+MAPS = Resource("", "v1", "configmaps", "ConfigMap")
+PODS = Resource("", "v1", "pods", "Pod")
+REQUEST = {"metadata": {"annotations": {agent.REQUESTED: "true", agent.REASON: "badge\x1b reader"}}}
+SLOW = {"gracefulShutdownTimeout": "1h", "nodeDrainTimeout": "1h"}
+ARMED = "ReclaimArmed"
+
+
+@pytest.fixture
+async def rig(fivespot_cluster):
+    async with workload_rig(fivespot_cluster) as made:
+        yield made
+
+
+async def node_name(rig):
+    return (await rig.node())["metadata"]["name"]
+
+
+@contextlib.asynccontextmanager
+async def agent_on(rig):
+    """Run the agent; yield the names of the host's processes."""
+    programs = set()
+
+    def find(settings):
+        return next((Match(7, name) for name in settings.match_commands if name in programs), None)
+
+    task = asyncio.create_task(watch(rig.client, await node_name(rig), find, system_random(1)))
+    try:
+        await asyncio.sleep(1)
+        yield programs
+    finally:
+        task.cancel()
+        with contextlib.suppress(asyncio.CancelledError):
+            await task
+
+
+async def settings_of(rig, node):
+    found = await rig.find(MAPS, agent.config_map_name(node), agent.NAMESPACE)
+    return found and agent.AgentSettings.parse(found["data"]["reclaim.toml"]).match_commands
+
+
+async def add_job(rig):
+    """A Pod that holds every drain."""
+    metadata = {"name": "job", "labels": {"cluster.x-k8s.io/drain": "wait-completed"}}
+    spec = {"nodeName": await node_name(rig), "containers": [{"name": "a", "image": "a"}]}
+    await rig.client.create(PODS, {"metadata": metadata, "spec": spec}, namespace="default")
+
+
+async def state(rig, after):
+    await asyncio.sleep(after)
+    machine = await rig.find(MACHINES)
+    return (await rig.status())["phase"], machine and ("going" if "deletionTimestamp" in machine["metadata"] else "up")
+
+
+async def warnings(rig):
+    events = [obj.decode() for obj in await rig.client.list(EVENTS, "default")]
+    return {event["reason"]: event["note"] for event in events if event["type"] == "Warning"}
+
+
+def metrics(running):
+    lines = running.manager.context.metrics.render().decode().splitlines()
+    samples = (line.rpartition(" ") for line in lines if line.startswith(("fivespot_emergency", "fivespot_rapid")))
+    return {name: float(value) for name, _, value in samples}
+
+
+@pytest.mark.contract("F12", "F13", "F14")
+async def test_a_process_takes_the_machine_away_until_a_person_ends_it(rig):
+    await rig.add(killIfCommands=["java"], **SLOW)
+    async with rig.manager() as running:
+        assert await state(rig, 60) == ("Active", "up")
+        node, spec = await node_name(rig), (await rig.find(SCHEDULED_MACHINES))["spec"]
+        await add_job(rig)
+        await rig.annotate({"cluster.x-k8s.io/paused": ""})
+        async with agent_on(rig) as programs:
+            assert await rig.condition(ARMED) == ("True", "Watching")
+            programs.add("java")
+            assert await state(rig, 1.1) == ("EmergencyRemove", "going")
+            assert await rig.condition("Ready") == ("False", "EmergencyReclaim")
+            assert (await rig.find(MACHINES))["spec"]["deletion"]["nodeDrainTimeoutSeconds"] == 60
+            assert await state(rig, 57) == ("EmergencyRemove", "going")
+            assert agent.REQUESTED not in (await rig.node())["metadata"]["annotations"]
+            assert await settings_of(rig, node) is None
+            assert await state(rig, 10) == ("Inactive", None)
+        found = await warnings(rig)
+        assert set(found) == {"EmergencyReclaim", "EmergencyReclaimDisabledSchedule"}
+        assert "process-match: java" in found["EmergencyReclaim"]
+        assert metrics(running)['fivespot_emergency_reclaims_total{name="web",namespace="default"}'] == 1
+        assert metrics(running)['fivespot_emergency_drain_duration_seconds_count{outcome="timeout"}'] == 1
+        assert await rig.condition(ARMED) is None
+    await rig.annotate({"cluster.x-k8s.io/paused": None})
+    async with rig.manager():
+        for on in (False, True):
+            await rig.turn(on=on)
+            assert await state(rig, 600) == ("Inactive", None)
+        assert (await rig.find(SCHEDULED_MACHINES))["spec"] == spec
+        await rig.annotate({ANNOTATION_EMERGENCY: None})
+        assert await state(rig, 60) == ("Active", "up")
+        assert await settings_of(rig, await node_name(rig)) == ("java",)
+
+
+@pytest.mark.contract("F12")
+async def test_the_list_is_followed_repaired_and_taken_back(rig):
+    await rig.add(killIfCommands=["java"])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        node = await node_name(rig)
+        assert (await rig.node())["metadata"]["labels"][agent.ARMED] == "enabled"
+        assert await rig.condition(ARMED) == ("Unknown", "AwaitingAgent")
+        await asyncio.sleep(300)
+        assert await rig.condition(ARMED) == ("False", "AgentSilent")
+        assert "AgentSilent" in await warnings(rig)
+        async with agent_on(rig):
+            await rig.edit(killIfCommands=["excel"])
+            await asyncio.sleep(1)
+            key = Key(agent.NAMESPACE, agent.config_map_name(node))
+            await rig.client.delete(MAPS, key, uid=(await rig.client.get(MAPS, key)).head.uid)
+            await asyncio.sleep(1)
+            assert (await settings_of(rig, node), await rig.condition(ARMED)) == (("excel",), ("True", "Watching"))
+            writes = rig.requests(verb="patch")
+            await asyncio.sleep(3600)
+            assert writes.sent == []
+            await rig.edit(killIfCommands=None)
+            await asyncio.sleep(1)
+            assert (await settings_of(rig, node), await rig.condition(ARMED)) == (None, None)
+            assert agent.ARMED not in (await rig.node())["metadata"].get("labels", {})
+
+
+@pytest.mark.contract("F12")
+async def test_a_refusal_to_arm_is_reported_and_retried(rig):
+    refused = rig.requests(fault=Fail(403), resource="configmaps")
+    await rig.add(killIfCommands=["java"])
+    async with rig.manager():
+        await asyncio.sleep(120)
+        assert await rig.condition(ARMED) == ("False", "ArmingFailed")
+        assert len(refused.sent) < 15
+        refused.fault = None
+        await asyncio.sleep(31)
+        assert await settings_of(rig, await node_name(rig)) == ("java",)
+
+
+@pytest.mark.contract("F13")
+async def test_anything_may_ask_with_the_value_true_and_an_agent_armed_by_hand_is_left_alone(rig):
+    await rig.add(kubeconfigSecretRef={"name": "prod-kubeconfig"}, **SLOW)
+    async with rig.manager() as running:
+        await asyncio.sleep(60)
+        await rig.patch_node({"metadata": {"labels": {agent.ARMED: "enabled"}, "annotations": {agent.REQUESTED: "1"}}})
+        assert await state(rig, 60) == ("Active", "up")
+        assert agent.ARMED in (await rig.node())["metadata"]["labels"]
+        await rig.patch_node(REQUEST)
+        assert await state(rig, 30) == ("Inactive", None)
+        message = (await rig.status())["message"]
+        assert "badge" in message
+        assert "\x1b" not in message
+        assert metrics(running)['fivespot_emergency_drain_duration_seconds_count{outcome="success"}'] == 1
+
+
+@pytest.mark.contract("F13")
+@pytest.mark.parametrize("waited", [10, 3700], ids=["in grace", "in the drain"])
+async def test_it_cuts_a_slow_shutdown_short(rig, waited):
+    await rig.add(killIfCommands=["java"], **SLOW)
+    async with rig.manager():
+        await asyncio.sleep(60)
+        await add_job(rig)
+        await rig.edit(enabled=False)
+        assert (await state(rig, waited))[0] == "ShuttingDown"
+        await rig.patch_node(REQUEST)
+        assert await state(rig, 70) == ("Disabled", None)
+        await rig.edit(enabled=True)
+        assert await state(rig, 60) == ("Inactive", None)
+
+
+@pytest.mark.contract("F13")
+async def test_the_kill_switch_outranks_it_and_does_not_end_it(rig):
+    await rig.add(killIfCommands=["java"], **SLOW)
+    async with rig.manager():
+        await asyncio.sleep(60)
+        await add_job(rig)
+        await rig.patch_node(REQUEST)
+        await asyncio.sleep(1)
+        await rig.edit(killSwitch=True)
+        assert await state(rig, 15) == ("Terminated", None)
+        await rig.edit(killSwitch=False)
+        assert await state(rig, 60) == ("Inactive", None)
+
+
+@pytest.mark.contract("F14")
+async def test_the_next_opening_ends_it_if_the_spec_says_so_and_loops_are_reported(rig):
+    await rig.add(killIfCommands=["java"], emergencyReclaim={"until": "NextOpening"}, **SLOW)
+    async with rig.manager() as running:
+        for _ in range(3):
+            assert await state(rig, 60) == ("Active", "up")
+            assert "RapidReReclaim" not in await warnings(rig)
+            await rig.patch_node(REQUEST)
+            assert await state(rig, 60) == ("Inactive", None)
+            await rig.turn(on=False)
+            assert await state(rig, 30) == ("Inactive", None)
+            await rig.turn(on=True)
+        assert "RapidReReclaim" in await warnings(rig)
+        assert metrics(running)['fivespot_rapid_re_reclaims_total{name="web",namespace="default"}'] == 1
+        await asyncio.sleep(60)
+        await rig.turn(on=False)
+        assert await state(rig, 60) == ("ShuttingDown", "up"), "the next close has its grace again"
+        obj = await rig.client.get(SCHEDULED_MACHINES, Key("default", "web"))
+        await rig.client.delete(SCHEDULED_MACHINES, obj.key, uid=obj.head.uid)
+        await asyncio.sleep(60)
+        assert not [name for name in metrics(running) if "web" in name]
+
+
+@dataclass
+class Crash:
+    """Lets so many writes take effect; the last of them gets no answer."""
+
+    left: int
+    due: asyncio.Event = field(default_factory=asyncio.Event)
+
+    async def apply(self, request, handler):
+        if request.method == "GET" or self.left < 0:
+            return await handler(request)
+        if self.left > 0:
+            self.left -= 1
+            response = await handler(request)
+            if self.left > 0:
+                return response
+        self.due.set()
+        return await asyncio.Event().wait()
+
+
+@pytest.mark.contract("F15")
+@pytest.mark.parametrize("writes", range(11))
+async def test_it_survives_a_crash_after_every_write(rig, fivespot_cluster, writes):
+    await rig.add(killIfCommands=["java"], **SLOW)
+    crash = Crash(-1)
+    rig.requests(fault=crash)
+    fivespot_cluster.faults.add(Rule(OfManager(crash)))
+    async with rig.manager() as running:
+        await asyncio.sleep(60)
+        await add_job(rig)
+        node, crash.left = await node_name(rig), writes
+        await rig.patch_node(REQUEST)
+        await asyncio.wait_for(crash.due.wait(), 100)
+        await running.kill()
+    crash.left = -1
+    async with rig.manager():
+        assert await state(rig, 90) == ("Inactive", None)
+        assert await state(rig, 600) == ("Inactive", None)
+    assert (await rig.find(NODES, node, ""), await settings_of(rig, node)) == (None, None)
+
+
+@pytest.mark.contract("F15")
+async def test_a_request_stays_until_it_is_recorded_and_is_gone_before_it_can_be_ended(rig, fivespot_cluster):
+    await rig.add(killIfCommands=["java"], **SLOW)
+    async with rig.manager():
+        await asyncio.sleep(60)
+        await add_job(rig)
+        fivespot_cluster.faults.add(Rule(Fail(403), verb="patch", resource="scheduledmachines", times=12))
+        await rig.patch_node(REQUEST)
+        assert await state(rig, 1) == ("Active", "up")
+        assert "cannot be recorded" in (await warnings(rig))["ReconcileFailed"]
+        await fivespot_cluster.until(lambda: is_going(rig), within=600)
+        await asyncio.sleep(1)
+        await rig.annotate({ANNOTATION_EMERGENCY: None})
+        await rig.edit(nodeDrainTimeout="1m")
+        assert await state(rig, 200) == ("Active", "up")
+
+
+async def is_going(rig):
+    return (await state(rig, 0))[1] == "going"
+
+
+@pytest.mark.parametrize("value", ["", "true", "{", '{"until": "soon"}', '{"closed": 1}', "[" * 100_000], ids=len)
+async def test_a_record_of_another_form_is_an_emergency_without_an_end(value):
+    assert read_reclaim({ANNOTATION_EMERGENCY: value, ANNOTATION_RECLAIM: "{}"}) == Emergency()
+
+
+async def test_no_reason_can_pass_for_the_end_that_the_admission_policy_looks_for():
+    emergency = Emergency(reason='","until":"2020-01-01T00:00:00Z')
+    assert '"until":' not in emergency.encode()
+    assert read_emergency({ANNOTATION_EMERGENCY: emergency.encode()}) == emergency
+    assert "until" in json.loads(Emergency(until_opening=True).encode())
