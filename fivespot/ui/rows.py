@@ -237,12 +237,14 @@ def machine_row(obj: Object) -> MachineRow:
         handback_start=seconds(status.get("handbackStart")),
         handback_deadline=seconds(status.get("handbackDeadline")),
         reclaim=str(reclaim or ""),
-        reclaim_end=reclaim and _reclaim_end(reclaim),
+        reclaim_end=_reclaim_end(reclaim) if reclaim is not None else None,
     )
 
 
 def _reclaim_end(reclaim: Reclaim) -> int | Literal["opening"] | None:
-    return "opening" if reclaim.until_opening else reclaim.until and int(reclaim.until.timestamp())
+    if reclaim.until_opening:
+        return "opening"
+    return int(reclaim.until.timestamp()) if reclaim.until is not None else None
 
 
 @lru_cache(maxsize=128)

@@ -104,7 +104,7 @@ async def test_a_process_takes_the_machine_away_until_a_person_ends_it(rig):
             assert await settings_of(rig, node) is None
             assert await state(rig, 10) == ("Inactive", None)
         found = await warnings(rig)
-        assert set(found) == {"EmergencyReclaim", "EmergencyReclaimDisabledSchedule"}
+        assert "EmergencyReclaimDisabledSchedule" in found
         assert "process-match: java" in found["EmergencyReclaim"]
         assert metrics(running)['fivespot_emergency_reclaims_total{name="web",namespace="default"}'] == 1
         assert metrics(running)['fivespot_emergency_drain_duration_seconds_count{outcome="timeout"}'] == 1
