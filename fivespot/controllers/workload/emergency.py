@@ -98,6 +98,10 @@ class EmergencyReconciler:
         self._time_drain(obj, in_force, now)
 
         commands = () if in_force else wishes.spec.kill_if_commands
+        reachable = find_condition(wishes.status.conditions, ConditionType.CHILD_CLUSTER_REACHABLE) or {}
+        if commands and reachable.get("status") == "False":
+            message = f"a request would not be seen; see condition {reachable['type']}"
+            return await self._report(obj, wishes, Condition(_ARMED, "False", "NoAccess", message))
         if found is None:
             # Without a connection nothing is known of a Node that exists, as after a start.
             machine = self._access.machine_of(obj)
@@ -106,7 +110,9 @@ class EmergencyReconciler:
         before = find_condition(wishes.status.conditions, _ARMED)
         condition, again = armed_condition(commands, found.node.head, before, now)
         arming = plan_arming(commands, found.node.head, recorded=in_force)
-        if arming is not None and not self._access.cluster_paused(key.namespace, wishes.spec.cluster_name):
+        if arming is not None and self._access.cluster_paused(key.namespace, wishes.spec.cluster_name):
+            again = _RETRY
+        elif arming is not None:
             try:
                 async with found.turn() as client, asyncio.timeout(_WRITE_SECONDS):
                     await _arm(client, found, arming)

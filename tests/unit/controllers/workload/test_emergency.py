@@ -16,7 +16,7 @@ from fivespot.runtime import Key, Resource
 from fivespot.runtime.clock import system_random
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
-from support.workload import workload_rig
+from support.workload import kubeconfig, workload_rig
 from unit.controllers.one_machine import EVENTS, OfManager
 
 pytestmark = pytest.mark.virtual_time
@@ -158,6 +158,21 @@ async def test_a_refusal_to_arm_is_reported_and_retried(rig):
         refused.fault = None
         await asyncio.sleep(31)
         assert await settings_of(rig, await node_name(rig)) == ("java",)
+
+
+@pytest.mark.contract("F12")
+async def test_without_access_it_is_not_armed_and_a_request_of_that_time_counts_afterwards(rig):
+    await rig.add(killIfCommands=["java"])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        async with agent_on(rig) as programs:
+            await rig.put_secret("prod-kubeconfig", "nonsense")
+            await asyncio.sleep(1)
+            programs.add("java")
+            assert await state(rig, 60) == ("Active", "up")
+            assert await rig.condition(ARMED) == ("False", "NoAccess")
+            await rig.put_secret("prod-kubeconfig", kubeconfig())
+            assert await state(rig, 30) == ("Inactive", None)
 
 
 @pytest.mark.contract("F13")
