@@ -121,6 +121,17 @@ exchangeData: ""
 # Namespaces whose ChangeFreezeSchedules may read calendars from ConfigMaps. The provider may read every ConfigMap there.
 calendarNamespaces: []
 
+# For killIfCommands, kata, and edits of nodeTaints on a running Node; see docs/workload-clusters.md.
+workloadAccess:
+  # Where ScheduledMachines may reach their workload cluster. The manager may read every Secret there.
+  namespaces: []
+  # URLs that a kubeconfig may name besides the endpoint of its Cluster, such as https://prod.hosted.svc:30443.
+  servers: []
+  # Namespaces of the workload clusters that spec.kata may read from. Empty: 5spot-system.
+  kataNamespaces: []
+  # The NetworkPolicy rule that leads to the workload clusters. Empty: ports 443 and 6443 of any address.
+  egress: {}
+
 prometheus:
   # The servers that PrometheusSchedules may query, by name. Only `url` is required.
   #   default:

@@ -20,9 +20,9 @@ from fivespot.runtime.errors import NotServedError
 
 from .wishes import Problem
 
-__all__ = ["Admission", "rule_id"]
+__all__ = ["TAKES_EFFECT", "Admission", "rule_id"]
 
-_TAKES_EFFECT: Final = timedelta(seconds=5)
+TAKES_EFFECT: Final = timedelta(seconds=5)
 """API servers load a new policy within about a second."""
 _INTERVAL: Final = 60.0
 _WHILE_MISSING: Final = 5.0
@@ -76,8 +76,10 @@ class Admission:
             return False
         if isinstance(rule, str):
             raise Problem(Reason.ADMISSION_POLICY_MISSING, rule)
-        created = read_instant(head.creation_timestamp)
-        if head.annotations.get(names.ANNOTATION_ADMITTED) == rule.id or (created and created >= rule.since):
+        # A set's controller is not judged, so its ScheduledMachines are as old as the set.
+        ages = (head.creation_timestamp, head.annotations.get(names.ANNOTATION_SET_CREATED, head.creation_timestamp))
+        new = all(created is not None and created >= rule.since for created in map(read_instant, ages))
+        if new or head.annotations.get(names.ANNOTATION_ADMITTED) == rule.id:
             return True
         raise Problem(
             Reason.NOT_ADMITTED,
@@ -99,7 +101,7 @@ class Admission:
         if problem or policy is None or binding is None:
             return f"{problem}; {_REMEDY}"
         now = self._context.clock.now()
-        since = max(read_instant(part.head.creation_timestamp) or now for part in (policy, binding)) + _TAKES_EFFECT
+        since = max(read_instant(part.head.creation_timestamp) or now for part in (policy, binding)) + TAKES_EFFECT
         if now < since:
             return f"ValidatingAdmissionPolicy {name} is new, and counts in a few seconds"
         return _Rule(rule_id(policy.head.uid, binding.head.uid), since)

@@ -29,6 +29,7 @@
 {{- end }}
 {{- end }}
 {{- end }}
+{{- include "fivespot.workloadArgs" . }}
 {{- if $manager.exchangeData }}
 - --exchange-data=/etc/fivespot/exchange-data/exchanges.json
 {{- end }}

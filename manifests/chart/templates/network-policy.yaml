@@ -51,6 +51,10 @@ spec:
     {{- list . | toYaml | nindent 4 }}
     {{- end }}
     {{- end }}
+    {{- if include "fivespot.workloadNamespaces" (list $.Values .) | fromJsonArray }}
+    {{- $usual := dict "ports" (list (dict "port" 443) (dict "port" 6443)) }}
+    {{- $.Values.workloadAccess.egress | default $usual | list | toYaml | nindent 4 }}
+    {{- end }}
     {{- with $values.extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -1,0 +1,130 @@
+{{- /*
+Each namespace has a policy of its own, because the manager tells by its age which objects have passed it. It goes with
+the release: a later one has another id, and objects are admitted again.
+*/}}
+{{- $access := .Values.workloadAccess | default dict }}
+{{- $managers := include "fivespot.managers" . | fromJsonArray }}
+{{- $fleet := list }}
+{{- range $managers }}
+  {{- if .fleet }}
+    {{- $fleet = append $fleet (printf "system:serviceaccount:%s:%s" $.Release.Namespace .account) }}
+  {{- end }}
+{{- end }}
+{{- $served := list }}
+
+{{- range $manager := $managers }}
+{{- $account := printf "%s:%s" $.Release.Namespace .account }}
+{{- $policies := list }}
+{{- range $namespace := include "fivespot.workloadNamespaces" (list $.Values $manager) | fromJsonArray }}
+{{- $name := printf "scheduledmachine-workload-access-%s" $namespace }}
+{{- $policies = append $policies $name }}
+{{- $served = append $served $namespace }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+{{ include "fivespot.metadata" (dict "name" $name) }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: {{ quote $namespace }}
+    resourceRules:
+      - apiGroups: [5spot.finos.org]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [scheduledmachines, scheduledmachinesets]
+      - apiGroups: [""]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE, DELETE]
+        resources: [secrets]
+  matchConditions:
+    # Of a set's ScheduledMachines, the set's author is judged and not its controller.
+    - name: an-author-or-the-manager
+      expression: >-
+        request.resource.resource == 'secrets'
+        ? request.userInfo.username == 'system:serviceaccount:{{ $account }}'
+        : !(request.userInfo.username in {{ toJson $fleet }})
+  variables:
+    - name: isSecret
+      expression: request.resource.resource == 'secrets'
+    # The object as it would be, and as it is.
+    - name: states
+      expression: "[dyn(object), dyn(oldObject)].filter(state, state != null)"
+    - name: specs
+      expression: >-
+        variables.states.map(state,
+        request.resource.resource == 'scheduledmachinesets' ? state.spec.template.spec : state.spec)
+    # What access depends on. Other edits, stops among them, are not judged.
+    - name: asked
+      expression: >-
+        variables.specs.map(spec, [dyn(spec.?kubeconfigSecretRef.orValue({})), dyn(spec.?kata.orValue({})),
+        dyn(spec.?killIfCommands.orValue([])), dyn(spec.?nodeTaints.orValue([]))])
+    - name: marks
+      expression: >-
+        variables.states.map(state, ['5spot.finos.org/admitted', '5spot.finos.org/set-created'].map(key,
+        state.metadata.?annotations[?key].orValue('')))
+    - name: judged
+      expression: >-
+        variables.asked.exists(fields, fields.exists(field, size(field) > 0))
+        && (request.operation == 'CREATE' || variables.asked[0] != variables.asked[1]
+        || variables.specs[0].clusterName != variables.specs[1].clusterName || variables.marks[0] != variables.marks[1])
+    - name: kubeconfig
+      expression: variables.specs[0].?kubeconfigSecretRef.?name.orValue(variables.specs[0].clusterName + '-kubeconfig')
+  validations:
+    - expression: >-
+        variables.isSecret || !variables.judged || authorizer.group('').resource('secrets')
+        .namespace(request.namespace).name(variables.kubeconfig).check('get').allowed()
+      messageExpression: >-
+        'spec: kubeconfigSecretRef, killIfCommands, nodeTaints and kata use Secret ' + string(variables.kubeconfig)
+        + ' in namespace ' + request.namespace + ', which you may not get; ask for that right, or name a Secret of your own'
+      message: "spec: you may not get the Secret with the kubeconfig of the workload cluster"
+      reason: Forbidden
+    # The type keeps it from being filled with a ServiceAccount's token.
+    - expression: >-
+        !variables.isSecret || variables.states.all(secret, secret.type == '5spot.finos.org/kata'
+        && size(secret.metadata.?finalizers.orValue([])) == 0
+        && secret.?data.orValue({}).all(key, key == 'kata.toml')
+        && size(secret.metadata.?ownerReferences.orValue([])) == 1
+        && secret.metadata.ownerReferences.all(owner, owner.apiVersion.startsWith('5spot.finos.org/')
+        && owner.kind == 'ScheduledMachine' && owner.name + '-kata' == secret.metadata.name))
+      message: the manager's account writes no Secret but NAME-kata, of type 5spot.finos.org/kata, that ScheduledMachine NAME owns
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+{{ include "fivespot.metadata" (dict "name" $name) }}
+spec:
+  policyName: {{ $name }}
+  validationActions: [Deny]
+
+{{- include "fivespot.grant" (dict
+  "name" (printf "%s-workload-access" $manager.name)
+  "namespace" $namespace
+  "rules" (fromYamlArray `[{apiGroups: [""], resources: [secrets], verbs: [get, list, watch, create, patch, delete]}]`)
+  "accounts" (list $account)) }}
+{{- end }}
+
+{{- with $policies }}
+{{- include "fivespot.grant" (dict
+  "name" (printf "%s-workload-policies" $manager.name)
+  "rules" (list (dict
+    "apiGroups" (list "admissionregistration.k8s.io")
+    "resources" (list "validatingadmissionpolicies" "validatingadmissionpolicybindings")
+    "resourceNames" .
+    "verbs" (list "get")))
+  "accounts" (list $account)) }}
+{{- end }}
+{{- end }}
+
+{{- range $access.namespaces }}
+  {{- if not (has . $served) }}
+    {{- fail (printf "workloadAccess.namespaces: no machine controller of this release works in %s; see `namespaces` and `layout`" .) }}
+  {{- end }}
+{{- end }}
+{{- if and $served (not .Values.rbac.clusterRoles) }}
+  {{- fail "workloadAccess.namespaces: it needs admission policies and a ClusterRole, which `rbac.clusterRoles: false` rules out" }}
+{{- end }}
+{{- if and (or $access.servers $access.kataNamespaces) (not $served) }}
+  {{- fail "workloadAccess.servers and kataNamespaces: have no effect without workloadAccess.namespaces" }}
+{{- end }}

@@ -1,0 +1,191 @@
+"""The rights and the admission policy that come with access to workload clusters, and a manager under them."""
+
+import base64
+import re
+from functools import partial
+from urllib.parse import urlsplit
+
+import pytest
+
+from controlplane import Api, ApiError, read_crds, select
+from harness import MANAGER_USER, MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, install
+from harness.workload import allow_access
+from support import eventually
+from support.machines import MACHINE, bootstrap, machine, taint
+from support.rbac import grant
+
+pytestmark = [pytest.mark.server, pytest.mark.programs]
+
+ON, OFF = "with-access", "without-access"
+RBAC = "rbac.authorization.k8s.io"
+ADMITTED = "5spot.finos.org/admitted"
+FEATURES = {
+    "killIfCommands": ["trader"],
+    "nodeTaints": [taint("example.com/lent")],
+    "kata": {"kind": "ConfigMap", "name": "kata"},
+    "kubeconfigSecretRef": {"name": "other"},
+}
+
+
+@pytest.fixture(scope="module")
+def plane(module_control_plane):
+    """The default installation, with the objects ``old`` and ``older`` from before access was turned on."""
+    plane = module_control_plane(crds=read_crds(MANIFESTS / "crds"))
+    install(plane)
+    for name in (ON, OFF):
+        plane.api.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
+    for name in ("old", "older"):
+        plane.api.create(machine(name, ON, nodeTaints=FEATURES["nodeTaints"]))
+    plane.rights_before = rights_on_secrets(plane, ON)
+    plane.rule = allow_access(plane, ON)
+    return plane
+
+
+def rights_on_secrets(plane, namespace):
+    def allowed(verb):
+        spec = {"user": MANAGER_USER, "resourceAttributes": {"verb": verb, "resource": "secrets", "namespace": namespace}}
+        review = {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview", "metadata": {}, "spec": spec}
+        return plane.api.create(review)["status"]["allowed"]
+
+    return set(filter(allowed, ("get", "list", "watch", "create", "update", "patch", "delete", "deletecollection")))
+
+
+def client(plane, namespace, account):
+    return Api(plane.url, ca_file=plane.ca_file, token=plane.service_account_token(namespace, account))
+
+
+@pytest.fixture(scope="module")
+def tenant(plane):
+    """May write ScheduledMachines in both namespaces, and get no Secret but ``own``."""
+    plane.api.create({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "tenant", "namespace": ON}})
+    groups = ["cluster.x-k8s.io", "bootstrap.cluster.x-k8s.io", "infrastructure.cluster.x-k8s.io"]
+    rules = [
+        {"apiGroups": ["5spot.finos.org", *groups], "resources": ["*"], "verbs": ["get", "create", "patch"]},
+        {"apiGroups": [""], "resources": ["secrets"], "resourceNames": ["own"], "verbs": ["get"]},
+    ]
+    head = {"apiVersion": f"{RBAC}/v1", "metadata": {"name": "tenant"}}
+    binding = {
+        "roleRef": {"apiGroup": RBAC, "kind": "ClusterRole", "name": "tenant"},
+        "subjects": [{"kind": "ServiceAccount", "name": "tenant", "namespace": ON}],
+    }
+    grant(plane.api, [{**head, "kind": "ClusterRole", "rules": rules}, {**head, "kind": "ClusterRoleBinding", **binding}])
+    with client(plane, ON, "tenant") as api:
+        yield api
+
+
+def refused(write, *arguments, **options):
+    """The policy's message; empty if the write passes."""
+    try:
+        write(*arguments, **options)
+    except ApiError as error:
+        message = error.body["message"]
+    else:
+        return ""
+    assert f"ValidatingAdmissionPolicy 'scheduledmachine-workload-access-{ON}'" in message, message
+    return message
+
+
+@pytest.mark.contract("F1")
+def test_the_manager_has_rights_on_secrets_only_where_access_was_turned_on(plane):
+    assert plane.rights_before == set()
+    assert rights_on_secrets(plane, ON) == {"get", "list", "watch", "create", "patch", "delete"}
+    assert [rights_on_secrets(plane, namespace) for namespace in (OFF, SYSTEM_NAMESPACE, "")] == [set()] * 3
+
+
+@pytest.mark.contract("F3")
+@pytest.mark.parametrize("field", FEATURES)
+def test_whoever_uses_a_feature_must_be_allowed_to_get_its_secret(tenant, field):
+    create, spec = partial(refused, tenant.create, dry_run=True), {field: FEATURES[field]}
+    secret = "other" if field == "kubeconfigSecretRef" else "prod-kubeconfig"
+    assert f"Secret {secret} " in create(machine("new", ON, **spec))
+    assert create(machine("new", ON, **spec | {"kubeconfigSecretRef": {"name": "own"}})) == ""
+    assert create(machine("new", OFF, **spec)) == ""
+    assert create(machine("new", ON, nodeTaints=[])) == ""
+
+
+@pytest.mark.contract("F3")
+def test_only_edits_that_bear_on_access_are_judged(plane, tenant):
+    def edit(**change):
+        return refused(tenant.patch, *MACHINE, "older", ON, change)
+
+    assert edit(spec={"killSwitch": True}) == edit(spec={"priority": 1}) == edit(metadata={"labels": {"a": "b"}}) == ""
+    assert edit(metadata={"annotations": {ADMITTED: plane.rule}})
+    assert edit(metadata={"annotations": {"5spot.finos.org/set-created": "2999-01-01T00:00:00Z"}})
+    assert edit(spec={"nodeTaints": [taint("example.com/other")]})
+    assert edit(spec={"nodeTaints": None})
+    assert edit(spec={"kubeconfigSecretRef": {"name": "own"}}, metadata={"annotations": {ADMITTED: plane.rule}}) == ""
+    assert edit(spec={"kubeconfigSecretRef": None, "nodeTaints": None})
+
+
+@pytest.mark.contract("F7")
+def test_the_managers_account_writes_no_secret_but_the_copy(plane):
+    uid = plane.api.get(*MACHINE, "older", ON)["metadata"]["uid"]
+    owner = {"apiVersion": MACHINE[0], "kind": MACHINE[1], "name": "older", "uid": uid}
+
+    def secret(name="older-kata", owners=(owner,), **fields):
+        metadata = {"name": name, "namespace": ON, "ownerReferences": list(owners)}
+        body = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "type": "5spot.finos.org/kata"}
+        return {**body, "stringData": {"kata.toml": "a"}, **fields}
+
+    plane.api.create(secret("theirs", (), type="Opaque"))
+    token = secret(type="kubernetes.io/service-account-token")
+    token["metadata"]["annotations"] = {"kubernetes.io/service-account.name": "tenant"}
+    with client(plane, SYSTEM_NAMESPACE, SERVICE_ACCOUNT) as api:
+        for body in (secret("older-kubeconfig"), secret(owners=()), secret(stringData={"value": "a"}), token):
+            assert refused(api.create, body)
+        assert refused(api.patch, "v1", "Secret", "theirs", ON, {"stringData": {"kata.toml": "b"}})
+        assert refused(api.delete, "v1", "Secret", "theirs", ON)
+        api.create(secret())
+        assert refused(api.patch, "v1", "Secret", "older-kata", ON, {"metadata": {"ownerReferences": None}})
+        api.patch("v1", "Secret", "older-kata", ON, {"stringData": {"kata.toml": "b"}})
+        api.delete("v1", "Secret", "older-kata", ON)
+
+
+@pytest.mark.contract("F1", "F3", "F7")
+def test_a_manager_with_these_rights_admits_connects_and_copies(plane, tmp_path):
+    """The control plane is its own workload cluster, for a user with the documented rights."""
+    api, url = plane.api, urlsplit(plane.url)
+    rules = [
+        {"apiGroups": [""], "resources": ["nodes"], "verbs": ["list", "watch"]},
+        {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": ["kata"], "verbs": ["list", "watch"]},
+    ]
+    head = {"apiVersion": f"{RBAC}/v1", "metadata": {"name": "reader"}}
+    role = {"apiGroup": RBAC, "kind": "ClusterRole", "name": "reader"}
+    api.create({**head, "kind": "ClusterRole", "rules": rules})
+    api.create({**head, "kind": "ClusterRoleBinding", "roleRef": role, "subjects": [{"kind": "User", "name": "reader"}]})
+    kubeconfig = plane.user_kubeconfig(tmp_path / "kubeconfig", "reader")
+    text = plane.kubectl("config", "view", "--raw", "--flatten", f"--kubeconfig={kubeconfig}")
+    where = {"name": "prod-kubeconfig", "namespace": ON}
+    api.create({"apiVersion": "v1", "kind": "Secret", "metadata": where, "stringData": {"value": text}})
+    endpoint = {"controlPlaneEndpoint": {"host": url.hostname, "port": url.port}}
+    where = {"name": "prod", "namespace": ON}
+    api.create({"apiVersion": "cluster.x-k8s.io/v1beta2", "kind": "Cluster", "metadata": where, "spec": endpoint})
+    source = {"name": "kata", "namespace": SYSTEM_NAMESPACE}
+    api.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": source, "data": {"kata-containers.toml": "one"}})
+    for namespace in (ON, OFF):
+        api.create(machine("web", namespace, kata=FEATURES["kata"], bootstrapSpec=bootstrap(kind="KubeadmConfig")))
+
+    def condition(name, type_, namespace=ON):
+        conditions = api.get(*MACHINE, name, namespace)["status"].get("conditions", ())
+        return next((entry for entry in conditions if entry["type"] == type_), {})
+
+    def copy():
+        found = api.find("v1", "Secret", "web-kata", ON)
+        return found and base64.b64decode(found["data"]["kata.toml"])
+
+    start = len(plane.audit())
+    with ManagerProcess(plane, f"--workload-namespaces={ON}", "--controllers=scheduledmachine"):
+        eventually(lambda: copy() == b"one", what="the source is copied")
+        api.patch("v1", "ConfigMap", "kata", SYSTEM_NAMESPACE, {"data": {"kata-containers.toml": "two"}})
+        eventually(lambda: copy() == b"two", what="the copy follows")
+        api.patch(*MACHINE, "web", ON, {"spec": {"kata": None}})
+        eventually(lambda: copy() is None, what="the copy goes")
+
+        eventually(lambda: condition("old", "ChildClusterReachable").get("reason") == "NotAdmitted", what="it is old")
+        plane.kubectl(*re.search("kubectl (.*)", condition("old", "ChildClusterReachable")["message"])[1].split())
+        eventually(lambda: condition("old", "ChildClusterReachable")["status"] == "True", what="it is admitted")
+        assert "--workload-namespaces" in eventually(lambda: condition("web", "UnsupportedFields", OFF))["message"]
+
+    requests = select(plane.audit()[start:], user=MANAGER_USER)
+    assert select(requests, code=403) == []
+    assert {entry["objectRef"].get("namespace") for entry in select(requests, resource="secrets")} == {ON}
