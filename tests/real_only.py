@@ -38,6 +38,7 @@ REAL_ONLY: dict[str, str] = {
     **_of("test_agent_policy.py", "admission policies, and tokens that are bound to a Pod"),
     **_of("test_policy.py", "admission policies"),
     **_of("test_controller_policy.py", "admission policies"),
+    **_of("test_workload_access.py", "RBAC and admission policies"),
     **_of("test_set_admission.py", "admission policies"),
     **_of("test_capacity_policies.py", "admission policies and RBAC"),
     **_of(

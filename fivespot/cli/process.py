@@ -229,6 +229,7 @@ def machine_settings(options: ManagerOptions) -> MachineSettings:
         max_deletions_per_minute=options.max_deletions_per_minute,
         shortest_grace=timedelta(seconds=options.shortest_grace),
         ready_timeout=timedelta(seconds=options.ready_timeout),
+        workload_namespaces=frozenset(options.workload_namespaces),
         activations=ActivationLimits(
             per_machine=options.max_activations_per_hour,
             per_namespace=options.max_namespace_activations_per_hour,

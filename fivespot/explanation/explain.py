@@ -12,6 +12,7 @@ from fivespot.api import ConditionType, Reason
 from fivespot.contract import PROVIDER_UNREADABLE, Unreadable, Unresolved, clean
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import (
+    WORKLOAD_CONDITIONS,
     CreateChildren,
     CreateReleasingMachine,
     DeleteChildren,
@@ -305,15 +306,18 @@ def _reported(j: Evaluated, ready: Said, settled: Settled) -> Said | None:
 
 
 def _also(status: Mapping[str, Any]) -> Iterator[Said]:
+    said = {status.get("message")}
     for type_, news in (
         (ConditionType.PAUSED, ("True",)),
         (ConditionType.LAUNCHABLE, ("False", "Unknown")),
         (ConditionType.CALENDAR_ENDING, ("True",)),
         (ConditionType.UP_TO_DATE, ("False", "Unknown")),
         (ConditionType.UNSUPPORTED_FIELDS, ("True",)),
+        *((type_, ("False",)) for type_ in WORKLOAD_CONDITIONS),
     ):
         found = _said(status, type_)
-        if found.status in news and found.reason != Reason.NOT_CHECKED and found.message != status.get("message"):
+        if found.status in news and found.reason != Reason.NOT_CHECKED and found.message not in said:
+            said.add(found.message)
             yield found
 
 

@@ -38,6 +38,7 @@ from fivespot.controllers.scheduledmachine import (
     read_shortest_grace,
     read_spec,
     read_stored_status,
+    with_access,
 )
 from fivespot.explanation.live import LiveInputs, Unread
 from fivespot.runtime import (
@@ -146,6 +147,9 @@ async def judge_object(
 def _snapshot(
     clock: Clock, inputs: Inputs, head: Head, spec: SpecView, stored: StoredStatus, capi_version: str | None
 ) -> Snapshot:
+    if find_condition(stored.raw.get("conditions"), ConditionType.CHILD_CLUSTER_REACHABLE):
+        # The manager's settings cannot be read, but only one with access keeps this condition.
+        spec = with_access(spec, stored)
     snapshot = Snapshot(
         now=clock.now(),
         monotonic=clock.monotonic(),

@@ -201,6 +201,22 @@ def test_extra_managers_share_no_lease_account_or_namespace_and_are_all_restrict
     }
 
 
+def test_access_to_workload_clusters_goes_to_the_machine_controller_of_its_namespace_alone() -> None:
+    access = {
+        "namespaces": ["b"],
+        "servers": ["https://hosted.example.com:30443"],
+        "egress": {"ports": [{"port": 30443}]},
+    }
+    objects = chart(layout="split", namespaces=["a"], extraManagers={"east": ["b"]}, workloadAccess=access)
+    deployments = {body["metadata"]["name"]: body for body in objects.values() if body["kind"] == "Deployment"}
+    assert [name for name in deployments if "secrets" in granted(objects, name)] == ["5spot-east-controller"]
+    assert [name for name in deployments if "30443" in str(objects[f"NetworkPolicy/{name}"])] == [
+        "5spot-east-controller"
+    ]
+    assert [name for name, body in deployments.items() if "workload" in str(flags(body))] == ["5spot-east-controller"]
+    assert flags(deployments["5spot-east-controller"])["workload_servers"] == access["servers"]
+
+
 def test_providers_that_do_not_run_get_no_rights() -> None:
     resources = granted(chart(providers=["manualschedule"]), "5spot-controller")
     assert {name for name in resources if name.endswith("schedules/status")} == {"manualschedules/status"}
@@ -293,6 +309,8 @@ def test_the_quota_counts_every_kind() -> None:
         ({**layout_values("provider"), "limits": {"shortestGrace": "5m"}}, "limits: has no effect"),
         ({"admissionPolicies": {"install": False, "extraAccounts": ["a:b"]}}, "extraAccounts: .* installs no policies"),
         ({"admissionPolicies": {"permittedKeys": None}}, "permittedKeys"),
+        ({"namespaces": ["a"], "workloadAccess": {"namespaces": ["b"]}}, "workloadAccess.namespaces: .* works in b"),
+        ({"workloadAccess": {"servers": ["https://a.example.com"]}}, "no effect without workloadAccess.namespaces"),
         ({"layout": "agent", "namespaces": ["a"]}, "no effect with `layout: agent`"),
         ({"extraManagers": {"east": ["a"]}}, "extraManagers: without `namespaces`"),
         ({"namespaces": ["a"], "extraManagers": {"east": ["b", "a"]}}, "extraManagers.east: .* namespace a"),

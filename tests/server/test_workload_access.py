@@ -18,6 +18,7 @@ pytestmark = [pytest.mark.server, pytest.mark.programs]
 
 ON, OFF = "with-access", "without-access"
 RBAC = "rbac.authorization.k8s.io"
+SETS = ("5spot.finos.org/v1alpha1", "ScheduledMachineSet")
 ADMITTED = "5spot.finos.org/admitted"
 FEATURES = {
     "killIfCommands": ["trader"],
@@ -43,7 +44,10 @@ def plane(module_control_plane):
 
 def rights_on_secrets(plane, namespace):
     def allowed(verb):
-        spec = {"user": MANAGER_USER, "resourceAttributes": {"verb": verb, "resource": "secrets", "namespace": namespace}}
+        spec = {
+            "user": MANAGER_USER,
+            "resourceAttributes": {"verb": verb, "resource": "secrets", "namespace": namespace},
+        }
         review = {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview", "metadata": {}, "spec": spec}
         return plane.api.create(review)["status"]["allowed"]
 
@@ -68,7 +72,9 @@ def tenant(plane):
         "roleRef": {"apiGroup": RBAC, "kind": "ClusterRole", "name": "tenant"},
         "subjects": [{"kind": "ServiceAccount", "name": "tenant", "namespace": ON}],
     }
-    grant(plane.api, [{**head, "kind": "ClusterRole", "rules": rules}, {**head, "kind": "ClusterRoleBinding", **binding}])
+    grant(
+        plane.api, [{**head, "kind": "ClusterRole", "rules": rules}, {**head, "kind": "ClusterRoleBinding", **binding}]
+    )
     with client(plane, ON, "tenant") as api:
         yield api
 
@@ -88,7 +94,7 @@ def refused(write, *arguments, **options):
 @pytest.mark.contract("F1")
 def test_the_manager_has_rights_on_secrets_only_where_access_was_turned_on(plane):
     assert plane.rights_before == set()
-    assert rights_on_secrets(plane, ON) == {"get", "list", "watch", "create", "patch", "delete"}
+    assert rights_on_secrets(plane, ON) == {"get", "list", "watch", "create", "delete"}
     assert [rights_on_secrets(plane, namespace) for namespace in (OFF, SYSTEM_NAMESPACE, "")] == [set()] * 3
 
 
@@ -117,6 +123,21 @@ def test_only_edits_that_bear_on_access_are_judged(plane, tenant):
     assert edit(spec={"kubeconfigSecretRef": None, "nodeTaints": None})
 
 
+@pytest.mark.contract("F3")
+def test_the_author_of_a_set_is_judged_in_place_of_its_controller(plane, tenant):
+    def hosts(**spec):
+        spec = {"template": {"spec": machine("", ON, killIfCommands=["trader"], **spec)["spec"]}, "hosts": []}
+        return {"apiVersion": SETS[0], "kind": SETS[1], "metadata": {"name": "rack", "namespace": ON}, "spec": spec}
+
+    assert refused(tenant.create, hosts())
+    tenant.create(hosts(kubeconfigSecretRef={"name": "own"}))
+    assert refused(tenant.patch, *SETS, "rack", ON, {"spec": {"template": {"spec": {"kubeconfigSecretRef": None}}}})
+    member = machine("host", ON, killIfCommands=["trader"])
+    member["metadata"]["labels"] = {"5spot.finos.org/set": "rack"}
+    with client(plane, SYSTEM_NAMESPACE, "5spot-fleet") as api:
+        assert refused(api.create, member, dry_run=True) == ""
+
+
 @pytest.mark.contract("F7")
 def test_the_managers_account_writes_no_secret_but_the_copy(plane):
     uid = plane.api.get(*MACHINE, "older", ON)["metadata"]["uid"]
@@ -133,11 +154,8 @@ def test_the_managers_account_writes_no_secret_but_the_copy(plane):
     with client(plane, SYSTEM_NAMESPACE, SERVICE_ACCOUNT) as api:
         for body in (secret("older-kubeconfig"), secret(owners=()), secret(stringData={"value": "a"}), token):
             assert refused(api.create, body)
-        assert refused(api.patch, "v1", "Secret", "theirs", ON, {"stringData": {"kata.toml": "b"}})
         assert refused(api.delete, "v1", "Secret", "theirs", ON)
         api.create(secret())
-        assert refused(api.patch, "v1", "Secret", "older-kata", ON, {"metadata": {"ownerReferences": None}})
-        api.patch("v1", "Secret", "older-kata", ON, {"stringData": {"kata.toml": "b"}})
         api.delete("v1", "Secret", "older-kata", ON)
 
 
@@ -152,9 +170,10 @@ def test_a_manager_with_these_rights_admits_connects_and_copies(plane, tmp_path)
     head = {"apiVersion": f"{RBAC}/v1", "metadata": {"name": "reader"}}
     role = {"apiGroup": RBAC, "kind": "ClusterRole", "name": "reader"}
     api.create({**head, "kind": "ClusterRole", "rules": rules})
-    api.create({**head, "kind": "ClusterRoleBinding", "roleRef": role, "subjects": [{"kind": "User", "name": "reader"}]})
-    kubeconfig = plane.user_kubeconfig(tmp_path / "kubeconfig", "reader")
-    text = plane.kubectl("config", "view", "--raw", "--flatten", f"--kubeconfig={kubeconfig}")
+    api.create(
+        {**head, "kind": "ClusterRoleBinding", "roleRef": role, "subjects": [{"kind": "User", "name": "reader"}]}
+    )
+    text = plane.user_kubeconfig(tmp_path / "kubeconfig", "reader").read_text()
     where = {"name": "prod-kubeconfig", "namespace": ON}
     api.create({"apiVersion": "v1", "kind": "Secret", "metadata": where, "stringData": {"value": text}})
     endpoint = {"controlPlaneEndpoint": {"host": url.hostname, "port": url.port}}

@@ -18,6 +18,8 @@ from fivespot.controllers import scheduledmachine, workload
 from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, SCHEDULED_MACHINES, MachineSettings
 from fivespot.controllers.workload.links import SECRETS
 from fivespot.controllers.workload.nodes import NODES
+from fivespot.explanation.explain import explain
+from fivespot.explanation.judge import judge
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import build_controller
 from fivespot.runtime import Client, Key, NotFoundError, find_condition, merge_patch
@@ -103,6 +105,9 @@ class Rig:
     async def message(self, type_, name="web"):
         return find_condition((await self.status(name))["conditions"], type_)["message"]
 
+    async def why(self, name="web"):
+        return explain(await judge(self.client, self.system.cluster.clock, Key("default", name)))
+
     async def node(self, name="web"):
         return await self.find(NODES, (await self.find(MACHINES, name))["status"]["nodeRef"]["name"], "")
 
@@ -147,7 +152,7 @@ class Rig:
                 self.access = workload.add_controllers(manager, chosen, self._connect)
 
         return self.system.cluster.manager(
-            partial(scheduledmachine.build, settings=MachineSettings()),
+            partial(scheduledmachine.build, settings=MachineSettings(workload_namespaces=frozenset(namespaces))),
             partial(build_controller, shipped_provider("ManualSchedule")),
             name=names.FIELD_MANAGER,
             settings=settings,

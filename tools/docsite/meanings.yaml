@@ -126,6 +126,7 @@ reasons:
   Copied: The copy is that of the source as it is now.
   CopyFailed: The API server refused the Secret with the copy.
   Forbidden: The kubeconfig's user may not list and watch Nodes.
+  KataPending: The first machine waits for the copy of the source of `spec.kata`.
   KataUnsupported: The bootstrap kind cannot deliver a file, so the machine starts without it.
   KubeconfigRefused: The kubeconfig is malformed or has expired, or names a plugin, a file or a proxy.
   NoAccess: The workload cluster cannot be read; see `ChildClusterReachable`.

@@ -23,7 +23,9 @@ def allow_access(plane: ControlPlane, namespace: str) -> str:
     :returns: the value of the annotation that admits an older object.
     """
     items = render({"workloadAccess": {"namespaces": [namespace]}})["workload-access"]
-    plane.kubectl("apply", "--server-side", "-f", "-", stdin=json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    plane.kubectl(
+        "apply", "--server-side", "-f", "-", stdin=json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
+    )
     name = names.ACCESS_POLICY_PREFIX + namespace
     parts = [plane.api.get(_POLICY[0], kind, name)["metadata"] for kind in (_POLICY[1], f"{_POLICY[1]}Binding")]
     since = max(datetime.fromisoformat(part["creationTimestamp"]) for part in parts) + TAKES_EFFECT

@@ -62,6 +62,10 @@ async def _required(installation: Installation, manager: DeployedManager) -> lis
     provided = [resource for resource in kinds if resource.kind.lower() in manager.controllers]
     policies = admission_policies(manager.controllers)
     rights = [Right(resource.qualified, ("get",), name=name) for resource in (POLICIES, BINDINGS) for name in policies]
+    for namespace in manager.workload_namespaces:
+        name = names.ACCESS_POLICY_PREFIX + namespace
+        rights += [Right(resource.qualified, ("get",), name=name) for resource in (POLICIES, BINDINGS)]
+        rights.append(Right("secrets", _CHILD, namespace))
     if (lease := manager.lease_key) is not None:
         rights.append(Right("leases.coordination.k8s.io", ("create",), lease.namespace))
         rights.append(Right("leases.coordination.k8s.io", ("get", "update"), lease.namespace, name=lease.name))

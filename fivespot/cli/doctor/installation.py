@@ -48,6 +48,7 @@ class DeployedManager:
     available: bool = False
     version: str = ""
     dry_run: bool = False
+    workload_namespaces: tuple[str, ...] = ()
 
     @property
     def lease_key(self) -> Key | None:
@@ -104,6 +105,7 @@ def read_deployment(obj: Object) -> DeployedManager | None:
         available=bool(value_at(body, "status", "availableReplicas")),
         version=tag[1] if (tag := _RELEASE_TAG.search(text_at(container, "image"))) else "",
         dry_run="--dry-run" in words,
+        workload_namespaces=values("--workload-namespaces"),
     )
 
 

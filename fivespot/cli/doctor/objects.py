@@ -20,7 +20,7 @@ from fivespot.cli.cluster.summaries import (
 )
 from fivespot.cli.console import count
 from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
-from fivespot.controllers.scheduledmachine import read_instant
+from fivespot.controllers.scheduledmachine import WORKLOAD_CONDITIONS, read_instant
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import rfc3339
@@ -112,6 +112,14 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
             report = result.warning if dropped else result.error
             problem = f"{key} is not launchable: {machine.obstacle}"
             report("NotLaunchable", problem, *explain, cause=_cause(key, machine.obstacle))
+        for type_ in WORKLOAD_CONDITIONS:
+            # The first is the cause of the others.
+            if text_at(found := condition(status, type_), "status") == "False":
+                message = text_at(found, "message")
+                problem = f"{key} has {type_}=False ({text_at(found, 'reason')}): {message}"
+                advice = "Until that is repaired, killIfCommands, kata or edits of nodeTaints may not take effect."
+                result.error("WorkloadAccessFailed", problem, advice, cause=_cause(key, message))
+                break
         if machine.pause is not None and machine.pause.until is None:
             advice = "It does not follow its schedule, and uninstalling would hang. If the hold was forgotten:"
             result.warning("HeldForever", f"{key} is {machine.pause}", advice, f"fivespot release {key} --force")

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
-from fivespot.api import names
+from fivespot.api import ConditionType, names
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.summaries import items_at, text_at, value_at
+from fivespot.cli.cluster.summaries import condition, items_at, text_at, value_at
 from fivespot.controllers.scheduledmachine import BINDINGS
 from fivespot.runtime import ConfigError, ForbiddenError, GroupKind, Key, Object, Resource, Selector
 
@@ -137,10 +137,12 @@ def _check_lease(controller: _Workload, result: CheckResult) -> None:
 async def _check_agent_fields(installation: Installation, result: CheckResult) -> None:
     with suppress(ConfigError):
         for obj in await installation.session.machines(installation.namespace):
-            spec = value_at(obj.decode(truncate=True), "spec")
-            if used := [f"spec.{name}" for name in _AGENT_FIELDS if value_at(spec, name)]:
-                problem = f"{obj.key} has {' and '.join(used)}, which fivespot does not act on"
-                result.warning("AgentFieldsUsed", problem, "Stay with 5-Spot if the machine depends on that.")
+            body = obj.decode(truncate=True)
+            used = [f"spec.{name}" for name in _AGENT_FIELDS if value_at(body, "spec", name)]
+            if used and not condition(value_at(body, "status"), ConditionType.CHILD_CLUSTER_REACHABLE):
+                problem = f"{obj.key} has {' and '.join(used)}, which needs access to the workload cluster"
+                advice = f"Add {obj.head.namespace} to the chart's workloadAccess.namespaces (--workload-namespaces)."
+                result.warning("AgentFieldsUsed", problem, advice)
 
 
 async def _check_schedules(installation: Installation, kind: str, running: bool, result: CheckResult) -> None:
@@ -176,7 +178,10 @@ async def check_surplus(installation: Installation, result: CheckResult) -> None
         granted: dict[tuple[str, str, str], list[str]] = {}
         makes_machines = any(each.account == account and "scheduledmachineset" in each.controllers for each in managers)
         surplus = [each for each in _SURPLUS if not (makes_machines and each.resource.startswith(names.PLURAL))]
+        reads = {namespace for each in managers if each.account == account for namespace in each.workload_namespaces}
         for right in (each._replace(namespace=namespace) for namespace in namespaces or ("",) for each in surplus):
+            if right.resource == "secrets" and right.namespace in reads:
+                continue
             for verb in right.verbs:
                 try:
                     answer = await review(installation.session.client, account, right, verb)
@@ -196,4 +201,6 @@ async def check_surplus(installation: Installation, result: CheckResult) -> None
                 "still runs under this account or a provider of your own needs it.",
                 kind and f"kubectl {where}describe {kind.lower()} {shlex.quote(name)}",
             )
-    result.summary = "no right on Secrets, Pods or Nodes"
+    allowed = sorted({namespace for manager in managers for namespace in manager.workload_namespaces})
+    beyond = f" beyond the access to workload clusters in {', '.join(allowed)}" if allowed else ""
+    result.summary = f"no right on Secrets, Pods or Nodes{beyond}"

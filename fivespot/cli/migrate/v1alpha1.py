@@ -44,7 +44,11 @@ def convert(obj: Json) -> Conversion:
         validate_machine(machine)
     except InvalidObject as error:
         raise NotConvertible(str(error)) from error
-    notes = [f"spec.{field} is kept but not acted on" for field in _NODE_AGENT_FIELDS if spec.get(field)]
+    notes = [
+        f"spec.{field} needs access to the workload cluster (--workload-namespaces)"
+        for field in _NODE_AGENT_FIELDS
+        if spec.get(field)
+    ]
     if spec.get("nodeTaints"):
         notes.append("spec.nodeTaints needs Cluster API's feature gate MachineTaintPropagation")
     if not inline.get("daysOfWeek") or not inline.get("hoursOfDay"):

@@ -35,6 +35,7 @@ from .observe.snapshot import Answers, CreationHold, Question, Refusal, Slot, Sn
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_handback, read_references, read_spec
 from .observe.stored_status import StoredStatus, read_shortest_grace, read_stored_status
+from .observe.workload import WORKLOAD_CONDITIONS, with_access
 from .observe.world import CLUSTER_KIND, KNOWN_VERSIONS, MACHINE_KIND, machine_version, named_kinds, observe_machine
 from .report.status import build_status
 from .settings import ActivationLimits, MachineSettings
@@ -52,6 +53,7 @@ __all__ = [
     "POLICIES",
     "SCHEDULED_MACHINES",
     "TEXT_BYTES",
+    "WORKLOAD_CONDITIONS",
     "ActivationLimits",
     "Answers",
     "CreateChildren",
@@ -110,4 +112,5 @@ __all__ = [
     "read_stored_status",
     "unbound_reason",
     "unnamed_reason",
+    "with_access",
 ]

@@ -37,6 +37,7 @@ class MachineSettings:
     :param max_deletions_per_minute: how many deletions by schedule may begin in a minute; None for no limit.
     :param shortest_grace: the minimum grace period. It does not apply to the kill switch or to manual deletions.
     :param activations: limits on creations.
+    :param workload_namespaces: those with access to workload clusters.
     :param ready_timeout: the default of ``spec.readyTimeout``.
     """
 
@@ -46,3 +47,4 @@ class MachineSettings:
     shortest_grace: timedelta = timedelta()
     activations: ActivationLimits = field(default_factory=ActivationLimits)
     ready_timeout: timedelta = READY_TIMEOUT
+    workload_namespaces: frozenset[str] = frozenset()

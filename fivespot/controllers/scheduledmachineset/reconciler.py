@@ -22,6 +22,7 @@ from fivespot.runtime import (
     Controller,
     FivespotError,
     ForbiddenError,
+    Head,
     InvalidError,
     Key,
     ManagerContext,
@@ -162,7 +163,7 @@ class SetReconciler:
         async def work() -> None:
             for step in left:
                 try:
-                    event = await self._take(obj.head.namespace, s, step)
+                    event = await self._take(obj.head, s, step)
                 except (ConflictError, NotLeaderError):
                     continue  # The next run decides again.
                 except (FivespotError, _NameTakenError) as error:
@@ -181,11 +182,11 @@ class SetReconciler:
         for event in events:
             self._context.events.note(ObjectRef.of(SETS, obj), event)
 
-    async def _take(self, namespace: str, s: Snapshot, step: Step) -> EventNote | None:
+    async def _take(self, owner: Head, s: Snapshot, step: Step) -> EventNote | None:
         """Take one step, and return the event that it is worth."""
-        key = Key(namespace, step.name)
+        key = Key(owner.namespace, step.name)
         if step.action is Action.CREATE:
-            return await self._create(key, s.spec, step)
+            return await self._create(key, owner, s.spec, step)
         member = s.members[step.name]
         head = member.obj.head
         if step.action is Action.DELETE:
@@ -201,19 +202,21 @@ class SetReconciler:
         replaced = "labels" in change["metadata"] and member.edited and member.spec_hash != s.hosts[step.name].spec_hash
         return _REPLACED if replaced else None
 
-    async def _create(self, key: Key, spec: SetSpec, step: Step) -> EventNote | None:
+    async def _create(self, key: Key, owner: Head, spec: SetSpec, step: Step) -> EventNote | None:
         # With adoption the read comes first: a quota that is used up refuses a creation before its name is looked at.
         found = await self._find(key) if spec.adopt else None
         if found is None:
             with suppress(AlreadyExistsError):
-                await self._client.create(SCHEDULED_MACHINES, writes.creation(spec, step), namespace=key.namespace)
+                await self._client.create(
+                    SCHEDULED_MACHINES, writes.creation(owner, spec, step), namespace=key.namespace
+                )
                 return None
             found = await self._find(key)
         if found is None or found.obj.head.labels.get(names.LABEL_SET) == spec.name:
             return None  # The cache is behind.
         if problem := writes.why_not_adopted(spec, found):
             raise _NameTakenError(problem)
-        change = merge_patch(writes.adoption(spec, step, found), found.obj.head)
+        change = merge_patch(writes.adoption(owner, spec, step, found), found.obj.head)
         await self._client.patch(SCHEDULED_MACHINES, key, change)
         return _ADOPTED
 

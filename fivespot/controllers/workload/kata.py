@@ -8,7 +8,7 @@ from typing import Final
 
 from fivespot.api import Reason, names
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, machine_is_ours
-from fivespot.runtime import ApiError, ConflictError, Key, Object, Resource, merge_patch, owner_reference
+from fivespot.runtime import ApiError, ConflictError, Key, Object, Resource, owner_reference
 from fivespot.runtime.errors import ProtocolError
 
 from .access import WorkloadAccess
@@ -63,7 +63,7 @@ class KataCopies:
         return content
 
     async def write(self, obj: Object, content: bytes) -> None:
-        """Create or update the copy.
+        """Create or replace the copy.
 
         :raises Problem: its name is taken, or the write is refused.
         """
@@ -73,16 +73,17 @@ class KataCopies:
             return
         if copy is None and self._access.secrets[key.namespace].get(key) is not None:
             raise Problem(Reason.NAME_TAKEN, f"Secret {key.name} belongs to somebody else; delete it")
-        labels = {names.LABEL_MACHINE: obj.head.name, _HASH: digest}
+        metadata = {
+            "name": key.name,
+            "namespace": key.namespace,
+            "labels": {names.LABEL_MACHINE: obj.head.name, _HASH: digest},
+            "ownerReferences": [owner_reference(SCHEDULED_MACHINES, obj.head)],
+        }
         data = {names.KATA_KEY: base64.b64encode(content).decode()}
         try:
-            if copy is not None:
-                change = merge_patch({"metadata": {"labels": labels}, "data": data}, copy.head)
-                await self._client.patch(SECRETS, key, change)
-            else:
-                owners = [owner_reference(SCHEDULED_MACHINES, obj.head)]
-                metadata = {"name": key.name, "namespace": key.namespace, "labels": labels, "ownerReferences": owners}
-                await self._client.create(SECRETS, {"metadata": metadata, "type": _TYPE, "data": data})
+            await self.remove(obj)
+            # Immutable, so that the label stays true without the content being read back.
+            await self._client.create(SECRETS, {"metadata": metadata, "type": _TYPE, "immutable": True, "data": data})
         except ConflictError:
             raise
         except ApiError as error:

@@ -101,7 +101,7 @@ spec:
 {{- include "fivespot.grant" (dict
   "name" (printf "%s-workload-access" $manager.name)
   "namespace" $namespace
-  "rules" (fromYamlArray `[{apiGroups: [""], resources: [secrets], verbs: [get, list, watch, create, patch, delete]}]`)
+  "rules" (fromYamlArray `[{apiGroups: [""], resources: [secrets], verbs: [get, list, watch, create, delete]}]`)
   "accounts" (list $account)) }}
 {{- end }}
 

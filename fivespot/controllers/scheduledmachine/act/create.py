@@ -100,7 +100,7 @@ class Creation:
 
     async def _child(self, slot: Slot, *, dry_run: bool = False) -> None:
         resource = self._templates[slot]
-        embedded = build_embedded(self._body, slot.field, known_hash=self._s.spec.template_hash)
+        embedded = build_embedded(self._body, slot.field, known_hash=self._s.spec.template_hash, kata=self._s.spec.kata)
         created = await self._create(resource, embedded, dry_run=dry_run)
         if not dry_run:
             self._results.children[slot] = Child(slot, resource, created.head, ours=True)

@@ -154,7 +154,10 @@ class LaunchChecks:
             return None
         body, known_hash = source_of(obj), request.spec.template_hash
         machine = build_machine(body, machines.version, known_hash=known_hash, kubernetes=request.kubernetes_version)
-        runs = [(slot.field, templates[slot], build_embedded(body, slot.field, known_hash=known_hash)) for slot in Slot]
+        embedded = {
+            slot: build_embedded(body, slot.field, known_hash=known_hash, kata=request.spec.kata) for slot in Slot
+        }
+        runs = [(slot.field, templates[slot], built) for slot, built in embedded.items()]
         found = await together(self._try(*run, request) for run in (*runs, ("", machines, machine)))
         # A refusal says more than an outage.
         return min(filter(None, found), key=lambda condition: condition.status != "False", default=_PASSED)

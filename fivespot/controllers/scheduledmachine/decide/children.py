@@ -12,7 +12,7 @@ from fivespot.runtime import Head, Object, Resource, owner_reference
 from fivespot.runtime.objects import group_of
 
 from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
-from ..observe.provider_kinds import REGISTER_TAINTS
+from ..observe.provider_kinds import REGISTER_TAINTS, add_kata_file
 from ..observe.spec import SCHEDULED_MACHINES, template_hash
 
 __all__ = [
@@ -58,13 +58,14 @@ def source_of(obj: Object) -> Mapping[str, Any]:
     return obj.decode_as(_source_decoder)
 
 
-def build_embedded(body: Mapping[str, Any], field: str, *, known_hash: str = "") -> dict[str, Any]:
+def build_embedded(body: Mapping[str, Any], field: str, *, known_hash: str = "", kata: bool = False) -> dict[str, Any]:
     """Return the bootstrap or infrastructure object that ``spec.<field>`` of a ScheduledMachine describes.
 
     It has no ownerReferences: Cluster API refuses to adopt an object that another controller owns.
 
     :param body: as :func:`source_of` returns it, or decoded as a whole.
     :param known_hash: :func:`template_hash` of the spec, if the caller has it; needed where embedded specs are JSON.
+    :param kata: a bootstrap object gets the Kata configuration.
     """
     embedded = body["spec"][field]
     built = {
@@ -78,6 +79,9 @@ def build_embedded(body: Mapping[str, Any], field: str, *, known_hash: str = "")
         built["spec"] = msgspec.json.decode(msgspec.json.encode(embedded["spec"]))
         register(built["spec"], taints)
         built["metadata"]["annotations"][names.ANNOTATION_TAINTS] = ""
+    if kata and field == "bootstrapSpec":
+        built["spec"] = msgspec.json.decode(msgspec.json.encode(built["spec"]))
+        add_kata_file(embedded["kind"], built["spec"], body["metadata"]["name"])
     return built
 
 

@@ -26,6 +26,7 @@ __all__ = [
     "check_due",
     "cluster_missing",
     "foreign_objects",
+    "kata_missing",
     "launch_check",
     "launch_inputs",
     "launchable",
@@ -50,6 +51,10 @@ def spec_problems(s: Snapshot) -> str:
 
 def cluster_missing(s: Snapshot) -> str:
     return f"Cluster {s.head.namespace}/{s.spec.cluster} does not exist"
+
+
+def kata_missing(s: Snapshot) -> str:
+    return f"there is no copy of spec.kata yet: {s.spec.kata_pending or 'its source is being read'}"
 
 
 def foreign_objects(s: Snapshot) -> str:
@@ -153,6 +158,8 @@ def _obstacle(s: Snapshot) -> tuple[Reason, str] | None:
         return Reason.VERSION_INVALID, problem
     if foreign := foreign_objects(s):
         return Reason.NAME_TAKEN, foreign
+    if s.spec.kata_pending:
+        return Reason.KATA_PENDING, kata_missing(s)
     return None
 
 

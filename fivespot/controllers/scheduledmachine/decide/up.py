@@ -15,7 +15,7 @@ from ..observe.snapshot import Child, CreationHold, Question, Slot, Snapshot
 from ..observe.stored_status import ReplacementCount
 from .common_plans import ask, child_in, error, invalid, known_refusal, search_needed, unprepared, unreadable, waiting
 from .drain import DRAIN_AGAIN
-from .launchable import cluster_missing, foreign_objects, spec_problems, version_problem
+from .launchable import cluster_missing, foreign_objects, kata_missing, spec_problems, version_problem
 from .plan import CreateChildren, DeleteChildren, DeleteMachine, PatchMachine, Plan, Want
 from .release import name_bootstrap_data, releasing, with_release
 from .stalls import while_removing, while_starting
@@ -314,6 +314,8 @@ def _create(s: Snapshot, verdict: EffectiveVerdict, want: Want, replaced: Replac
         return error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, problem, stalled=True)
     if not verdict.may_begin:
         return unreadable(s, base)
+    if s.spec.kata_pending is not None:
+        return _held(CreationHold(Reason.KATA_PENDING, kata_missing(s)), base)  # F7
     # Checked before the delay: B2.7 refuses and delays at once, and the remedy is what a person needs to read.
     refused = known_refusal(s, verdict, want)
     if refused is not None:

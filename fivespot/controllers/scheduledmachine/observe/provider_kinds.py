@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
-__all__ = ["KATA_PATHS", "NEED_VERSION", "REGISTER_TAINTS"]
+from fivespot.api import names
+
+__all__ = ["KATA_PATHS", "NEED_VERSION", "REGISTER_TAINTS", "add_kata_file"]
 
 Taints = Sequence[Mapping[str, str]]
 
@@ -60,3 +62,13 @@ KATA_PATHS: Final = {
     "K0sWorkerConfig": "/etc/k0s/containerd.d/kata.toml",
 }
 """For each bootstrap kind that can deliver a file from a Secret: where its containerd looks for drop-ins."""
+
+
+def add_kata_file(kind: str, spec: dict[str, Any], owner: str) -> None:
+    """Add the copy of a ScheduledMachine's Kata configuration to the files of a bootstrap object of such a kind."""
+    path, files = KATA_PATHS[kind], _member(spec, "files", [])
+    source = {"name": owner + names.KATA_SUFFIX, "key": names.KATA_KEY}
+    content = {"secret" if kind == "KubeadmConfig" else "secretRef": source}
+    # Cluster API refuses two files of one path.
+    kept = [file for file in files if not isinstance(file, dict) or file.get("path") != path]
+    files[:] = [*kept, {"path": path, "permissions": "0644", "contentFrom": content}]

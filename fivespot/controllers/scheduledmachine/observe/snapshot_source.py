@@ -20,6 +20,7 @@ from .record import Record
 from .snapshot import Snapshot, World
 from .spec import SpecView, read_spec, spec_checksum
 from .stored_status import StoredStatus, read_stored_status, stored_status_of
+from .workload import with_access
 from .world import CLUSTER_KIND, MACHINE_KIND, observe_machine
 
 __all__ = ["LARGE_OBJECT", "SnapshotSource", "status_to_decide_by"]
@@ -53,6 +54,8 @@ class SnapshotSource:
         """Return the snapshot of a ScheduledMachine whose status is ``stored``."""
         self._informers.caught_up(obj)
         spec, namespace = _spec(obj, record), obj.head.namespace
+        if namespace in self._settings.workload_namespaces:
+            spec = with_access(spec, stored)
         world = self._world(obj.head, spec, stored)
         resolution = world.resolution
         now, monotonic = self._clock.now(), self._clock.monotonic()

@@ -54,7 +54,7 @@ _canonical = msgspec.json.Encoder(order="deterministic")
 
 _DEFAULT_TIMEOUT = timedelta(minutes=5)
 _LONGEST_SECONDS = 24 * 3600
-_NOT_ACTED_ON = ("killIfCommands", "kubeconfigSecretRef", "kata")
+_NEED_ACCESS = ("killIfCommands", "kubeconfigSecretRef", "kata")
 
 
 class TemplateKind(msgspec.Struct, frozen=True):
@@ -68,7 +68,12 @@ class TemplateKind(msgspec.Struct, frozen=True):
 
 
 class SpecView(msgspec.Struct, frozen=True):
-    """The fields of the spec that ``decide`` needs, without any that could hold a credential."""
+    """The fields of the spec that ``decide`` needs, without any that could hold a credential.
+
+    :param unsupported: the fields that need access to the workload cluster, unless there is ``access``.
+    :param kata: the bootstrap object gets the copy of the Kata configuration.
+    :param kata_pending: not None while there is no such copy yet: why, or "" if it is just being made.
+    """
 
     schedule: Reference
     enabled: bool = True
@@ -83,6 +88,9 @@ class SpecView(msgspec.Struct, frozen=True):
     version: str = ""
     template_hash: str = ""
     unsupported: tuple[str, ...] = ()
+    access: bool = False
+    kata: bool = False
+    kata_pending: str | None = None
     problems: tuple[str, ...] = ()
     handback: Handback | None = None
     ready_timeout: timedelta | None = None
@@ -196,7 +204,7 @@ def read_spec(body: Mapping[str, Any]) -> SpecView:
         tainted=bool(spec.get("nodeTaints")),
         version=_text(_mapping(spec.get("machineTemplate")).get("version")),
         template_hash="" if too_deep else template_hash(spec),
-        unsupported=tuple(field for field in _NOT_ACTED_ON if spec.get(field)),
+        unsupported=tuple(field for field in _NEED_ACCESS if spec.get(field)),
         problems=problems,
         handback=read_handback(spec),
         ready_timeout=_duration(spec.get("readyTimeout")) or None,

@@ -24,6 +24,7 @@ from ..decide.plan import Plan, Want
 from ..observe.cluster_api import Known, MachineView
 from ..observe.pause import Pause
 from ..observe.snapshot import Child, Snapshot
+from ..observe.workload import WORKLOAD_CONDITIONS
 from .calendar_end import calendar_warning
 from .history import with_history
 
@@ -57,7 +58,7 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness | None = None) -> di
         "shortestGraceSeconds": int(s.shortest_grace.total_seconds()) or None,
         "spotSchedule": _spot_schedule(s, plan),
         "launchCheckHash": status_inputs(s, plan),
-        "kataHash": s.stored.raw.get("kataHash"),
+        "kataHash": s.stored.raw.get("kataHash") if s.spec.access else None,
     }
     if machine is not None:
         status["machineRef"] = {
@@ -178,7 +179,7 @@ def _conditions(s: Snapshot, plan: Plan, unreadable: str, late: Condition | None
     if unreadable:
         unknown = Condition(ConditionType.MACHINE_READY, "Unknown", Reason.MACHINE_UNREADABLE, unreadable)
         wanted = [replace(unknown, type=ConditionType.READY) if wanted[0].status == "True" else wanted[0], unknown]
-    absent: list[str] = []
+    absent: list[str] = [] if s.spec.access else [*WORKLOAD_CONDITIONS]
     wanted += _schedule_conditions(s, plan)
     if (condition := launchable(s, plan)) is not None:
         wanted.append(condition)
@@ -269,7 +270,8 @@ def _up_to_date(s: Snapshot, machine: MachineView | None) -> Condition | None:
         return Condition(ConditionType.UP_TO_DATE, "Unknown", Reason.NO_TEMPLATE_HASH, message)
     if made_from == s.spec.template_hash:
         return Condition(ConditionType.UP_TO_DATE, "True", "UpToDate")
-    message = "the spec was edited since; the change takes effect with the next activation"
+    edited = "the spec or the source of spec.kata" if s.spec.kata else "the spec"
+    message = f"{edited} was edited since; the change takes effect with the next activation"
     return Condition(ConditionType.UP_TO_DATE, "False", Reason.TEMPLATE_CHANGED, message)
 
 
@@ -288,7 +290,10 @@ def _pause_message(s: Snapshot) -> str:
 
 
 def _unsupported(s: Snapshot) -> str:
-    return f"stored, but not supported: {', '.join(s.spec.unsupported)}"
+    return (
+        f"not acted on without access to the workload cluster: {', '.join(s.spec.unsupported)} (an administrator adds "
+        f"{s.head.namespace} to --workload-namespaces; in the chart, workloadAccess.namespaces)"
+    )
 
 
 def _kept(existing: object, type_: str) -> list[Condition]:

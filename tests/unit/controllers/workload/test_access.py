@@ -2,11 +2,17 @@
 
 import asyncio
 import re
+from datetime import timedelta
 
 import pytest
 
 from fivespot.api import names
+from fivespot.api.scheduledmachineset import definition as set_definition
+from fivespot.cli.cluster.session import Session
+from fivespot.cli.doctor.checks import run_checks
 from fivespot.controllers.scheduledmachine import BINDINGS, SCHEDULED_MACHINES
+from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.controllers.scheduledmachineset import build as build_sets
 from fivespot.controllers.workload.links import SECRETS
 from fivespot.runtime import Key, merge_patch
 from fivespot.runtime.manager import ControllerSettings
@@ -137,6 +143,56 @@ async def test_an_object_from_before_the_rule_has_no_access_until_it_is_admitted
         await rig.client.create(BINDINGS, {"metadata": {"name": binding.name}, "spec": spec})
         await asyncio.sleep(15)
         assert await rig.condition(REACHABLE) == ("False", "NotAdmitted")
+
+
+@pytest.mark.contract("F3")
+async def test_the_new_member_of_a_set_from_before_the_rule_is_as_old_as_the_set(fivespot_cluster):
+    async with workload_rig(fivespot_cluster, rule=False) as rig:
+        await fivespot_cluster.install(set_definition())
+        await rig.add(nodeTaints=[TAINT])
+        spec = {"template": {"spec": (await rig.find(SCHEDULED_MACHINES))["spec"]}, "hosts": []}
+        await rig.client.create(SETS, {"metadata": {"name": "old", "namespace": "default"}, "spec": spec})
+        await rig.install_rule()
+        await rig.client.create(SETS, {"metadata": {"name": "new", "namespace": "default"}, "spec": spec})
+
+        async def with_hosts(name, *hosts, **metadata):
+            change = {"metadata": metadata, "spec": {"hosts": [{"name": host} for host in hosts]}}
+            await rig.client.patch(SETS, Key("default", name), merge_patch(change))
+            await asyncio.sleep(10)
+            return await rig.condition(REACHABLE, hosts[-1])
+
+        async with rig.manager(), fivespot_cluster.manager(build_sets, name="fleet"):
+            assert await with_hosts("new", "a") == UP
+            assert await with_hosts("old", "b") == ("False", "NotAdmitted")
+            rule = (await rig.message(REACHABLE, "b")).rpartition("=")[2]
+            assert await with_hosts("old", "b", "c", annotations={names.ANNOTATION_ADMITTED: rule}) == UP
+
+
+@pytest.mark.contract("F1")
+async def test_turning_access_off_removes_its_conditions_and_names_the_setting(rig):
+    await rig.add(killIfCommands=["trader"], nodeTaints=[TAINT])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        assert await rig.condition("UnsupportedFields") is None
+    async with rig.manager(namespaces=()):
+        await asyncio.sleep(5)
+        assert (await rig.condition(REACHABLE), await rig.condition("NodeTainted")) == (None, None)
+        assert "default to --workload-namespaces" in await rig.message("UnsupportedFields")
+
+
+async def test_why_and_doctor_say_what_is_wrong(rig):
+    async def ask():
+        await asyncio.sleep(60)
+        session = Session(rig.system.cluster.connect())
+        checks = await run_checks(session, ["machines", "takeover"], None, timedelta(minutes=30), lambda _: None)
+        said = await rig.why()
+        return [(each.type, each.reason) for each in said.also], [f.code for check in checks for f in check.findings]
+
+    await rig.add(killIfCommands=["trader"], kubeconfigSecretRef={"name": "own"})
+    async with rig.manager():
+        assert await ask() == ([(REACHABLE, "SecretNotFound")], ["WorkloadAccessFailed"])
+        await rig.put_secret("own", kubeconfig())
+        assert await ask() == ([], [])
 
 
 async def test_a_manager_without_its_role_says_so_and_stays_ready(rig):

@@ -1,0 +1,41 @@
+"""What access to the workload cluster changes for the machine controller, which learns of it from status (F7). Pure."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fivespot.api import ConditionType, Reason
+from fivespot.contract import clean
+from fivespot.runtime import find_condition
+from fivespot.runtime.objects import replace
+
+from .provider_kinds import KATA_PATHS
+from .spec import SpecView
+from .stored_status import StoredStatus
+
+__all__ = ["WORKLOAD_CONDITIONS", "with_access"]
+
+WORKLOAD_CONDITIONS: Final = (
+    ConditionType.CHILD_CLUSTER_REACHABLE,
+    ConditionType.NODE_TAINTED,
+    ConditionType.KATA_CONFIGURED,
+)
+"""The workload controller writes them. Where access is off, the machine controller removes them."""
+
+
+def with_access(spec: SpecView, stored: StoredStatus) -> SpecView:
+    """Return the spec of a ScheduledMachine in a namespace that has access."""
+    wants_file = (
+        "kata" in spec.unsupported and spec.bootstrap is not None and spec.bootstrap.group_kind.kind in KATA_PATHS
+    )
+    spec = replace(spec, access=True, unsupported=())
+    if not wants_file:
+        return spec
+    if content := stored.raw.get("kataHash"):
+        # The file is a part of the template, so a machine that was made with another is not up to date.
+        return replace(spec, kata=True, template_hash=f"{spec.template_hash}-{clean(str(content), 16)}")
+    found = find_condition(stored.raw.get("conditions"), ConditionType.KATA_CONFIGURED) or {}
+    if found.get("reason") == Reason.NOT_ADMITTED:
+        # It has opened without the file so far, and turning access on must not keep it closed.
+        return spec
+    return replace(spec, kata_pending=clean(str(found.get("message")), 768) if found.get("status") == "False" else "")
