@@ -97,12 +97,14 @@ class HostCluster:
                 return f"{child.name} ended; the end of {child.log}:\n{child.tail()}"
         return self.plane.failed()
 
-    def manager(self, *, token_seconds: int = 3600) -> ManagerProcess:
+    def manager(self, *arguments: str, token_seconds: int = 3600) -> ManagerProcess:
         """Return fivespot's manager as it is shipped, not started yet. Nothing renews its token."""
         plane = self.plane
         token = plane.service_account_token(SYSTEM_NAMESPACE, SERVICE_ACCOUNT, seconds=token_seconds)
         kubeconfig = plane.kubeconfig(plane.folder / "fivespot.kubeconfig", token=token, namespace=SYSTEM_NAMESPACE)
-        return ManagerProcess(plane, "--enable-leader-election", "--require-admission-policy", kubeconfig=kubeconfig)
+        return ManagerProcess(
+            plane, "--enable-leader-election", "--require-admission-policy", *arguments, kubeconfig=kubeconfig
+        )
 
     def scheduled_machine(self, host: Host, schedule: Json, **spec: Any) -> Json:
         """Return a ScheduledMachine of a host's name that lends it, with ``spec`` added."""

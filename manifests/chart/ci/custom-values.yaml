@@ -48,6 +48,11 @@ ui:
   enabled: true
   certSecret: serving
 calendarNamespaces: [team-a]
+workloadAccess:
+  namespaces: [team-a]
+  servers: ["https://prod.hosted.svc:30443"]
+  kataNamespaces: [kata]
+  egress: {to: [{ipBlock: {cidr: 198.51.100.0/24}}], ports: [{port: 30443}]}
 exchangeData: |
   {"code": "XOWN", "name": "Our own", "release": "draft", "timezone": "Europe/Zurich", "lastDate": "2035-12-31",
    "weeks": {"2026-01-01": {"mon-fri": "08:00-16:30"}}, "dates": {}}

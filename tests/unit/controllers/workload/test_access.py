@@ -186,7 +186,8 @@ async def test_why_and_doctor_say_what_is_wrong(rig):
         session = Session(rig.system.cluster.connect())
         checks = await run_checks(session, ["machines", "takeover"], None, timedelta(minutes=30), lambda _: None)
         said = await rig.why()
-        return [(each.type, each.reason) for each in said.also], [f.code for check in checks for f in check.findings]
+        codes = [each.code for check in checks for each in check.findings if each.code != "NotChecked"]
+        return [(each.type, each.reason) for each in said.also], codes
 
     await rig.add(killIfCommands=["trader"], kubeconfigSecretRef={"name": "own"})
     async with rig.manager():

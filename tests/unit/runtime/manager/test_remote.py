@@ -1,6 +1,7 @@
 """A further cluster in a manager."""
 
 import asyncio
+import runpy
 
 import pytest
 
@@ -9,6 +10,8 @@ from fivespot.runtime.errors import NotLeaderError
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Refuse, Rule
+from harness.manager import REPOSITORY
+from support.doc_pages import read_page
 
 pytestmark = pytest.mark.virtual_time
 
@@ -83,3 +86,9 @@ async def test_closing_frees_its_name_and_leaves_no_task(fivespot_cluster, other
         edge.close()
         await asyncio.sleep(1)
         assert asyncio.all_tasks() == before
+
+
+async def test_the_example_of_the_guide_passes(fivespot_cluster, tmp_path):
+    [(name, text)] = read_page(REPOSITORY / "docs" / "runtime" / "clusters.md").files.items()
+    (tmp_path / name).write_text(text)
+    await runpy.run_path(str(tmp_path / name))["test_a_config_map_reaches_the_edge"](fivespot_cluster)
