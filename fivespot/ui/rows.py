@@ -16,7 +16,7 @@ import msgspec
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import Resolved, clean, cut_provider, read_provider
 from fivespot.contract.late import late_reason
-from fivespot.contract.reclaim import read_reclaim
+from fivespot.contract.reclaim import Reclaim, read_reclaim
 from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_instant, read_shortest_grace
 from fivespot.forecast.lending import ShutdownTerms
 from fivespot.providers.sdk.overrides import OVERRIDDEN
@@ -111,7 +111,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     handback_start: int | None = None
     handback_deadline: int | None = None
     reclaim: str = ""
-    reclaim_end: int | None = None
+    reclaim_end: int | Literal["opening"] | None = None
     entered: int | None = None
     held_since: int | None = None
     past: msgspec.Raw = NO_PAST
@@ -245,11 +245,17 @@ def machine_row(obj: Object) -> MachineRow:
         handback_start=seconds(status.get("handbackStart")),
         handback_deadline=seconds(status.get("handbackDeadline")),
         reclaim=str(reclaim or ""),
-        reclaim_end=int(reclaim.until.timestamp()) if reclaim is not None and reclaim.until is not None else None,
+        reclaim_end=_reclaim_end(reclaim) if reclaim is not None else None,
         entered=since or _entered(status, state),
         held_since=seconds((paused if pinned else resolved).get("lastTransitionTime")) if held else None,
         past=past(status.get("history")),
     )
+
+
+def _reclaim_end(reclaim: Reclaim) -> int | Literal["opening"] | None:
+    if reclaim.until_opening:
+        return "opening"
+    return int(reclaim.until.timestamp()) if reclaim.until is not None else None
 
 
 @lru_cache(maxsize=128)
@@ -272,7 +278,7 @@ def _machine_state(status: Mapping[str, Any]) -> tuple[State, int | None]:
             return "up", None
         if not status.get("machineRef"):
             return "down", None
-    if phase == Phase.SHUTTING_DOWN:
+    if phase in (Phase.SHUTTING_DOWN, Phase.EMERGENCY_REMOVE):
         return "draining", seconds(status.get("shutdownRequestedTime"))
     if status.get("ready") is True:
         return "up", None

@@ -102,9 +102,8 @@ class HostCluster:
         plane = self.plane
         token = plane.service_account_token(SYSTEM_NAMESPACE, SERVICE_ACCOUNT, seconds=token_seconds)
         kubeconfig = plane.kubeconfig(plane.folder / "fivespot.kubeconfig", token=token, namespace=SYSTEM_NAMESPACE)
-        return ManagerProcess(
-            plane, "--enable-leader-election", "--require-admission-policy", *arguments, kubeconfig=kubeconfig
-        )
+        shipped = ("--enable-leader-election", "--require-admission-policy")
+        return ManagerProcess(plane, *shipped, *arguments, kubeconfig=kubeconfig)
 
     def scheduled_machine(self, host: Host, schedule: Json, **spec: Any) -> Json:
         """Return a ScheduledMachine of a host's name that lends it, with ``spec`` added."""
