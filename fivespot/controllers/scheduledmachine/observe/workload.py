@@ -19,8 +19,9 @@ WORKLOAD_CONDITIONS: Final = (
     ConditionType.CHILD_CLUSTER_REACHABLE,
     ConditionType.NODE_TAINTED,
     ConditionType.KATA_CONFIGURED,
+    ConditionType.RECLAIM_ARMED,
 )
-"""The workload controller writes them. Where access is off, the machine controller removes them."""
+"""The controllers of workload clusters write them. Where access is off, the machine controller removes them."""
 
 
 def with_access(spec: SpecView, stored: StoredStatus) -> SpecView:

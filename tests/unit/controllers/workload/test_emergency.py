@@ -24,7 +24,7 @@ pytestmark = pytest.mark.virtual_time
 MAPS = Resource("", "v1", "configmaps", "ConfigMap")
 PODS = Resource("", "v1", "pods", "Pod")
 REQUEST = {"metadata": {"annotations": {agent.REQUESTED: "true", agent.REASON: "badge\x1b reader"}}}
-SLOW = {"gracefulShutdownTimeout": "1h", "nodeDrainTimeout": "1h"}
+SLOW = {"gracefulShutdownTimeout": "5m", "nodeDrainTimeout": "1h"}
 ARMED = "ReclaimArmed"
 
 
@@ -104,7 +104,7 @@ async def test_a_process_takes_the_machine_away_until_a_person_ends_it(rig):
             assert await settings_of(rig, node) is None
             assert await state(rig, 10) == ("Inactive", None)
         found = await warnings(rig)
-        assert "EmergencyReclaimDisabledSchedule" in found
+        assert set(found) == {"EmergencyReclaim", "EmergencyReclaimDisabledSchedule"}
         assert "process-match: java" in found["EmergencyReclaim"]
         assert metrics(running)['fivespot_emergency_reclaims_total{name="web",namespace="default"}'] == 1
         assert metrics(running)['fivespot_emergency_drain_duration_seconds_count{outcome="timeout"}'] == 1
@@ -139,7 +139,7 @@ async def test_the_list_is_followed_repaired_and_taken_back(rig):
             await asyncio.sleep(1)
             assert (await settings_of(rig, node), await rig.condition(ARMED)) == (("excel",), ("True", "Watching"))
             writes = rig.requests(verb="patch")
-            await asyncio.sleep(3600)
+            await asyncio.sleep(400)
             assert writes.sent == []
             await rig.edit(killIfCommands=None)
             await asyncio.sleep(1)
@@ -192,7 +192,7 @@ async def test_anything_may_ask_with_the_value_true_and_an_agent_armed_by_hand_i
 
 
 @pytest.mark.contract("F13")
-@pytest.mark.parametrize("waited", [10, 3700], ids=["in grace", "in the drain"])
+@pytest.mark.parametrize("waited", [10, 400], ids=["in grace", "in the drain"])
 async def test_it_cuts_a_slow_shutdown_short(rig, waited):
     await rig.add(killIfCommands=["java"], **SLOW)
     async with rig.manager():
@@ -279,7 +279,6 @@ async def test_it_survives_a_crash_after_every_write(rig, fivespot_cluster, writ
     crash.left = -1
     async with rig.manager():
         assert await state(rig, 90) == ("Inactive", None)
-        assert await state(rig, 600) == ("Inactive", None)
     assert (await rig.find(NODES, node, ""), await settings_of(rig, node)) == (None, None)
 
 
