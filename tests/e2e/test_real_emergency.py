@@ -10,6 +10,7 @@ import pytest
 from controlplane import select
 from e2e.test_real_node import SWITCH, logs_kept, running_pod, until
 from harness import MANAGER_USER
+from harness.manager import REPOSITORY
 from harness.workload import allow_access
 from testhosts import IMAGE, NAMESPACE, HostCluster
 from testhosts.owner import PROGRAM, Owner
@@ -71,7 +72,9 @@ def test_a_program_on_the_host_takes_it_out_until_a_person_ends_that():
                 select(plane.audit(since=mark), user=MANAGER_USER, verbs="create", resource="machines", code=201) == []
             )
 
-            command = [sys.executable, "-m", "fivespot.cli", "reclaim", f"--node={host.name}", "--end"]
+            page = (REPOSITORY / "docs" / "emergency-reclaim.md").read_text()
+            [words] = [line.split()[1:] for line in page.splitlines() if line.startswith("fivespot reclaim ")]
+            command = [sys.executable, "-m", "fivespot.cli", *words]
             subprocess.run([*command, f"--kubeconfig={plane.admin_kubeconfig}"], check=True, capture_output=True)
             until(lambda: owner.status["phase"] == "Active", what="it is lent again")
             assert select(plane.audit(), user=MANAGER_USER, code=403) == []

@@ -19,6 +19,7 @@ from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, EMERGENCY_DRAIN, Eme
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, MachineView, read_instant
 from fivespot.runtime import (
     DONE,
+    AlreadyExistsError,
     Client,
     Condition,
     ConflictError,
@@ -116,6 +117,9 @@ class EmergencyReconciler:
             try:
                 async with found.turn() as client, asyncio.timeout(_WRITE_SECONDS):
                     await _arm(client, found, arming)
+            except (ConflictError, AlreadyExistsError):
+                # A heartbeat has changed the Node's version, and wakes nobody.
+                again = 1.0
             except NotLeaderError:
                 raise
             except (FivespotError, TimeoutError) as error:
@@ -191,23 +195,28 @@ async def _arm(client: Client, found: WorkloadNode, arming: Arming) -> None:
     """Write the ConfigMap, and then the Node, whose annotation says that the ConfigMap was written."""
     node = found.node.head
     key = Key(agent.NAMESPACE, agent.config_map_name(node.name))
+    stored = None
+    if arming.settings is not None or arming.disarms:
+        with suppress(NotFoundError):
+            stored = await client.get(_CONFIG_MAPS, key)
     if arming.settings is not None:
         # With the Node goes our access, so the garbage collector has to remove it.
         owner = owner_reference(NODES, node, controller=False, block=False)
         metadata = {"name": key.name, "namespace": key.namespace, "labels": _LABELS, "ownerReferences": [owner]}
         body = {"metadata": metadata, "data": {agent.SETTINGS_KEY: arming.settings.toml}}
-        await client.apply(_CONFIG_MAPS, key, body, force=True, field_manager=_FIELD_MANAGER)
-    elif arming.disarms:
-        with suppress(NotFoundError):
-            await client.delete(_CONFIG_MAPS, key, uid=(await client.get(_CONFIG_MAPS, key)).head.uid)
-    # Without a version, which every heartbeat changes. A late write is corrected by the run that it causes.
-    patch = merge_patch({"metadata": {"uid": node.uid, **arming.metadata}})
+        if stored is None:
+            await client.create(_CONFIG_MAPS, body, field_manager=_FIELD_MANAGER)
+        else:
+            await client.patch(_CONFIG_MAPS, key, merge_patch(body, stored.head), field_manager=_FIELD_MANAGER)
+    elif stored is not None:
+        await client.delete(_CONFIG_MAPS, key, uid=stored.head.uid)
     with suppress(NotFoundError):
+        patch = merge_patch({"metadata": arming.metadata}, node)
         await client.patch(NODES, found.node.key, patch, field_manager=_FIELD_MANAGER)
 
 
 def _failure(error: Exception) -> Condition:
-    message = describe(error, f"patch Nodes, or create and patch ConfigMaps in {agent.NAMESPACE}")[1]
+    message = describe(error, f"patch Nodes, or get, create and patch ConfigMaps in {agent.NAMESPACE}")[1]
     if isinstance(error, NotFoundError):
         message = f"the workload cluster has no namespace {agent.NAMESPACE}; install the agent there"
     return Condition(_ARMED, "False", "ArmingFailed", message)

@@ -226,7 +226,9 @@ def test_no_delete_without_a_uid_exists_in_the_code() -> None:
 def test_every_patch_of_an_object_that_others_write_names_uid_and_version() -> None:
     # The demo's operator acts out a person's kubectl commands on the embedded server; it is not a controller.
     operator = "cli/demo/controls.py"
-    found = {where: call for where, call in calls("merge_patch") if not where.startswith(("runtime/", operator))}
+    # The agent may not read its Node, and its request is to count however late it arrives.
+    exempt = ("runtime/", operator, "agent/watcher.py")
+    found = {where: call for where, call in calls("merge_patch") if not where.startswith(exempt)}
     assert found, "the Machine's annotations, at least"
     # Every status write is built from the object that was read.
     ours = ("controllers/", "providers/", "runtime/status_writer.py")

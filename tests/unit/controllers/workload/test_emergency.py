@@ -113,7 +113,7 @@ async def test_a_process_takes_the_machine_away_until_a_person_ends_it(rig):
     async with rig.manager():
         for on in (False, True):
             await rig.turn(on=on)
-            assert await state(rig, 600) == ("Inactive", None)
+            assert await state(rig, 60) == ("Inactive", None)
         assert (await rig.find(SCHEDULED_MACHINES))["spec"] == spec
         await rig.annotate({ANNOTATION_EMERGENCY: None})
         assert await state(rig, 60) == ("Active", "up")
@@ -139,7 +139,7 @@ async def test_the_list_is_followed_repaired_and_taken_back(rig):
             await asyncio.sleep(1)
             assert (await settings_of(rig, node), await rig.condition(ARMED)) == (("excel",), ("True", "Watching"))
             writes = rig.requests(verb="patch")
-            await asyncio.sleep(400)
+            await asyncio.sleep(90)
             assert writes.sent == []
             await rig.edit(killIfCommands=None)
             await asyncio.sleep(1)
