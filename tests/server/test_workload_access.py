@@ -1,7 +1,10 @@
 """The rights and the admission policy that come with access to workload clusters, and a manager under them."""
 
 import base64
+import json
 import re
+import subprocess
+import sys
 from functools import partial
 from urllib.parse import urlsplit
 
@@ -96,6 +99,19 @@ def test_the_manager_has_rights_on_secrets_only_where_access_was_turned_on(plane
     assert plane.rights_before == set()
     assert rights_on_secrets(plane, ON) == {"get", "list", "watch", "create", "delete"}
     assert [rights_on_secrets(plane, namespace) for namespace in (OFF, SYSTEM_NAMESPACE, "")] == [set()] * 3
+
+
+def test_doctor_expects_those_rights_where_the_manager_has_the_flag(plane, tmp_path):
+    flags = [f"--namespaces={ON},{OFF}", f"--workload-namespaces={ON},{OFF}"]
+    added = [{"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": flag} for flag in flags]
+    plane.api.patch("apps/v1", "Deployment", SERVICE_ACCOUNT, SYSTEM_NAMESPACE, added, how="json")
+    command = [sys.executable, "-m", "fivespot.cli", "doctor", "--check=rights", "--check=surplus", "-o", "json"]
+    done = subprocess.run(
+        [*command, f"--kubeconfig={plane.kubeconfig(tmp_path / 'admin')}"], capture_output=True, check=False
+    )
+    rights, surplus = (check["findings"] for check in json.loads(done.stdout)["checks"])
+    assert [each["code"] for each in rights if f"secrets in namespace {OFF}" in each["problem"]] == ["RightMissing"]
+    assert (ON in str(rights), surplus) == (False, [])
 
 
 @pytest.mark.contract("F3")

@@ -7,6 +7,7 @@ it was created later, or if it carries the rule's id: nobody knew the id before,
 from __future__ import annotations
 
 import asyncio
+import itertools
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from typing import Final
@@ -24,8 +25,9 @@ __all__ = ["TAKES_EFFECT", "Admission", "rule_id"]
 
 TAKES_EFFECT: Final = timedelta(seconds=5)
 """API servers load a new policy within about a second."""
-_INTERVAL: Final = 60.0
-_WHILE_MISSING: Final = 5.0
+_INTERVAL: Final = 5.0
+_TURNS_IN_FORCE: Final = 12
+"""A rule that is in force is read only once a minute."""
 _REMEDY: Final = "an administrator installs it with the chart's value workloadAccess.namespaces"
 
 
@@ -55,14 +57,15 @@ class Admission:
     async def run(self) -> None:
         """Follow the rules until cancelled."""
         try:
-            while True:
+            for turn in itertools.count():
                 for namespace in self._namespaces:
+                    if turn % _TURNS_IN_FORCE and isinstance(self._rules.get(namespace), _Rule):
+                        continue
                     found = await self._read(namespace)
                     if found != self._rules.get(namespace):
                         self._rules[namespace] = found
                         self._changed(namespace)
-                missing = any(isinstance(rule, str) for rule in self._rules.values())
-                await asyncio.sleep(_WHILE_MISSING if missing else _INTERVAL)
+                await asyncio.sleep(_INTERVAL)
         finally:
             self._rules.clear()
 

@@ -28,6 +28,7 @@ EXAMPLES = Path(__file__).parents[3] / "manifests" / "examples"
 
 NEVER = {
     "cel_expr_python": "for the embedded API server",
+    "fivespot.controllers.workload": "only with --workload-namespaces",
     "fivespot.ui": "only with --ui",
     "icalendar": "6 MiB; for iCalendar feeds",
     "kubernetes_asyncio": "38 MiB; for programs that use its models",

@@ -138,6 +138,10 @@ def test_two_free_ports_do_not_clash(monkeypatch: pytest.MonkeyPatch) -> None:
         (["--controllers", "zzz"], "unknown kind 'zzz'"),
         (["--namespaces", "A"], "'A' cannot be a namespace"),
         (["--kubeconfig", "/nowhere/kubeconfig"], "/nowhere/kubeconfig"),
+        (["--namespaces", "a", "--workload-namespaces", "b"], "--workload-namespaces: b is not watched"),
+        (["--workload-namespaces", "a", "--workload-servers", "http://b"], "'http://b' is not of the form https://"),
+        (["--workload-namespaces", "a", "--controllers", "manualschedule"], "unless --controllers has scheduledm"),
+        (["--kata-namespaces", "a"], "no effect without --workload-namespaces"),
     ],
 )
 def test_a_configuration_error_is_one_line_and_exit_code_2(

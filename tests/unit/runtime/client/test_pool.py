@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import socket
 import ssl
+import threading
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from datetime import datetime
+from urllib.parse import urlsplit
 
 import pytest
 import trustme
 
 from fivespot.runtime.client import Client, HttpTransport, Limits, Request, Watch, WatchEnd, WatchEnded
 from fivespot.runtime.client.auth import Access, Credentials
+from fivespot.runtime.client.pool import _connect_socket
 from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.errors import DeadlineError
 from fivespot.runtime.objects import Key, Resource
@@ -312,3 +316,29 @@ async def test_a_request_that_is_cancelled_early_casts_no_doubt_on_other_connect
         await asyncio.wait([cancelled])
         await transport.request(request("POST"))
         assert wire.connections == 2
+
+
+async def test_names_that_get_no_answer_hold_up_no_other_connection(monkeypatch: pytest.MonkeyPatch) -> None:
+    over = threading.Event()
+
+    def resolve(host: str | bytes, port: int, *_: object, flags: int = 0, **__: object) -> list[object]:
+        if host == "near.invalid":
+            return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", ("127.0.0.1", port))]
+        if not flags:
+            over.wait(60)
+        raise socket.gaierror
+
+    monkeypatch.setattr(socket, "getaddrinfo", resolve)
+    # More than asyncio's own pool ever has threads.
+    silent = asyncio.gather(
+        *(_connect_socket(urlsplit("https://far.invalid"), None) for _ in range(40)), return_exceptions=True
+    )
+    try:
+        await asyncio.sleep(0)
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            async with asyncio.timeout(20):
+                (await _connect_socket(urlsplit(f"https://near.invalid:{server.getsockname()[1]}"), None)).close()
+        assert not silent.done()
+    finally:
+        over.set()
+        await silent
