@@ -74,16 +74,17 @@ class Fleet:
         conditions = [entry for body in found for entry in body["status"].get("conditions", ())]
         return sum((entry["type"], entry["status"]) == ("ChildClusterReachable", status) for entry in conditions)
 
-    def edit_taint(self, name: str) -> float:
-        """Return the seconds from an edit of nodeTaints until the Node has it."""
+    def edit_taint(self, name: str) -> tuple[float, float]:
+        """Return the seconds until an edit of nodeTaints is stored (a measure of load), and until the Node has it."""
         self._edits += 1
         taints = [{"key": "example.com/lent", "value": str(self._edits), "effect": "NoSchedule"}]
         begun = time.monotonic()
         self._api.patch(*SCHEDULED_MACHINE, name, NAMESPACE, {"spec": {"nodeTaints": taints}})
+        stored = time.monotonic() - begun
         eventually(
             lambda: taints[0] in self._api.get("v1", "Node", name)["spec"].get("taints", ()), PATIENCE, poll=0.002
         )
-        return time.monotonic() - begun
+        return stored, time.monotonic() - begun
 
 
 def measure(fleet: Fleet, account: Account, build: Build, rounds: int) -> Iterator[Row]:
@@ -106,7 +107,7 @@ def measure(fleet: Fleet, account: Account, build: Build, rounds: int) -> Iterat
             begun = time.monotonic()
             eventually(lambda: fleet.reporting("True") == len(fleet.near), PATIENCE, poll=0.1)
             connected = time.monotonic() - begun
-            edits = [fleet.edit_taint(name) for name in fleet.near]
+            writes, edits = zip(*map(fleet.edit_taint, fleet.near), strict=True)
             eventually(lambda away=away: fleet.reporting("False") == away, PATIENCE, poll=0.5)  # type: ignore[misc]
             memory = manager.memory()
             yield {
@@ -116,6 +117,7 @@ def measure(fleet: Fleet, account: Account, build: Build, rounds: int) -> Iterat
                 "all connected s": connected,
                 "edit ms, median": median(edits) * 1000,
                 "edit ms, p95": quantiles(edits, n=20)[-1] * 1000,
+                "edit / its write": median(edits) / median(writes),
                 "CPU s": manager.cpu,
             }
 

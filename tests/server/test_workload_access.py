@@ -110,7 +110,7 @@ def test_doctor_expects_those_rights_where_the_manager_has_the_flag(plane, tmp_p
         [*command, f"--kubeconfig={plane.kubeconfig(tmp_path / 'admin')}"], capture_output=True, check=False
     )
     rights, surplus = (check["findings"] for check in json.loads(done.stdout)["checks"])
-    assert [each["code"] for each in rights if f"secrets in namespace {OFF}" in each["problem"]] == ["RightMissing"]
+    assert [each["code"] for each in rights if f"secrets in namespace {OFF}" in str(each)] == ["RightMissing"], rights
     assert (ON in str(rights), surplus) == (False, [])
 
 

@@ -251,6 +251,25 @@ async def test_a_cluster_that_cannot_be_read_is_reported_until_it_is_back(rig, f
 
 
 @pytest.mark.contract("F5")
+async def test_clusters_that_refuse_or_never_answer_delay_no_other(rig):
+    for number in range(10):
+        name = f"away-{number}"
+        rig.requests(name, Latency(1e6) if number % 2 else Refuse())
+        await rig.put_secret(name, kubeconfig(name))
+        await rig.add(name, kubeconfigSecretRef={"name": name}, nodeTaints=[TAINT])
+    await rig.add(nodeTaints=[TAINT])
+    async with rig.manager():
+        await asyncio.sleep(0.1)
+        assert await rig.condition(REACHABLE) == UP
+        await asyncio.sleep(20)
+        await rig.edit(nodeTaints=[{**TAINT, "value": "days"}])
+        await asyncio.sleep(0.01)
+        assert (await rig.node())["spec"]["taints"] == [{**TAINT, "value": "days"}]
+        await asyncio.sleep(100)
+        assert {await rig.condition(REACHABLE, f"away-{number}") for number in range(10)} == {("False", "Unreachable")}
+
+
+@pytest.mark.contract("F5")
 async def test_a_cluster_whose_writes_hang_takes_few_workers_and_catches_up(rig):
     slow = [f"slow-{number}" for number in range(10)]
     await rig.put_secret("slow", kubeconfig("slow"))
