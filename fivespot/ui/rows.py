@@ -13,7 +13,7 @@ from typing import Any, Final, Literal, TypeAlias
 
 import msgspec
 
-from fivespot.api import ConditionType, Phase, Reason
+from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import Resolved, clean, cut_provider, read_provider
 from fivespot.contract.late import late_reason
 from fivespot.contract.reclaim import Reclaim, read_reclaim
@@ -84,6 +84,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
         :class:`~fivespot.forecast.lending.Shutdown`.
     :param handback_close: the close for which status has ``handback_start`` and ``handback_deadline``.
     :param reclaim: by whom, until when and why it is reclaimed; ``reclaim_end`` is None if that has no end.
+    :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
     """
 
@@ -112,6 +113,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     handback_deadline: int | None = None
     reclaim: str = ""
     reclaim_end: int | Literal["opening"] | None = None
+    set: str = ""
     entered: int | None = None
     held_since: int | None = None
     past: msgspec.Raw = NO_PAST
@@ -219,6 +221,8 @@ def machine_row(obj: Object) -> MachineRow:
         read_handback({"handback": spec.handback}),
     )
     verdict = status.get("inSchedule")
+    # A machine that is taken away in the middle of a window does not go for that window's close.
+    times = {} if wanted in _PINNED and verdict is True else status
     return MachineRow(
         id=str(obj.key),
         namespace=head.namespace,
@@ -241,11 +245,12 @@ def machine_row(obj: Object) -> MachineRow:
         late_since=seconds(late.get("lastTransitionTime")),
         lateness=_cause(late.get("message")),
         handback=_offsets(terms) if terms.handback is not None else (),
-        handback_close=seconds(status.get("handbackClose")),
-        handback_start=seconds(status.get("handbackStart")),
-        handback_deadline=seconds(status.get("handbackDeadline")),
+        handback_close=seconds(times.get("handbackClose")),
+        handback_start=seconds(times.get("handbackStart")),
+        handback_deadline=seconds(times.get("handbackDeadline")),
         reclaim=str(reclaim or ""),
         reclaim_end=_reclaim_end(reclaim) if reclaim is not None else None,
+        set=head.labels.get(names.LABEL_SET, ""),
         entered=since or _entered(status, state),
         held_since=seconds((paused if pinned else resolved).get("lastTransitionTime")) if held else None,
         past=past(status.get("history")),

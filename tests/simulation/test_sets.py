@@ -137,6 +137,15 @@ async def test_hosts_that_are_kept_go_on_without_the_set(lab):
     assert lab.machines.keys() == running.keys()
 
 
+async def test_a_deleted_member_returns_unless_clusterctl_has_moved_it(lab):
+    await lab.create(hosts("ab"))
+    await lab.change("a", annotations={"clusterctl.cluster.x-k8s.io/delete-for-move": ""})
+    for name, member in lab.members.items():
+        await lab.client.delete(SCHEDULED_MACHINES, Key("default", name), uid=member["metadata"]["uid"])
+    await asyncio.sleep(300)
+    assert (list(lab.members), list(lab.machines)) == (["b"], ["b"])
+
+
 async def test_a_namespace_with_a_set_can_be_deleted(lab):
     await lab.cluster.namespace("team")
     await lab.client.create(SETS, manifest(hosts("ab"), "team"))
@@ -238,6 +247,26 @@ async def test_a_host_that_fails_does_not_hold_the_others_up(lab, failure, withi
     await lab.create([broken, *hosts("bc")], maxStarting=1, template=template(readyTimeout="10m"), wait=within)
     assert (lab.status["wanted"], lab.status["ready"], lab.most_starting) == (3, 2, 1)
     assert failure == "Never" or list(lab.trouble) == ["a"]
+
+
+@pytest.mark.contract("D5")
+async def test_hosts_whose_creation_keeps_failing_take_turns_slowly_and_recover_within_the_limit(lab):
+    class BrokenWebhook:
+        sent = 0
+
+        async def apply(self, request, handler):
+            if b"unlucky" not in request.body:
+                return await handler(request)
+            self.sent += 1
+            return await Fail().apply(request, handler)
+
+    lab.cluster.faults.add(Rule(webhook := BrokenWebhook(), verb="create", resource=SIMULATED.bootstrap.plural))
+    unlucky = [{"name": name, "priority": 200, "bootstrap": {"failure": "unlucky"}} for name in "ab"]
+    await lab.create([*unlucky, *hosts("cd")], maxStarting=1, wait=600)
+    assert (lab.status["ready"], webhook.sent < 200) == (2, True)
+    lab.cluster.faults.clear()
+    await asyncio.sleep(300)
+    assert (lab.status["ready"], lab.most_starting) == (4, 1)
 
 
 @pytest.mark.contract("D6")

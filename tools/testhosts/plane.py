@@ -22,6 +22,8 @@ _CONTROLLERS = (
     "daemonset-controller",
     "deployment-controller",
     "replicaset-controller",
+    "job-controller",
+    "ttl-after-finished-controller",
 )
 _JOINING = ("--enable-bootstrap-token-auth", "--authorization-mode=Node", "--enable-admission-plugins=NodeRestriction")
 

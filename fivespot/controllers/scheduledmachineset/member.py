@@ -13,12 +13,12 @@ from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import clean
 from fivespot.contract.reclaim import read_reclaim
 from fivespot.controllers.scheduledmachine import read_instant, read_pause
-from fivespot.runtime.objects import UNDECODABLE, Object
+from fivespot.runtime.objects import UNDECODABLE, Head, Object
 from fivespot.schedule.durations import whole_seconds
 
 from .hosts import digest, stops_of, without_stops
 
-__all__ = ["Applied", "Member", "Note", "Stage", "read_member"]
+__all__ = ["Applied", "Member", "Note", "Stage", "read_member", "stopped_by_set"]
 
 _MESSAGE_BYTES: Final = 400
 _READY_TIMEOUT: Final = 30 * 60
@@ -59,8 +59,10 @@ class Stage(Enum):
     """It is wanted and has no Machine yet."""
     STARTING = "starting"
     """It has a Machine whose node is not ready, wanted or not."""
+    FAILING = "failing"
+    """Its Machine could not be created, and it would try again at once."""
     ASIDE = "aside"
-    """It needs no turn now: it is ready, stopped, paused or failing."""
+    """It needs no turn now: it is ready, stopped, paused, stalled or in Error."""
 
 
 class Member(msgspec.Struct, frozen=True, kw_only=True):
@@ -125,7 +127,7 @@ def read_member(obj: Object) -> Member:
     gated = names.ANNOTATION_AWAIT_TURN in head.annotations
     return Member(
         obj=obj,
-        applied=_applied(head.annotations.get(names.ANNOTATION_SET_APPLIED, "{}")),
+        applied=_applied(head),
         spec_hash=digest(without_stops(spec)),
         schedule=spec.get("schedule"),
         stops=stops_of(spec),
@@ -144,9 +146,14 @@ def read_member(obj: Object) -> Member:
     )
 
 
-def _applied(text: str) -> Applied:
+def stopped_by_set(head: Head) -> bool:
+    """Whether a member was disabled or killed by its set."""
+    return bool(_applied(head).stops)
+
+
+def _applied(head: Head) -> Applied:
     try:
-        return msgspec.json.decode(text, type=Applied)
+        return msgspec.json.decode(head.annotations.get(names.ANNOTATION_SET_APPLIED, "{}"), type=Applied)
     except UNDECODABLE:
         return Applied()
 
@@ -166,6 +173,8 @@ def _stage(status: Mapping[str, Any], conditions: Mapping[str, Any], reason: str
         return Stage.IDLE if resolved and scheduled.get("reason") == Reason.SCHEDULE_INACTIVE else Stage.ASIDE
     if status.get("machineRef"):
         return Stage.ASIDE
+    if reason == Reason.MACHINE_CREATION_FAILED:
+        return Stage.FAILING
     # Behind the gate it asks for a turn once nothing else holds it back. With a turn it may meet a limit of the
     # administrator, which is consulted last; it keeps the turn then, or would ask for it again at once.
     due = reason == Reason.WAITING_FOR_TURN if gated else reason != Reason.WAITING_FOR_DELETION

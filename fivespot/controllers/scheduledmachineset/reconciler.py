@@ -18,6 +18,7 @@ from fivespot.runtime import (
     AlreadyExistsError,
     ApiError,
     Change,
+    ChangeType,
     ConflictError,
     Controller,
     FivespotError,
@@ -47,7 +48,7 @@ from fivespot.runtime.telemetry import EventNote
 from . import writes
 from .decide import Action, Obstacle, Snapshot, Step, decide
 from .hosts import SETS, SetSpec, read_set
-from .member import Member, Note, read_member
+from .member import Member, Note, Stage, read_member
 from .status import build_status
 
 __all__ = ["build"]
@@ -63,6 +64,8 @@ _RETRY_FAILED: Final = 10.0
 _RETRY_REFUSED: Final = 60.0
 _HOSTS_PER_SECOND: Final = 200
 """Each status write stores the whole list of hosts again, so a large set writes less often."""
+_MOVED: Final = "clusterctl.cluster.x-k8s.io/delete-for-move"
+_MOVE_SECONDS: Final = 3600.0
 _NAMES_SHOWN: Final = 5
 _RULES: Final = StatusRules(
     summary=lambda status: str(status.get("message", "")),
@@ -88,6 +91,7 @@ class _Record:
     spec: SetSpec | None = None
     members: dict[str, Member] = field(default_factory=dict)
     obstacles: dict[tuple[Action, str], Obstacle] = field(default_factory=dict)
+    resting: dict[str, float] = field(default_factory=dict)
     status: StatusRecord = field(default_factory=StatusRecord)
 
 
@@ -134,11 +138,21 @@ class SetReconciler:
         except NotFoundError:
             return DONE
 
+    def member_changed(self, change: Change) -> None:
+        """Keep a member that ``clusterctl move`` has taken away from being created again before its set follows."""
+        head = change.head
+        record = self.records.get(Key(head.namespace, head.labels.get(names.LABEL_SET, "")))
+        if change.type is ChangeType.DELETED and _MOVED in head.annotations and record is not None:
+            note = Note(Reason.MEMBER_REFUSED, f"clusterctl has moved {names.KIND} {head.name} to another cluster")
+            due = self._context.clock.monotonic() + _MOVE_SECONDS
+            record.obstacles[Action.CREATE, head.name] = Obstacle(note, due, lasting=False)
+
     def _observe(self, obj: Object, record: _Record) -> Snapshot:
         text = bytes(obj.read(_Body).spec)
         if record.spec is None or text != record.text:
             record.text, record.spec = text, read_set(obj.head.name, msgspec.json.decode(text))
             record.obstacles.clear()
+            record.resting.clear()
         known, found = record.members, self.members.by_index(_BY_SET, str(obj.key))
         record.members = {
             each.head.name: seen if (seen := known.get(each.head.name)) and seen.obj is each else read_member(each)
@@ -154,6 +168,7 @@ class SetReconciler:
             hold=self._holds.stopped or (creation.message if creation is not None else ""),
             stopped=bool(self._holds.stopped),
             obstacles=record.obstacles,
+            resting=record.resting,
         )
 
     async def _act(self, obj: Object, record: _Record, s: Snapshot, steps: Sequence[Step]) -> None:
@@ -170,6 +185,8 @@ class SetReconciler:
                     record.obstacles[step.action, step.name] = self._obstacle(s, step, error)
                     continue
                 record.obstacles.pop((step.action, step.name), None)
+                if step.action is Action.GATE and s.members[step.name].stage is Stage.FAILING:
+                    record.resting[step.name] = s.monotonic + _RETRY_REFUSED
                 if event is not None:
                     told.setdefault(event, []).append(step.name)
 
@@ -193,14 +210,14 @@ class SetReconciler:
             # The version, because the member may have been enabled since it was seen to be down.
             await self._client.delete(SCHEDULED_MACHINES, key, uid=head.uid, version=head.version)
             return None
-        change = writes.patch(s.spec, step, member)
-        await self._client.patch(SCHEDULED_MACHINES, key, merge_patch(change, head))
+        await self._client.patch(SCHEDULED_MACHINES, key, merge_patch(writes.patch(s.spec, step, member), head))
         if step.action is Action.RELEASE:
             return _RELEASED
         if step.name not in s.hosts:
             return _REMOVED if "enabled" in step.stops else None
-        replaced = "labels" in change["metadata"] and member.edited and member.spec_hash != s.hosts[step.name].spec_hash
-        return _REPLACED if replaced else None
+        host = s.hosts[step.name]
+        rewritten = step.action is Action.UPDATE and member.applied.revision != host.revision
+        return _REPLACED if rewritten and member.edited and member.spec_hash != host.spec_hash else None
 
     async def _create(self, key: Key, owner: Head, spec: SetSpec, step: Step) -> EventNote | None:
         # With adoption the read comes first: a quota that is used up refuses a creation before its name is looked at.
@@ -264,6 +281,7 @@ def build(context: ManagerContext, holds: Holds | None = None) -> Controller:
     owners = by_label(names.LABEL_SET)
 
     def gather(change: Change) -> Iterable[Key]:
+        reconciler.member_changed(change)
         for key in owners(change):
             controller.enqueue(key, after=_GATHER)
         return ()
