@@ -154,7 +154,7 @@ class EmergencyReconciler:
         last, record.draining = record.draining, None
         if last is not None and machine is not None and machine.head.uid != last.head.uid:
             machine = None
-        if machine is not None and not machine.past_the_drain:
+        if machine is not None and not machine.drained:
             if in_force or (last is not None and machine.deleting):
                 record.draining = machine
         elif last is not None and (started := read_instant((machine or last).head.deletion_timestamp)) is not None:

@@ -54,7 +54,7 @@ def _within_deadline(s: Snapshot, machine: MachineView, ends: datetime, given: i
     take the time for volumes from every drain. Both are ended at ``ends`` instead; the shorter timeout serves while no
     manager runs.
     """
-    if given is not None and machine.past_the_drain:
+    if given is not None and machine.drained:
         return given
     if ends <= s.now:
         return 0

@@ -53,8 +53,6 @@ _ANNOTATIONS: Final = frozenset(
 
 _CONDITIONS: Final = frozenset({"Ready", "Deleting", "OwnerRemediated", "HealthCheckSucceeded"})
 _INFRASTRUCTURE_MISSING: Final = ("InfrastructureReady", "ObjectDoesNotExist")
-_NAMED: Final = "*"
-"""Stands for the name of bootstrap data in the cache."""
 _PAST_THE_DRAIN: Final = frozenset(
     {
         "WaitingForPreTerminateHook",
@@ -64,7 +62,9 @@ _PAST_THE_DRAIN: Final = frozenset(
         "DeletionCompleted",
     }
 )
-"""Reasons of a Machine's condition Deleting once Cluster API waits for neither Pods nor volumes."""
+"""Reasons of a Machine's condition Deleting."""
+_NAMED: Final = "*"
+"""Stands for the name of bootstrap data in the cache."""
 
 
 class Known(Enum):
@@ -230,7 +230,8 @@ class MachineView(msgspec.Struct, frozen=True):
         return bool(self.provider_id or self.node)
 
     @property
-    def past_the_drain(self) -> bool:
+    def drained(self) -> bool:
+        """Whether it is being deleted, and Cluster API waits for neither Pods nor volumes any more."""
         return self.deleting_reason in _PAST_THE_DRAIN
 
     @property
