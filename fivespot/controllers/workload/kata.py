@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import re
+from contextlib import suppress
 from typing import Final
 
 from fivespot.api import Reason, names
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, machine_is_ours
-from fivespot.runtime import ApiError, ConflictError, Key, Object, Resource, owner_reference
+from fivespot.runtime import AlreadyExistsError, ApiError, ConflictError, Key, Object, Resource, owner_reference
 from fivespot.runtime.errors import ProtocolError
 
 from .access import WorkloadAccess
@@ -47,6 +49,10 @@ class KataCopies:
                 f"spec.kata.namespace: {kata.namespace} is not among {', '.join(self._access.settings.kata_namespaces)}"
                 "; an administrator can add it to --kata-namespaces (in the chart, workloadAccess.kataNamespaces)",
             )
+        if not re.fullmatch(r"[-.a-z0-9]+", kata.name):
+            # The schema admits any text, and this one goes into a field selector.
+            link.drop_source(obj.key)
+            raise Problem("SourceNotFound", f"spec.kata.name: no {kata.kind} can be named {kata.name!r}; correct it")
         key = Key(kata.namespace, kata.name)
         informer = link.source(obj.key, _SOURCES[kata.kind], key)
         if (status := informer.status).error_since is not None:
@@ -80,10 +86,15 @@ class KataCopies:
             "ownerReferences": [owner_reference(SCHEDULED_MACHINES, obj.head)],
         }
         data = {names.KATA_KEY: base64.b64encode(content).decode()}
+        # Immutable, so that the label stays true without the content being read back.
+        body = {"metadata": metadata, "type": _TYPE, "immutable": True, "data": data}
         try:
-            await self.remove(obj)
-            # Immutable, so that the label stays true without the content being read back.
-            await self._client.create(SECRETS, {"metadata": metadata, "type": _TYPE, "immutable": True, "data": data})
+            if copy is not None:
+                # The next opening needs a copy, so this one stays if its successor would be refused.
+                with suppress(AlreadyExistsError):
+                    await self._client.create(SECRETS, body, dry_run=True)
+                await self.remove(obj)
+            await self._client.create(SECRETS, body)
         except ConflictError:
             raise
         except ApiError as error:

@@ -161,3 +161,22 @@ async def test_a_machine_that_cannot_get_the_file_opens_as_it_does_without_acces
             await asyncio.sleep(60)
             assert (await rig.condition(CONFIGURED), (await rig.status())["ready"]) == (("False", reason), True)
             assert ("files" in (await rig.find(family.bootstrap))["spec"], await copy(rig)) == (False, None)
+
+
+@pytest.mark.parametrize("name", ["settings,metadata.name!=x", "a=b", "my settings"])
+async def test_a_name_that_no_object_can_have_is_reported_as_such(rig, name):
+    await rig.add(kata={**KATA, "name": name})
+    async with rig.manager():
+        await asyncio.sleep(60)
+        assert await rig.condition(CONFIGURED) == ("False", "SourceNotFound")
+
+
+async def test_a_replacement_that_is_refused_leaves_the_last_copy(rig):
+    await put_source(rig, "one")
+    await rig.add(kata=KATA)
+    async with rig.manager():
+        await asyncio.sleep(60)
+        rig.system.cluster.faults.add(Rule(Fail(403), verb="create", resource="secrets", namespace="default"))
+        await put_source(rig, "two")
+        await asyncio.sleep(60)
+        assert (await rig.condition(CONFIGURED), await copy(rig)) == (("False", "CopyFailed"), "one")
