@@ -8,6 +8,7 @@ import yaml
 
 from controlplane import Api, ApiError, read_crds, select
 from fivespot.api import names
+from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
 from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess, install
 from support import eventually, make_namespace
 from support.machines import MACHINE, bootstrap, infrastructure, machine
@@ -147,14 +148,14 @@ def test_sets_can_be_deleted_as_the_deletion_of_a_namespace_does_it(plane, names
 def test_the_controllers_account_can_do_no_more_than_a_set_does(plane, namespace):
     plane.api.create(a_set(namespace))
     plane.api.create(machine("other", namespace))
-    member = machine("a", namespace)
-    member["metadata"] |= {"labels": {names.LABEL_SET: "lab"}, "annotations": {names.ANNOTATION_PAUSED: ""}}
+    member, claims = machine("a", namespace), (names.ANNOTATION_PAUSED, ANNOTATION_RECLAIM, ANNOTATION_EMERGENCY)
+    member["metadata"] |= {"labels": {names.LABEL_SET: "lab"}, "annotations": dict.fromkeys(claims, "")}
     plane.api.create(member)
     with account(plane, SYSTEM_NAMESPACE, FLEET_ACCOUNT) as fleet:
-        unheld = {"metadata": {"annotations": {names.ANNOTATION_PAUSED: None}}}
+        ends = [{"metadata": {"annotations": {claim: None}}} for claim in claims]
         refusals = [
             refusal(fleet.patch, *MACHINE, "other", namespace, {"spec": {"enabled": False}}),
-            refusal(fleet.patch, *MACHINE, "a", namespace, unheld),
+            *(refusal(fleet.patch, *MACHINE, "a", namespace, end) for end in ends),
             refusal(fleet.patch, *MACHINE, "a", namespace, {"metadata": {"finalizers": ["example.com/x"]}}),
             refusal(fleet.delete, *MACHINE, "a", namespace),
             refusal(fleet.patch, *SET, "lab", namespace, {"spec": {"template": {"spec": {"killSwitch": True}}}}),
