@@ -132,7 +132,7 @@ def test_only_edits_that_bear_on_access_are_judged(plane, tenant):
 
     assert edit(spec={"killSwitch": True}) == edit(spec={"priority": 1}) == edit(metadata={"labels": {"a": "b"}}) == ""
     assert edit(metadata={"annotations": {ADMITTED: plane.rule}})
-    assert edit(metadata={"annotations": {"5spot.finos.org/set-created": "2999-01-01T00:00:00Z"}})
+    assert edit(metadata={"annotations": {"5spot.finos.org/set-admission": "2999-01-01T00:00:00Z"}})
     assert edit(spec={"nodeTaints": [taint("example.com/other")]})
     assert edit(spec={"nodeTaints": None})
     assert edit(spec={"kubeconfigSecretRef": {"name": "own"}}, metadata={"annotations": {ADMITTED: plane.rule}}) == ""

@@ -48,6 +48,7 @@ class SetSpec(msgspec.Struct, frozen=True, kw_only=True):
 
     :param hosts: by name, in the order in which they start: by priority, then as listed.
     :param stops: the fields of :data:`STOPS` by which the template stops all hosts.
+    :param admission: what each write of a spec says of the set's right to a kubeconfig (F3).
     :param keep: members that are no longer listed are let go instead of deleted.
     """
 
@@ -57,12 +58,16 @@ class SetSpec(msgspec.Struct, frozen=True, kw_only=True):
     max_starting: int | None = None
     adopt: bool = False
     keep: bool = False
+    admission: str = ""
 
 
-def read_set(name: str, spec: Mapping[str, Any]) -> SetSpec:
-    """Read a spec that the schema has accepted."""
+def read_set(name: str, spec: Mapping[str, Any], created: str = "", admitted: str = "") -> SetSpec:
+    """Read a spec that the schema has accepted.
+
+    :param admitted: the set's annotation of that name. All members are written again when it changes.
+    """
     template = spec["template"]
-    hosts = sorted((_host(name, template, entry) for entry in spec["hosts"]), key=lambda host: -host.priority)
+    hosts = sorted((_host(name, template, entry, admitted) for entry in spec["hosts"]), key=lambda host: -host.priority)
     return SetSpec(
         name=name,
         hosts={host.name: host for host in hosts},
@@ -70,6 +75,7 @@ def read_set(name: str, spec: Mapping[str, Any]) -> SetSpec:
         max_starting=spec.get("maxStarting"),
         adopt=spec.get("adopt", False),
         keep=spec.get("whenRemoved") == "Keep",
+        admission=f"{created} {admitted}".strip(),
     )
 
 
@@ -101,7 +107,7 @@ def digest(value: object) -> str:
     return hashlib.sha256(_canonical.encode(value)).hexdigest()[:16]
 
 
-def _host(owner: str, template: Mapping[str, Any], entry: Mapping[str, Any]) -> Host:
+def _host(owner: str, template: Mapping[str, Any], entry: Mapping[str, Any], admitted: str) -> Host:
     spec = without_stops(template["spec"])
     for field in ("bootstrap", "infrastructure"):
         embedded = spec[f"{field}Spec"]
@@ -112,7 +118,7 @@ def _host(owner: str, template: Mapping[str, Any], entry: Mapping[str, Any]) -> 
     given = {**(metadata.get("labels") or {}), **(entry.get("labels") or {})}
     labels = {key: value for key, value in given.items() if may_set(key)} | {names.LABEL_SET: owner}
     annotations, spec_hash = metadata.get("annotations") or {}, digest(spec)
-    return Host(entry["name"], labels, annotations, spec, spec_hash, digest([labels, annotations, spec_hash]))
+    return Host(entry["name"], labels, annotations, spec, spec_hash, digest([labels, annotations, spec_hash, admitted]))
 
 
 def _merged(base: object, over: object) -> Any:

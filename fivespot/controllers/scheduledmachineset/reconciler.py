@@ -23,7 +23,6 @@ from fivespot.runtime import (
     Controller,
     FivespotError,
     ForbiddenError,
-    Head,
     InvalidError,
     Key,
     ManagerContext,
@@ -87,7 +86,7 @@ class _Body(msgspec.Struct):
 class _Record:
     """What saves work between runs; nothing in it has to survive a restart."""
 
-    text: bytes = b""
+    inputs: tuple[bytes, str] = (b"", "")
     spec: SetSpec | None = None
     members: dict[str, Member] = field(default_factory=dict)
     obstacles: dict[tuple[Action, str], Obstacle] = field(default_factory=dict)
@@ -148,9 +147,10 @@ class SetReconciler:
             record.obstacles[Action.CREATE, head.name] = Obstacle(note, due, lasting=False)
 
     def _observe(self, obj: Object, record: _Record) -> Snapshot:
-        text = bytes(obj.read(_Body).spec)
-        if record.spec is None or text != record.text:
-            record.text, record.spec = text, read_set(obj.head.name, msgspec.json.decode(text))
+        text, admitted = bytes(obj.read(_Body).spec), obj.head.annotations.get(names.ANNOTATION_ADMITTED, "")
+        if record.spec is None or (text, admitted) != record.inputs:
+            record.spec = read_set(obj.head.name, msgspec.json.decode(text), obj.head.creation_timestamp, admitted)
+            record.inputs = text, admitted
             record.obstacles.clear()
             record.resting.clear()
         known, found = record.members, self.members.by_index(_BY_SET, str(obj.key))
@@ -178,7 +178,7 @@ class SetReconciler:
         async def work() -> None:
             for step in left:
                 try:
-                    event = await self._take(obj.head, s, step)
+                    event = await self._take(obj.head.namespace, s, step)
                 except (ConflictError, NotLeaderError):
                     continue  # The next run decides again.
                 except (FivespotError, _NameTakenError) as error:
@@ -199,11 +199,11 @@ class SetReconciler:
         for event in events:
             self._context.events.note(ObjectRef.of(SETS, obj), event)
 
-    async def _take(self, owner: Head, s: Snapshot, step: Step) -> EventNote | None:
+    async def _take(self, namespace: str, s: Snapshot, step: Step) -> EventNote | None:
         """Take one step, and return the event that it is worth."""
-        key = Key(owner.namespace, step.name)
+        key = Key(namespace, step.name)
         if step.action is Action.CREATE:
-            return await self._create(key, owner, s.spec, step)
+            return await self._create(key, s.spec, step)
         member = s.members[step.name]
         head = member.obj.head
         if step.action is Action.DELETE:
@@ -219,21 +219,19 @@ class SetReconciler:
         rewritten = step.action is Action.UPDATE and member.applied.revision != host.revision
         return _REPLACED if rewritten and member.edited and member.spec_hash != host.spec_hash else None
 
-    async def _create(self, key: Key, owner: Head, spec: SetSpec, step: Step) -> EventNote | None:
+    async def _create(self, key: Key, spec: SetSpec, step: Step) -> EventNote | None:
         # With adoption the read comes first: a quota that is used up refuses a creation before its name is looked at.
         found = await self._find(key) if spec.adopt else None
         if found is None:
             with suppress(AlreadyExistsError):
-                await self._client.create(
-                    SCHEDULED_MACHINES, writes.creation(owner, spec, step), namespace=key.namespace
-                )
+                await self._client.create(SCHEDULED_MACHINES, writes.creation(spec, step), namespace=key.namespace)
                 return None
             found = await self._find(key)
         if found is None or found.obj.head.labels.get(names.LABEL_SET) == spec.name:
             return None  # The cache is behind.
         if problem := writes.why_not_adopted(spec, found):
             raise _NameTakenError(problem)
-        change = merge_patch(writes.adoption(owner, spec, step, found), found.obj.head)
+        change = merge_patch(writes.adoption(spec, step, found), found.obj.head)
         await self._client.patch(SCHEDULED_MACHINES, key, change)
         return _ADOPTED
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from fivespot.api import names
-from fivespot.runtime.objects import Head, merge_diff, replace
+from fivespot.runtime.objects import merge_diff, replace
 
 from .decide import Action, Step
 from .hosts import STOPS, Host, SetSpec, expand, may_set, without_stops
@@ -15,12 +15,12 @@ from .member import Applied, Member
 __all__ = ["adoption", "creation", "patch", "why_not_adopted"]
 
 
-def creation(owner: Head, spec: SetSpec, step: Step) -> dict[str, Any]:
+def creation(spec: SetSpec, step: Step) -> dict[str, Any]:
     """Return the ScheduledMachine of a host that has none."""
     host = spec.hosts[step.name]
     body = expand(spec, host)
     body["metadata"]["annotations"][names.ANNOTATION_SET_APPLIED] = _applied(host, spec.stops).encode()
-    body["metadata"]["annotations"] |= _admission(owner)
+    body["metadata"]["annotations"][names.ANNOTATION_SET_ADMISSION] = spec.admission
     if step.gated:
         body["metadata"]["annotations"][names.ANNOTATION_AWAIT_TURN] = ""
     return body
@@ -40,18 +40,11 @@ def why_not_adopted(spec: SetSpec, found: Member) -> str:
     return "" if spec.adopt else "exists already; set spec.adopt to true to take it over, or rename the host"
 
 
-def adoption(owner: Head, spec: SetSpec, step: Step, found: Member) -> dict[str, Any]:
+def adoption(spec: SetSpec, step: Step, found: Member) -> dict[str, Any]:
     """Return the patch that makes a ScheduledMachine a member. Its stops stay its own."""
     change = _update(spec, replace(found, applied=Applied()))
     change["metadata"]["annotations"][names.ANNOTATION_AWAIT_TURN] = "" if step.gated else None
-    change["metadata"]["annotations"] |= _admission(owner)
     return change
-
-
-def _admission(owner: Head) -> dict[str, str]:
-    """F3: return the annotations by which a member has access to its workload cluster only if its set would."""
-    admitted = {key: value for key, value in owner.annotations.items() if key == names.ANNOTATION_ADMITTED}
-    return {names.ANNOTATION_SET_CREATED: owner.creation_timestamp, **admitted}
 
 
 def patch(spec: SetSpec, step: Step, member: Member) -> dict[str, Any]:
@@ -79,6 +72,7 @@ def _update(spec: SetSpec, member: Member) -> dict[str, Any]:
     change: dict[str, Any] = {"metadata": {"annotations": annotations}, "spec": {}}
     if before.revision != host.revision:
         annotations |= _replacing(before.annotations, host.annotations)
+        annotations[names.ANNOTATION_SET_ADMISSION] = spec.admission
         change["metadata"]["labels"] = _replacing(before.labels, host.labels)
         change["spec"] = merge_diff(without_stops(member.obj.decode(truncate=True)["spec"]), host.spec)
     # D4

@@ -40,6 +40,18 @@ class _Rule(msgspec.Struct, frozen=True):
     id: str
     since: datetime
 
+    def passed(self, head: Head) -> bool:
+        # A set's controller is not judged, so a spec that it wrote has passed only if the set has.
+        if (of_set := head.annotations.get(names.ANNOTATION_SET_ADMISSION)) is not None:
+            if self.id in of_set.split():
+                return True
+            if not self._newer(of_set.partition(" ")[0]):
+                return False
+        return self._newer(head.creation_timestamp) or head.annotations.get(names.ANNOTATION_ADMITTED) == self.id
+
+    def _newer(self, timestamp: str) -> bool:
+        return (created := read_instant(timestamp)) is not None and created >= self.since
+
 
 class Admission:
     """The rules of the namespaces with access.
@@ -79,16 +91,17 @@ class Admission:
             return False
         if isinstance(rule, str):
             raise Problem(Reason.ADMISSION_POLICY_MISSING, rule)
-        # A set's controller is not judged, so its ScheduledMachines are as old as the set.
-        ages = (head.creation_timestamp, head.annotations.get(names.ANNOTATION_SET_CREATED, head.creation_timestamp))
-        new = all(created is not None and created >= rule.since for created in map(read_instant, ages))
-        if new or head.annotations.get(names.ANNOTATION_ADMITTED) == rule.id:
+        if rule.passed(head):
             return True
+        kind, name, mark = "scheduledmachine", head.name, names.ANNOTATION_ADMITTED
+        if names.LABEL_SET in head.labels:
+            kind, name = "scheduledmachineset", head.labels[names.LABEL_SET]
+        elif names.ANNOTATION_SET_ADMISSION in head.annotations:
+            mark = names.ANNOTATION_SET_ADMISSION
         raise Problem(
             Reason.NOT_ADMITTED,
             "it is older than the rule that its author may read the kubeconfig; somebody who may admits it with: "
-            f"kubectl annotate --overwrite -n {head.namespace} scheduledmachine {head.name} "
-            f"{names.ANNOTATION_ADMITTED}={rule.id}",
+            f"kubectl annotate --overwrite -n {head.namespace} {kind} {name} {mark}={rule.id}",
         )
 
     async def _read(self, namespace: str) -> _Rule | str:

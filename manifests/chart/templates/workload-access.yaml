@@ -62,7 +62,7 @@ spec:
         dyn(spec.?killIfCommands.orValue([])), dyn(spec.?nodeTaints.orValue([]))])
     - name: marks
       expression: >-
-        variables.states.map(state, ['5spot.finos.org/admitted', '5spot.finos.org/set-created'].map(key,
+        variables.states.map(state, ['5spot.finos.org/admitted', '5spot.finos.org/set-admission'].map(key,
         state.metadata.?annotations[?key].orValue('')))
     - name: judged
       expression: >-

@@ -22,7 +22,7 @@ from support.workload import REACHABLE, kubeconfig, workload_rig
 pytestmark = pytest.mark.virtual_time
 
 TAINT = {"key": "example.com/lent", "value": "nights", "effect": "NoSchedule"}
-UP = ("True", "Reachable")
+UP, OLD = ("True", "Reachable"), ("False", "NotAdmitted")
 
 
 @pytest.fixture
@@ -126,7 +126,7 @@ async def test_an_object_from_before_the_rule_has_no_access_until_it_is_admitted
         assert await rig.condition(REACHABLE) == ("False", "AdmissionPolicyMissing")
         await rig.install_rule()
         await asyncio.sleep(10)
-        assert (await rig.condition(REACHABLE), rig.connected) == (("False", "NotAdmitted"), [])
+        assert (await rig.condition(REACHABLE), rig.connected) == (OLD, [])
 
         name, value = re.search(r"(\S+)=(\S+)$", await rig.message(REACHABLE)).groups()
         await rig.annotate({name: value})
@@ -142,30 +142,73 @@ async def test_an_object_from_before_the_rule_has_no_access_until_it_is_admitted
         assert rig.access.node_of(Key("default", "web")) is None
         await rig.client.create(BINDINGS, {"metadata": {"name": binding.name}, "spec": spec})
         await asyncio.sleep(15)
-        assert await rig.condition(REACHABLE) == ("False", "NotAdmitted")
+        assert await rig.condition(REACHABLE) == OLD
 
 
-@pytest.mark.contract("F3")
-async def test_the_new_member_of_a_set_from_before_the_rule_is_as_old_as_the_set(fivespot_cluster):
+@pytest.fixture
+async def with_sets(fivespot_cluster):
+    """The sets ``old`` and ``new`` and the ScheduledMachine ``web``; only ``new`` has passed the rule."""
     async with workload_rig(fivespot_cluster, rule=False) as rig:
         await fivespot_cluster.install(set_definition())
         await rig.add(nodeTaints=[TAINT])
-        spec = {"template": {"spec": (await rig.find(SCHEDULED_MACHINES))["spec"]}, "hosts": []}
+        spec = {"template": {"spec": (await rig.find(SCHEDULED_MACHINES))["spec"]}, "hosts": [], "adopt": True}
         await rig.client.create(SETS, {"metadata": {"name": "old", "namespace": "default"}, "spec": spec})
         await rig.install_rule()
         await rig.client.create(SETS, {"metadata": {"name": "new", "namespace": "default"}, "spec": spec})
-
-        async def with_hosts(name, *hosts, **metadata):
-            change = {"metadata": metadata, "spec": {"hosts": [{"name": host} for host in hosts]}}
-            await rig.client.patch(SETS, Key("default", name), merge_patch(change))
-            await asyncio.sleep(10)
-            return await rig.condition(REACHABLE, hosts[-1])
-
         async with rig.manager(), fivespot_cluster.manager(build_sets, name="fleet"):
-            assert await with_hosts("new", "a") == UP
-            assert await with_hosts("old", "b") == ("False", "NotAdmitted")
-            rule = (await rig.message(REACHABLE, "b")).rpartition("=")[2]
-            assert await with_hosts("old", "b", "c", annotations={names.ANNOTATION_ADMITTED: rule}) == UP
+            await asyncio.sleep(10)
+            yield rig
+
+
+async def edit_set(rig, name, *hosts, **spec):
+    change = {"spec": {"hosts": [{"name": host} for host in hosts], **spec}}
+    await rig.client.patch(SETS, Key("default", name), merge_patch(change))
+    await asyncio.sleep(10)
+
+
+async def admit(rig, name):
+    """Do what the condition's message says."""
+    kind, name, key, value = re.search(r"(\S+) (\S+) (\S+)=(\S+)$", await rig.message(REACHABLE, name)).groups()
+    resource = {"scheduledmachine": SCHEDULED_MACHINES, "scheduledmachineset": SETS}[kind]
+    await rig.client.patch(resource, Key("default", name), merge_patch({"metadata": {"annotations": {key: value}}}))
+    await asyncio.sleep(10)
+    return value
+
+
+@pytest.mark.contract("F3")
+async def test_the_members_of_a_set_from_before_the_rule_are_admitted_with_the_set(with_sets):
+    rig = with_sets
+    await edit_set(rig, "new", "a")
+    await edit_set(rig, "old", "b", "c")
+    assert [await rig.condition(REACHABLE, name) for name in "abc"] == [UP, OLD, OLD]
+    await admit(rig, "b")
+    await edit_set(rig, "old", "b", "c", "d")
+    assert [await rig.condition(REACHABLE, name) for name in "bcd"] == [UP] * 3
+
+
+@pytest.mark.contract("F3")
+@pytest.mark.parametrize("how", ["adopted", "labelled"])
+async def test_a_spec_that_such_a_set_writes_has_no_access_whatever_the_object_had(with_sets, how):
+    rig = with_sets
+    await rig.add("plain")
+    await rig.annotate({names.ANNOTATION_ADMITTED: await admit(rig, "web")}, "plain")
+    if how == "labelled":
+        label = merge_patch({"metadata": {"labels": {names.LABEL_SET: "old"}}})
+        await rig.client.patch(SCHEDULED_MACHINES, Key("default", "plain"), label)
+    await edit_set(rig, "old", "plain")
+    assert await rig.condition(REACHABLE, "plain") == OLD
+
+    await edit_set(rig, "old", whenRemoved="Keep")
+    assert await rig.condition(REACHABLE, "plain") == OLD
+    await admit(rig, "plain")
+    assert await rig.condition(REACHABLE, "plain") == UP
+
+
+@pytest.mark.contract("F3")
+async def test_an_admitted_object_keeps_its_access_in_a_new_set(with_sets):
+    await admit(with_sets, "web")
+    await edit_set(with_sets, "new", "web")
+    assert await with_sets.condition(REACHABLE) == UP
 
 
 @pytest.mark.contract("F1")
@@ -191,7 +234,7 @@ async def test_why_and_doctor_say_what_is_wrong(rig):
 
     await rig.add(killIfCommands=["trader"], kubeconfigSecretRef={"name": "own"})
     async with rig.manager():
-        assert await ask() == ([(REACHABLE, "SecretNotFound")], ["WorkloadAccessFailed"])
+        assert await ask() == ([(REACHABLE, "SecretNotFound"), ("ReclaimArmed", "NoAccess")], ["WorkloadAccessFailed"])
         await rig.put_secret("own", kubeconfig())
         assert await ask() == ([], [])
 
