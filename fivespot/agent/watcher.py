@@ -56,13 +56,13 @@ class _Watcher:
         self._settings: AgentSettings | None = None
         self._unsent: dict[str, str] = {}
         """Annotations that the Node still lacks. A request stays here even if its process ends."""
-        self._request: dict[str, str] = {}
+        self._match: Match | None = None
 
     def configure(self, key: Key, config_map: Object | None) -> None:
         text = (config_map.decode().get("data") or {}).get(agent.SETTINGS_KEY) if config_map is not None else None
         if text is None:
-            self._unsent = {agent.WATCHING: ""} if self._settings is not None else {}
-            self._settings, self._request = None, {}
+            # Also at the start: the Node may have the confirmation of an earlier process.
+            self._settings, self._unsent = None, {agent.WATCHING: ""}
             _log.info("idle: there are no settings", config_map=str(key), key=agent.SETTINGS_KEY)
             return
         try:
@@ -70,6 +70,8 @@ class _Watcher:
         except ValueError as error:
             effect = "the last good ones stay in force" if self._settings else "idle until they are corrected"
             _log.error(f"bad settings: {effect}", config_map=str(key), error=str(error))
+            if self._settings is None:
+                self._unsent[agent.WATCHING] = ""
             return
         self._unsent[agent.WATCHING] = settings.digest
         _log.info("watching", commands=settings.match_commands, substrings=settings.match_argv_substrings)
@@ -78,16 +80,16 @@ class _Watcher:
         """Scan once and send what is due; return the seconds until the next step, or None while idle."""
         settings = self._settings
         match = self._find(settings) if settings is not None else None
-        if match is None:
-            self._request = {}
-        elif not self._request:
-            _log.warning("requesting an emergency reclaim", pid=match.pid, pattern=match.pattern)
-            self._request = {
+        if match is not None:
+            if self._match is None:
+                _log.warning("requesting an emergency reclaim", pid=match.pid, pattern=match.pattern)
+            # With the present time, because the manager discards a request from before its Machine.
+            self._unsent |= {
                 agent.REQUESTED: "true",
                 agent.REASON: f"process-match: {match.pattern}",
                 agent.REQUESTED_AT: rfc3339(self._client.clock.now()),
             }
-        self._unsent |= self._request
+        self._match = match
         if self._unsent:
             try:
                 await self._client.patch(

@@ -16,15 +16,28 @@ from fivespot.runtime import Condition, Head
 
 from .wishes import Wishes
 
-__all__ = ["Arming", "armed_condition", "next_record", "plan_arming"]
+__all__ = ["Arming", "armed_condition", "is_left_over", "next_record", "plan_arming"]
 
 _ARMED: Final = ConditionType.RECLAIM_ARMED
 _PATIENCE: Final = 300.0
 """Seconds in which a new Node is expected to get its network, pull the image and start the agent."""
 
 
+def is_left_over(node: Head, machine: Head) -> bool:
+    """Whether a Node's request was made before this Machine, on a Node that outlived an earlier one.
+
+    On a Node that this Machine has registered every request counts, whatever the host's clock says.
+    """
+    created = read_instant(machine.creation_timestamp)
+    times = map(read_instant, (node.creation_timestamp, node.annotations.get(agent.REQUESTED_AT)))
+    return created is not None and all(time is not None and time < created for time in times)
+
+
 def next_record(stored: Emergency | None, wishes: Wishes, node: Head | None, now: datetime) -> Emergency | None:
-    """Return the record to write, if it has to change."""
+    """Return the record to write, if it has to change.
+
+    :param node: None if there is none whose request would count.
+    """
     if stored is None or not stored.in_force(now):
         if node is None or node.annotations.get(agent.REQUESTED) != "true":
             return None
@@ -57,22 +70,22 @@ class Arming:
     disarms: bool = False
 
 
-def plan_arming(commands: tuple[str, ...], node: Head, *, recorded: bool) -> Arming | None:
+def plan_arming(commands: tuple[str, ...], node: Head, *, spent: bool) -> Arming | None:
     """Return what a Node lacks, or has too much of. An agent that somebody else has armed is left alone.
 
-    :param recorded: an emergency is in force. Its request has to go, or it would outlast ``reclaim --end``.
+    :param spent: a request is recorded or left over. It has to go, or it would outlast ``reclaim --end``.
     """
     marks = node.annotations
+    request = dict.fromkeys(agent.REQUEST) if spent and agent.REQUESTED in marks else {}
     if commands:
         settings = AgentSettings(commands)
         digest = settings.digest
         # An agent that reports other settings may have had its ConfigMap edited or deleted.
         current = marks.get(agent.GIVEN) == digest == marks.get(agent.WATCHING, digest)
-        if current and node.labels.get(agent.ARMED) == "enabled":
-            return None
-        return Arming({"labels": {agent.ARMED: "enabled"}, "annotations": {agent.GIVEN: digest}}, settings)
-    request = dict.fromkeys(agent.REQUEST) if recorded and agent.REQUESTED in marks else {}
-    if agent.GIVEN in marks:
+        if not current or node.labels.get(agent.ARMED) != "enabled":
+            annotations = {**request, agent.GIVEN: digest}
+            return Arming({"labels": {agent.ARMED: "enabled"}, "annotations": annotations}, settings)
+    elif agent.GIVEN in marks:
         annotations = {**request, agent.GIVEN: None, agent.WATCHING: None}
         return Arming({"labels": {agent.ARMED: None}, "annotations": annotations}, disarms=True)
     return Arming({"annotations": request}) if request else None

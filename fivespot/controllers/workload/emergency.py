@@ -41,7 +41,7 @@ from fivespot.runtime.errors import NotLeaderError
 from fivespot.runtime.telemetry import EventNote
 
 from .access import WorkloadAccess, WorkloadNode
-from .arming import Arming, armed_condition, next_record, plan_arming
+from .arming import Arming, armed_condition, is_left_over, next_record, plan_arming
 from .links import describe
 from .nodes import NODES
 from .wishes import Wishes, read_wishes
@@ -91,7 +91,8 @@ class EmergencyReconciler:
             return DONE
         wishes, found, now = read_wishes(obj), self._access.node_of(key), self._context.clock.now()
         stored = read_emergency(obj.head.annotations)
-        if (new := next_record(stored, wishes, found.node.head if found else None, now)) is not None:
+        left_over = found is not None and is_left_over(found.node.head, found.machine.head)
+        if (new := next_record(stored, wishes, found.node.head if found and not left_over else None, now)) is not None:
             obj = await self._record(obj, new)
             if stored is None or not stored.in_force(now):
                 self._announce(obj, new)
@@ -110,7 +111,7 @@ class EmergencyReconciler:
             return await self._report(obj, wishes, None) if known else DONE
         before = find_condition(wishes.status.conditions, _ARMED)
         condition, again = armed_condition(commands, found.node.head, before, now)
-        arming = plan_arming(commands, found.node.head, recorded=in_force)
+        arming = plan_arming(commands, found.node.head, spent=in_force or left_over)
         if arming is not None and self._access.cluster_paused(key.namespace, wishes.spec.cluster_name):
             again = _RETRY
         elif arming is not None:

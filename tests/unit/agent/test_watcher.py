@@ -109,7 +109,7 @@ async def test_a_removed_request_comes_back_only_while_the_process_runs(host):
     await host.configure(JAVA)
     first = await host.marks(after=1)
     await host.client.patch(NODES, DESK, remove)
-    assert await host.marks(after=11) == first
+    assert await host.marks(after=11) == {**first, "requested-at": "2026-01-05T00:00:10Z"}
     host.programs.clear()
     await host.client.patch(NODES, DESK, remove)
     assert "requested" not in await host.marks(after=60)

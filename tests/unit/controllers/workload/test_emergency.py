@@ -12,11 +12,11 @@ from fivespot.contract import agent
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Emergency, read_emergency, read_reclaim
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.controllers.workload.nodes import NODES
-from fivespot.runtime import Key, Resource
+from fivespot.runtime import Key, Resource, merge_patch
 from fivespot.runtime.clock import system_random
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
-from support.workload import kubeconfig, workload_rig
+from support.workload import KUBEADM, kubeconfig, workload_rig
 from unit.controllers.one_machine import EVENTS, OfManager
 
 pytestmark = pytest.mark.virtual_time
@@ -39,14 +39,14 @@ async def node_name(rig):
 
 
 @contextlib.asynccontextmanager
-async def agent_on(rig):
+async def agent_on(rig, node=None):
     """Run the agent; yield the names of the host's processes."""
     programs = set()
 
     def find(settings):
         return next((Match(7, name) for name in settings.match_commands if name in programs), None)
 
-    task = asyncio.create_task(watch(rig.client, await node_name(rig), find, system_random(1)))
+    task = asyncio.create_task(watch(rig.client, node or await node_name(rig), find, system_random(1)))
     try:
         await asyncio.sleep(1)
         yield programs
@@ -313,3 +313,43 @@ async def test_no_reason_can_pass_for_the_end_that_the_admission_policy_looks_fo
     assert '"until":' not in emergency.encode()
     assert read_emergency({ANNOTATION_EMERGENCY: emergency.encode()}) == emergency
     assert "until" in json.loads(Emergency(until_opening=True).encode())
+
+
+@pytest.mark.contract("F15")
+@pytest.mark.parametrize("running", [False, True], ids=["the owner has left", "the owner is still there"])
+async def test_a_node_that_outlived_its_machine_takes_the_next_one_away_only_by_a_new_request(rig, running):
+    name, host = "desk", {"providerID": "ssh://desk"}
+    await rig.client.create(NODES, {"metadata": {"name": name}, "spec": host})
+    infrastructure = {"apiVersion": KUBEADM.machine.api_version, "kind": KUBEADM.machine.kind}
+    await rig.add(
+        killIfCommands=["java"], infrastructureSpec={**infrastructure, "spec": {**host, "node": {"create": False}}}
+    )
+    where = {"name": agent.config_map_name(name), "namespace": agent.NAMESPACE}
+    await rig.client.create(MAPS, {"metadata": where, "data": {"reclaim.toml": 'match_commands = ["java"]'}})
+    async with agent_on(rig, name) as programs:
+        programs.add("java")
+        await asyncio.sleep(60)
+        if not running:
+            programs.clear()
+        await asyncio.sleep(60)
+        async with rig.manager():
+            assert await state(rig, 90) == (("Inactive", None) if running else ("Active", "up"))
+            if not running:
+                assert agent.REQUESTED not in (await rig.node())["metadata"]["annotations"]
+                programs.add("java")
+                assert await state(rig, 90) == ("Inactive", None)
+
+
+@pytest.mark.contract("F12")
+@pytest.mark.parametrize("change", [None, "match_commands = ["], ids=["no settings", "bad settings"])
+async def test_settings_that_were_lost_while_the_agent_was_away_come_back(rig, change):
+    await rig.add(killIfCommands=["java"])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        async with agent_on(rig):
+            assert await rig.condition(ARMED) == ("True", "Watching")
+        key = Key(agent.NAMESPACE, agent.config_map_name(await node_name(rig)))
+        await rig.client.patch(MAPS, key, merge_patch({"data": {"reclaim.toml": change}}))
+        async with agent_on(rig) as programs:
+            programs.add("java")
+            assert await state(rig, 30) == ("Inactive", None)
