@@ -148,6 +148,10 @@ def test_the_author_of_a_set_is_judged_in_place_of_its_controller(plane, tenant)
     assert refused(tenant.create, hosts())
     tenant.create(hosts(kubeconfigSecretRef={"name": "own"}))
     assert refused(tenant.patch, *SETS, "rack", ON, {"spec": {"template": {"spec": {"kubeconfigSecretRef": None}}}})
+    plane.api.create({**hosts(), "metadata": {"name": "theirs", "namespace": ON}})
+    plane.api.patch(*SETS, "theirs", ON, {"spec": {"hosts": [{"name": f"host-{n}"} for n in range(2000)]}})
+    assert refused(tenant.patch, *SETS, "theirs", ON, {"spec": {"hosts": [{"name": "mine"}]}})
+    assert refused(tenant.patch, *SETS, "theirs", ON, {"spec": {"template": {"spec": {"killSwitch": True}}}}) == ""
     member = machine("host", ON, killIfCommands=["trader"])
     member["metadata"]["labels"] = {"5spot.finos.org/set": "rack"}
     with client(plane, SYSTEM_NAMESPACE, "5spot-fleet") as api:

@@ -64,11 +64,15 @@ spec:
       expression: >-
         variables.states.map(state, ['5spot.finos.org/admitted', '5spot.finos.org/set-admission'].map(key,
         state.metadata.?annotations[?key].orValue('')))
+    # A further host is a further ScheduledMachine.
+    - name: hosts
+      expression: variables.states.map(state, state.spec.?hosts.orValue([]).map(host, host.name))
     - name: judged
       expression: >-
         variables.asked.exists(fields, fields.exists(field, size(field) > 0))
         && (request.operation == 'CREATE' || variables.asked[0] != variables.asked[1]
-        || variables.specs[0].clusterName != variables.specs[1].clusterName || variables.marks[0] != variables.marks[1])
+        || variables.specs[0].clusterName != variables.specs[1].clusterName || variables.marks[0] != variables.marks[1]
+        || variables.hosts[0] != variables.hosts[1])
     - name: kubeconfig
       expression: variables.specs[0].?kubeconfigSecretRef.?name.orValue(variables.specs[0].clusterName + '-kubeconfig')
   validations:
