@@ -16,7 +16,7 @@ import yaml
 from fivespot.api import names
 from fivespot.controllers import scheduledmachine, workload
 from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, SCHEDULED_MACHINES, MachineSettings
-from fivespot.controllers.workload.links import SECRETS
+from fivespot.controllers.workload.contents import SECRETS
 from fivespot.controllers.workload.nodes import NODES
 from fivespot.explanation.explain import explain
 from fivespot.explanation.judge import judge

@@ -45,10 +45,12 @@ from fivespot.runtime import (
 from fivespot.runtime.client.untrusted import server_url
 
 from .admission import Admission
-from .links import SECRETS, Connect, Link, LinkId, NoTurn
+from .conditions import Problem
+from .contents import SECRETS
+from .links import Connect, Link, LinkId, NoTurn
 from .nodes import node_spec
 from .settings import WorkloadSettings
-from .wishes import Problem, Spec
+from .wishes import Spec
 
 __all__ = ["WorkloadAccess", "WorkloadNode"]
 

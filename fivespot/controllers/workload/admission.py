@@ -19,7 +19,7 @@ from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, read_insta
 from fivespot.runtime import FivespotError, ForbiddenError, Head, Key, ManagerContext, NotFoundError, Object, Resource
 from fivespot.runtime.errors import NotServedError
 
-from .wishes import Problem
+from .conditions import Problem
 
 __all__ = ["TAKES_EFFECT", "Admission", "rule_id"]
 

@@ -28,27 +28,23 @@ from fivespot.runtime import (
     Key,
     NotFoundError,
     Object,
-    ObjectRef,
     Records,
-    Resource,
     Result,
     find_condition,
     merge_patch,
     owner_reference,
-    set_conditions,
 )
 from fivespot.runtime.errors import NotLeaderError
-from fivespot.runtime.telemetry import EventNote
 
 from .access import WorkloadAccess, WorkloadNode
 from .arming import Arming, armed_condition, is_left_over, next_record, plan_arming
-from .links import describe
+from .conditions import Reporter, describe
+from .contents import CONFIG_MAPS
 from .nodes import NODES
 from .wishes import Wishes, read_wishes
 
 __all__ = ["build"]
 
-_CONFIG_MAPS: Final = Resource("", "v1", "configmaps", "ConfigMap")
 _LABELS: Final = {"app.kubernetes.io/name": "5spot", "app.kubernetes.io/component": "reclaim-agent"}
 _FIELD_MANAGER: Final = f"{names.FIELD_MANAGER}-reclaim-agent"
 _ARMED: Final = ConditionType.RECLAIM_ARMED
@@ -76,7 +72,7 @@ class EmergencyReconciler:
     def __init__(self, access: WorkloadAccess) -> None:
         self._access = access
         self._context = access.context
-        self._writers = asyncio.Semaphore(8)
+        self._reporter = Reporter(access.context)
         self.records = Records(_Record, dropped=self._dropped)
         metrics, labels = access.context.metrics, ("namespace", "name")
         self._reclaims = metrics.counter("fivespot_emergency_reclaims_total", "Emergency reclaims.", labels)
@@ -135,20 +131,20 @@ class EmergencyReconciler:
             raise
         except FivespotError as error:
             message = f"the emergency reclaim cannot be recorded, and will be retried: {error}"
-            self._note(obj, EventNote(reason="ReconcileFailed", message=message, warning=True))
+            self._reporter.warn(obj, "ReconcileFailed", message)
             raise
 
     def _announce(self, obj: Object, emergency: Emergency) -> None:
         self._reclaims.child(*obj.key).inc()
         ends = "the schedule's next opening, or " if emergency.until_opening else ""
         message = f"the machine stays down until {ends}`fivespot reclaim {obj.key} --end`"
-        self._note(obj, EventNote(reason="EmergencyReclaimDisabledSchedule", message=message, warning=True))
+        self._reporter.warn(obj, "EmergencyReclaimDisabledSchedule", message)
         times = self.records.of(obj).reclaims
         times.append(self._context.clock.monotonic())
         if len(times) == _RAPID_COUNT and times[-1] - times[0] <= _RAPID_SECONDS:
             self._rapid.child(*obj.key).inc()
             message = f"{_RAPID_COUNT} emergency reclaims in ten minutes; wait until the owner has finished"
-            self._note(obj, EventNote(reason="RapidReReclaim", message=message, warning=True))
+            self._reporter.warn(obj, "RapidReReclaim", message)
 
     def _time_drain(self, obj: Object, in_force: bool, now: datetime) -> None:
         record, machine = self.records.of(obj), self._access.machine_of(obj)
@@ -168,23 +164,9 @@ class EmergencyReconciler:
     async def _report(
         self, obj: Object, wishes: Wishes, condition: Condition | None, again: float | None = None
     ) -> Result:
-        stored, now = wishes.status.conditions, self._context.clock.now()
-        before = find_condition(stored, _ARMED)
-        if condition is None and before is None:
-            return Result(requeue_after=again)
-        wanted, absent = ([condition], []) if condition is not None else ([], [_ARMED])
-        conditions = set_conditions(stored, wanted, absent=absent, generation=obj.head.generation, now=now)
-        if conditions != stored:
-            # After a conflict, that change of the object causes the next run.
-            with suppress(ConflictError, NotFoundError):
-                async with self._writers:
-                    await self._context.client.patch_status(SCHEDULED_MACHINES, obj.head, {"conditions": conditions})
-                if condition and condition.status == "False" and condition.reason != (before or {}).get("reason"):
-                    self._note(obj, EventNote(reason=condition.reason, message=condition.message, warning=True))
+        status = wishes.status
+        await self._reporter.write(obj, status, [condition] if condition else [], [_ARMED], status.kata_hash)
         return Result(requeue_after=again)
-
-    def _note(self, obj: Object, note: EventNote) -> None:
-        self._context.events.note(ObjectRef.of(SCHEDULED_MACHINES, obj), note)
 
     def _dropped(self, key: Key, record: _Record) -> None:
         if record.reclaims:
@@ -199,18 +181,18 @@ async def _arm(client: Client, found: WorkloadNode, arming: Arming) -> None:
     stored = None
     if arming.settings is not None or arming.disarms:
         with suppress(NotFoundError):
-            stored = await client.get(_CONFIG_MAPS, key)
+            stored = await client.get(CONFIG_MAPS, key)
     if arming.settings is not None:
         # With the Node goes our access, so the garbage collector has to remove it.
         owner = owner_reference(NODES, node, controller=False, block=False)
         metadata = {"name": key.name, "namespace": key.namespace, "labels": _LABELS, "ownerReferences": [owner]}
         body = {"metadata": metadata, "data": {agent.SETTINGS_KEY: arming.settings.toml}}
         if stored is None:
-            await client.create(_CONFIG_MAPS, body, field_manager=_FIELD_MANAGER)
+            await client.create(CONFIG_MAPS, body, field_manager=_FIELD_MANAGER)
         else:
-            await client.patch(_CONFIG_MAPS, key, merge_patch(body, stored.head), field_manager=_FIELD_MANAGER)
+            await client.patch(CONFIG_MAPS, key, merge_patch(body, stored.head), field_manager=_FIELD_MANAGER)
     elif stored is not None:
-        await client.delete(_CONFIG_MAPS, key, uid=stored.head.uid)
+        await client.delete(CONFIG_MAPS, key, uid=stored.head.uid)
     with suppress(NotFoundError):
         patch = merge_patch({"metadata": arming.metadata}, node)
         await client.patch(NODES, found.node.key, patch, field_manager=_FIELD_MANAGER)

@@ -10,16 +10,18 @@ from typing import Final
 
 from fivespot.api import Reason, names
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, machine_is_ours
-from fivespot.runtime import AlreadyExistsError, ApiError, ConflictError, Key, Object, Resource, owner_reference
+from fivespot.runtime import AlreadyExistsError, ApiError, ConflictError, Key, Object, owner_reference
 from fivespot.runtime.errors import ProtocolError
 
 from .access import WorkloadAccess
-from .links import SECRETS, Link, content_of, describe
-from .wishes import Kata, Problem
+from .conditions import Problem, describe
+from .contents import CONFIG_MAPS, SECRETS, content_of
+from .links import Link
+from .wishes import Kata
 
 __all__ = ["KataCopies"]
 
-_SOURCES: Final = {"Secret": SECRETS, "ConfigMap": Resource("", "v1", "configmaps", "ConfigMap")}
+_SOURCES: Final = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS}
 _TYPE: Final = f"{names.GROUP}/kata"
 _HASH: Final = f"{names.GROUP}/kata-hash"
 """The label of a copy with the hash of its content; of Secrets only the labels are cached."""

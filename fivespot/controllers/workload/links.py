@@ -8,8 +8,6 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Collection
 from contextlib import asynccontextmanager
 from typing import Final, NamedTuple, TypeAlias
 
-import msgspec
-
 from fivespot.runtime import (
     ApiError,
     Change,
@@ -17,26 +15,23 @@ from fivespot.runtime import (
     Client,
     ConfigError,
     Connection,
-    ForbiddenError,
     Informer,
     Key,
     Manager,
     NotFoundError,
     Object,
-    Projection,
     Resource,
     Selector,
     TransportError,
 )
-from fivespot.runtime.errors import UnauthorizedError
 from fivespot.runtime.manager import RemoteCluster
 
+from .conditions import Problem
+from .contents import DATA, SECRETS, content_of
 from .nodes import NODE, NODES
-from .wishes import Problem, SecretRef
+from .wishes import SecretRef
 
-__all__ = ["SECRETS", "Connect", "Link", "LinkId", "NoTurn", "Wake", "content_of", "describe"]
-
-SECRETS: Final = Resource("", "v1", "secrets", "Secret")
+__all__ = ["Connect", "Link", "LinkId", "NoTurn", "Wake"]
 
 Connect: TypeAlias = Callable[[bytes], Awaitable[Connection]]
 Wake: TypeAlias = Callable[[], None]
@@ -60,46 +55,6 @@ class NoTurn(Exception):
     def __init__(self, link: Link) -> None:
         super().__init__(f"no turn at {link.id}")
         self.link = link
-
-
-class _SecretData(msgspec.Struct):
-    data: dict[str, bytes] = {}
-
-
-class _MapData(msgspec.Struct, rename="camel"):
-    data: dict[str, str] = {}
-    binary_data: dict[str, bytes] = {}
-
-
-_DATA: Final = Projection.fields("data", _MapData, annotations=frozenset())
-
-
-def content_of(kind: str, obj: Object, key: str) -> bytes | None:
-    """Return the value of a key in a Secret or ConfigMap."""
-    if kind == SECRETS.kind:
-        return obj.read(_SecretData).data.get(key)
-    found = obj.read(_MapData)
-    return found.data[key].encode() if key in found.data else found.binary_data.get(key)
-
-
-def describe(error: Exception | None, needed: str) -> tuple[str, str]:
-    """Return a reason and a sentence for the failure of a request to a workload cluster.
-
-    The server's own words are left out: a tenant chooses the address, and must not read what answers there.
-
-    :param needed: what the request needs the right to do.
-    """
-    if isinstance(error, UnauthorizedError):
-        return "Unauthorized", "the workload cluster does not accept the kubeconfig's credentials; renew them"
-    if isinstance(error, ForbiddenError):
-        return "Forbidden", f"the kubeconfig's user may not {needed}; grant that in the workload cluster"
-    if isinstance(error, TransportError | TimeoutError):
-        return "Unreachable", (
-            "the workload cluster does not answer, or its certificate is not accepted; check the manager's "
-            "NetworkPolicy and the kubeconfig. The manager's log has the details"
-        )
-    answer = f"with status {error.status}" if isinstance(error, ApiError) else "unlike an API server"
-    return "Unreachable", f"the workload cluster answers {answer}; the manager's log has the details"
 
 
 class Link:
@@ -180,7 +135,7 @@ class Link:
             if (status.resource, status.namespace, status.selector) == (resource, key.namespace, selector):
                 return known
             known.release()
-        informer = self._cluster.cache.informer(resource, namespace=key.namespace, selector=selector, projection=_DATA)
+        informer = self._cluster.cache.informer(resource, namespace=key.namespace, selector=selector, projection=DATA)
         informer.subscribe(lambda _: self._wake(user))
         informer.on_status(lambda _: self._wake(user))
         self.users[user] = informer

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Final
 
 from fivespot.api import ConditionType, Reason
-from fivespot.controllers.scheduledmachine import KATA_PATHS, SCHEDULED_MACHINES, read_pause
+from fivespot.controllers.scheduledmachine import KATA_PATHS, read_pause
 from fivespot.runtime import (
     DONE,
     Condition,
@@ -20,22 +20,19 @@ from fivespot.runtime import (
     Key,
     NotFoundError,
     Object,
-    ObjectRef,
     Result,
     find_condition,
-    merge_diff,
     merge_patch,
-    set_conditions,
 )
 from fivespot.runtime.errors import NotLeaderError
-from fivespot.runtime.telemetry import EventNote
 
 from .access import WorkloadAccess
+from .conditions import Problem, Reporter, describe
 from .kata import KataCopies
-from .links import Link, NoTurn, describe
+from .links import Link, NoTurn
 from .nodes import NODES, node_spec
 from .taints import plan_taints
-from .wishes import Kata, Problem, Spec, Wishes, read_wishes
+from .wishes import Kata, Spec, Wishes, read_wishes
 
 __all__ = ["build"]
 
@@ -74,6 +71,7 @@ class WorkloadReconciler:
         self._access = access
         self._context = access.context
         self._copies = KataCopies(access)
+        self._reporter = Reporter(access.context)
         self._writers = asyncio.Semaphore(_WRITERS)
 
     async def reconcile(self, key: Key) -> Result:
@@ -187,27 +185,9 @@ class WorkloadReconciler:
             report.conditions.append(condition)
 
     async def _write(self, obj: Object, wishes: Wishes, report: _Report) -> None:
-        stored, now = wishes.status, self._context.clock.now()
-        absent = [type_ for type_ in report.absent if all(type_ != each.type for each in report.conditions)]
-        conditions = set_conditions(
-            stored.conditions, report.conditions, absent=absent, generation=obj.head.generation, now=now
-        )
-        wanted: dict[str, Any] = {"conditions": conditions, "kataHash": stored.kata_hash}
+        kata_hash = wishes.status.kata_hash
         if wishes.spec.kata is None or wishes.spec.bootstrap_spec.kind not in KATA_PATHS:
-            wanted["kataHash"] = None
+            kata_hash = None
         elif self._access.secrets[obj.head.namespace].synced:
-            wanted["kataHash"] = self._copies.hash_of(obj)
-        change = merge_diff({"conditions": stored.conditions, "kataHash": stored.kata_hash}, wanted)
-        if not change or self._context.settings.dry_run:
-            return
-        try:
-            async with self._writers:
-                await self._context.client.patch_status(SCHEDULED_MACHINES, obj.head, change)
-        except (ConflictError, NotFoundError):
-            # That change of the object causes the next run.
-            return
-        for condition in report.conditions:
-            before = find_condition(stored.conditions, condition.type) or {}
-            if condition.status == "False" and before.get("reason") != condition.reason:
-                note = EventNote(reason=condition.reason, message=condition.message, warning=True)
-                self._context.events.note(ObjectRef.of(SCHEDULED_MACHINES, obj), note)
+            kata_hash = self._copies.hash_of(obj)
+        await self._reporter.write(obj, wishes.status, report.conditions, report.absent, kata_hash)

@@ -9,16 +9,7 @@ import msgspec
 from fivespot.api import names
 from fivespot.runtime import Object
 
-__all__ = ["Kata", "Problem", "Spec", "Wishes", "read_wishes"]
-
-
-class Problem(Exception):
-    """Why a wish cannot be met, as the reason and message of a condition. It quotes nothing of a Secret."""
-
-    def __init__(self, reason: str, message: str) -> None:
-        super().__init__(message)
-        self.reason = reason
-        self.message = message
+__all__ = ["Kata", "Spec", "Status", "Wishes", "read_wishes"]
 
 
 class SecretRef(msgspec.Struct, frozen=True):
@@ -67,7 +58,7 @@ class _Verdict(msgspec.Struct, frozen=True):
     active: bool | None = None
 
 
-class _Status(msgspec.Struct, frozen=True, rename="camel"):
+class Status(msgspec.Struct, frozen=True, rename="camel"):
     conditions: list[dict[str, Any]] = []
     kata_hash: str | None = None
     spot_schedule: _Verdict = _Verdict()
@@ -77,7 +68,7 @@ class Wishes(msgspec.Struct, frozen=True):
     """The parts of a ScheduledMachine that concern its workload cluster."""
 
     spec: Spec = Spec()
-    status: _Status = _Status()
+    status: Status = Status()
 
 
 _decoder = msgspec.json.Decoder(Wishes)

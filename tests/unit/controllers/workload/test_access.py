@@ -13,7 +13,7 @@ from fivespot.cli.doctor.checks import run_checks
 from fivespot.controllers.scheduledmachine import BINDINGS, SCHEDULED_MACHINES
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.controllers.scheduledmachineset import build as build_sets
-from fivespot.controllers.workload.links import SECRETS
+from fivespot.controllers.workload.contents import SECRETS
 from fivespot.runtime import Key, merge_patch
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.faults import Fail, Latency, Refuse, Rule

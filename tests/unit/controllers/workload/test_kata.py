@@ -7,7 +7,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
-from fivespot.controllers.workload.links import SECRETS
+from fivespot.controllers.workload.contents import SECRETS
 from fivespot.runtime import InvalidError, Key, Resource, merge_patch
 from fivespot.testing.clusterapi import SIMULATED, KindFamily
 from fivespot.testing.clusterapi.core import MACHINES
