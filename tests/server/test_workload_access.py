@@ -125,6 +125,18 @@ def test_whoever_uses_a_feature_must_be_allowed_to_get_its_secret(tenant, field)
     assert create(machine("new", ON, nodeTaints=[])) == ""
 
 
+@pytest.mark.contract("F1")
+def test_without_access_an_object_with_these_fields_is_applied_again_and_edited_by_anybody(plane, tenant):
+    """The values are ones that the schema has always admitted, although nothing can have these names."""
+    kata = {"kind": "Secret", "name": "A b", "namespace": "kube-system", "restartService": "-x"}
+    body = machine("stored", OFF, **FEATURES | {"kata": kata, "kubeconfigSecretRef": {"name": "A b", "key": "/"}})
+    stored = plane.api.create(body)
+    again = tenant.patch(*MACHINE, "stored", OFF, {"spec": body["spec"]})
+    assert (again["spec"], again["metadata"]["generation"]) == (stored["spec"], 1)
+    for change in ({"priority": 1}, {"killIfCommands": ["other"]}, {"kata": None, "kubeconfigSecretRef": None}):
+        assert refused(tenant.patch, *MACHINE, "stored", OFF, {"spec": change}) == ""
+
+
 @pytest.mark.contract("F3")
 def test_only_edits_that_bear_on_access_are_judged(plane, tenant):
     def edit(**change):
