@@ -10,9 +10,11 @@ from fivespot.api import names
 from fivespot.contract import agent
 from fivespot.runtime import Object, Projection, Resource
 
-__all__ = ["NODE", "NODES", "NodeSpec", "node_spec"]
+__all__ = ["NODE", "NODES", "TAINTS_FROM_MACHINE", "NodeSpec", "node_spec"]
 
 NODES: Final = Resource("", "v1", "nodes", "Node", namespaced=False)
+TAINTS_FROM_MACHINE: Final = "cluster.x-k8s.io/taints-from-machine"
+"""Cluster API's annotation with the taints that it keeps on a Node, as ``key:effect,...``."""
 
 
 class NodeSpec(msgspec.Struct, gc=False, omit_defaults=True):
@@ -26,7 +28,9 @@ class _Node(msgspec.Struct, gc=False):
 
 _decoder = msgspec.json.Decoder(_Node)
 
-_KEPT: Final = frozenset({names.ANNOTATION_APPLIED_TAINTS, agent.GIVEN, agent.WATCHING, *agent.REQUEST})
+_KEPT: Final = frozenset(
+    {names.ANNOTATION_APPLIED_TAINTS, TAINTS_FROM_MACHINE, agent.GIVEN, agent.WATCHING, *agent.REQUEST}
+)
 NODE: Final = Projection.fields("node", _Node, annotations=_KEPT)
 
 

@@ -166,7 +166,10 @@ class WorkloadReconciler:
             plan = plan_taints(spec.node_taints, node_spec(node).taints, node.head, found.machine.head)
             condition = Condition(_TAINTED, "True", "Applied", f"Node {node.head.name} has spec.nodeTaints")
             if plan.conflicts:
-                message = f"somebody else has set {', '.join(plan.conflicts)} with another value; remove it there"
+                message = (
+                    f"somebody else has set {', '.join(plan.conflicts)} with another value; remove it there, or "
+                    "wait for the next machine if this one was made with it"
+                )
                 condition = Condition(_TAINTED, "False", "TaintOwnershipConflict", message[:1024])
             try:
                 if plan.patch is not None:

@@ -15,6 +15,8 @@ from fivespot.api import names
 from fivespot.runtime import Head
 from fivespot.runtime.objects import UNDECODABLE
 
+from .nodes import TAINTS_FROM_MACHINE
+
 __all__ = ["TaintPlan", "plan_taints"]
 
 Taint = Mapping[str, Any]
@@ -23,6 +25,9 @@ Taint = Mapping[str, Any]
 class _Identity(msgspec.Struct, frozen=True, order=True):
     key: str
     effect: str
+
+    def __str__(self) -> str:
+        return f"{self.key}:{self.effect}"
 
 
 class TaintPlan(NamedTuple):
@@ -38,6 +43,9 @@ def plan_taints(wanted: Sequence[Taint], present: Sequence[Taint], node: Head, m
     """Add, change and remove our taints, and leave all others as they are."""
     record = node.annotations.get(names.ANNOTATION_APPLIED_TAINTS)
     ours = _identities(machine.annotations.get(names.ANNOTATION_TAINTS, "") if record is None else record)
+    # Cluster API restores those that the Machine carries, and would undo each of our writes.
+    carried = set(node.annotations.get(TAINTS_FROM_MACHINE, "").split(","))
+    ours = {identity for identity in ours if str(identity) not in carried}
     missing = {_identity(taint): {name: value for name, value in taint.items() if value} for taint in wanted}
     taints: list[Taint] = []
     owned: set[_Identity] = set()
@@ -49,10 +57,11 @@ def plan_taints(wanted: Sequence[Taint], present: Sequence[Taint], node: Head, m
         if identity not in ours:
             taints.append(taint)
             if differs:
-                conflicts.append(f"{identity.key}:{identity.effect}")
+                conflicts.append(str(identity))
         elif wish is not None:
             taints.append(wish if differs else taint)
             owned.add(identity)
+    missing = {identity: wish for identity, wish in missing.items() if str(identity) not in carried}
     taints += missing.values()
     owned |= missing.keys()
     if taints == list(present) and owned == ours:

@@ -73,6 +73,21 @@ async def test_a_foreign_taint_of_the_same_key_and_effect_is_neither_changed_nor
         assert await taints(rig) == [theirs]
 
 
+async def test_a_taint_that_cluster_api_keeps_is_never_taken_over(rig):
+    """It would set its value again after each of our writes."""
+    await rig.add(killIfCommands=["trader"])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        kept = {"cluster.x-k8s.io/taints-from-machine": "example.com/a:NoExecute,example.com/lent:NoSchedule"}
+        await rig.patch_node({"metadata": {"annotations": kept}, "spec": {"taints": [LENT]}})
+        await rig.edit(nodeTaints=[{**LENT, "value": "days"}])
+        await rig.patch_node({"spec": {"taints": []}})
+        await asyncio.sleep(1)
+        await rig.patch_node({"spec": {"taints": [LENT]}})
+        assert await taints(rig) == [LENT]
+        assert await rig.condition("NodeTainted") == ("False", "TaintOwnershipConflict")
+
+
 @pytest.mark.parametrize("record", ['[{"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}]', "[1", ""])
 async def test_a_forged_record_removes_no_taint_of_kubernetes(rig, record):
     cordon = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
