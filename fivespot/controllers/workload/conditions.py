@@ -87,8 +87,7 @@ class Reporter:
         for condition in wanted:
             reason = (find_condition(stored.conditions, condition.type) or {}).get("reason")
             if condition.status == "False" and reason != condition.reason:
-                self.warn(obj, condition.reason, condition.message)
+                self.note(obj, EventNote(reason=condition.reason, message=condition.message, warning=True))
 
-    def warn(self, obj: Object, reason: str, message: str) -> None:
-        note = EventNote(reason=reason, message=message, warning=True)
+    def note(self, obj: Object, note: EventNote) -> None:
         self._context.events.note(ObjectRef.of(SCHEDULED_MACHINES, obj), note)

@@ -35,6 +35,7 @@ from fivespot.runtime import (
     owner_reference,
 )
 from fivespot.runtime.errors import NotLeaderError
+from fivespot.runtime.telemetry import EventNote
 
 from .access import WorkloadAccess, WorkloadNode
 from .arming import Arming, armed_condition, is_left_over, next_record, plan_arming
@@ -131,20 +132,20 @@ class EmergencyReconciler:
             raise
         except FivespotError as error:
             message = f"the emergency reclaim cannot be recorded, and will be retried: {error}"
-            self._reporter.warn(obj, "ReconcileFailed", message)
+            self._reporter.note(obj, EventNote(reason="ReconcileFailed", message=message, warning=True))
             raise
 
     def _announce(self, obj: Object, emergency: Emergency) -> None:
         self._reclaims.child(*obj.key).inc()
         ends = "the schedule's next opening, or " if emergency.until_opening else ""
         message = f"the machine stays down until {ends}`fivespot reclaim {obj.key} --end`"
-        self._reporter.warn(obj, "EmergencyReclaimDisabledSchedule", message)
+        self._reporter.note(obj, EventNote(reason="EmergencyReclaimDisabledSchedule", message=message, warning=True))
         times = self.records.of(obj).reclaims
         times.append(self._context.clock.monotonic())
         if len(times) == _RAPID_COUNT and times[-1] - times[0] <= _RAPID_SECONDS:
             self._rapid.child(*obj.key).inc()
             message = f"{_RAPID_COUNT} emergency reclaims in ten minutes; wait until the owner has finished"
-            self._reporter.warn(obj, "RapidReReclaim", message)
+            self._reporter.note(obj, EventNote(reason="RapidReReclaim", message=message, warning=True))
 
     def _time_drain(self, obj: Object, in_force: bool, now: datetime) -> None:
         record, machine = self.records.of(obj), self._access.machine_of(obj)
