@@ -160,18 +160,18 @@ class SecretKeyReference(ApiModel):
 
 
 class KataReference(ApiModel):
-    """A reference to the Kata Containers configuration of the node agent."""
+    """A key of a ConfigMap or Secret in the workload cluster."""
 
     kind: Literal["ConfigMap", "Secret"]
     """ConfigMap or Secret."""
     name: Annotated[str, Field(min_length=1, max_length=253)]
     """Name of the object."""
     namespace: Annotated[str, Field(min_length=1, max_length=63)] = "5spot-system"
-    """Namespace of the object."""
+    """Namespace of the object; one that the administrator lists."""
     key: Annotated[str, Field(min_length=1, max_length=253)] = "kata-containers.toml"
     """Key within the object."""
     restart_service: Annotated[str, Field(min_length=1, max_length=253)] = "k0sworker.service"
-    """The systemd unit to restart after a change."""
+    """Has no effect: a changed source reaches the next machine, and nothing is restarted."""
 
 
 class HandbackSpec(ApiModel):
@@ -184,6 +184,14 @@ class HandbackSpec(ApiModel):
     """Part of the time that is kept for the provider to tear the machine down, after the drain."""
     min_drain: Duration = "1m"
     """The drain is not shortened below this, even if the deadline is missed."""
+
+
+class EmergencyReclaimSpec(ApiModel):
+    """The end of an emergency reclaim."""
+
+    until: Literal["Ended", "NextOpening"] = "Ended"
+    """Ended: the machine stays down until fivespot reclaim --end. NextOpening: at most until its schedule has closed
+    and opened again. An edit applies to later reclaims."""
 
 
 ReadyTimeout = Annotated[
@@ -235,15 +243,20 @@ class ScheduledMachineSpec(ApiModel):
     """True removes the machine at once, without grace period and drain."""
     node_taints: Annotated[NodeTaints, undefaulted()] = Field(default=[])
     """Taints that the Node registers with. Bootstrap kinds other than KubeadmConfig and K0sWorkerConfig need Cluster
-    API's MachineTaintPropagation feature for them."""
+    API's MachineTaintPropagation feature for them. With access to workload clusters, edits reach the running Node."""
     kill_if_commands: Annotated[
         list[Annotated[str, Field(min_length=1, max_length=256)]], Field(max_length=100), undefaulted()
     ] = Field(default=[])
-    """A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition UnsupportedFields."""
+    """Names of the owner's programs, such as java. When one runs on the host outside of a Pod, the machine is removed
+    without grace period and stays down. Needs the agent, and access to workload clusters."""
+    emergency_reclaim: EmergencyReclaimSpec | None = None
+    """What follows an emergency reclaim."""
     kubeconfig_secret_ref: SecretKeyReference | None = None
-    """A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition UnsupportedFields."""
+    """The kubeconfig of the workload cluster; by default Secret <clusterName>-kubeconfig, key value. Used only where
+    the administrator has turned on access to workload clusters."""
     kata: KataReference | None = None
-    """A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition UnsupportedFields."""
+    """A containerd configuration for Kata Containers that the machine gets before its first start, with a KubeadmConfig
+    or K0sWorkerConfig. Needs access to workload clusters."""
 
 
 class ObjectReference(ApiModel):
@@ -366,6 +379,8 @@ class ScheduledMachineStatus(ApiModel):
     """Hash of the inputs of the dry runs that condition Launchable reports; they are repeated when it changes."""
     history: StatusHistory | None = None
     """The last periods and monthly totals, which fivespot report prints."""
+    kata_hash: str | None = None
+    """Hash of the Kata configuration that the next machine gets."""
 
 
 class ScheduledMachine(ApiModel):

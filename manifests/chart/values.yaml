@@ -3,6 +3,7 @@
 # combined: one Deployment runs the machine controller and the schedule providers.
 # split: the providers get a Deployment and a ServiceAccount of their own, without any right on machines.
 # provider: nothing but a provider of your own, beside an existing installation.
+# agent: nothing but the agent of emergency reclaim, in a workload cluster.
 layout: combined
 
 # Work in these namespaces only, with a Role in each. Empty: the whole cluster, with ClusterRoles.
@@ -37,6 +38,18 @@ provider:
   plural: ""
   # Whether it reads schedules of other kinds.
   readsSchedules: false
+
+# For `layout: agent`, which also uses namePrefix, image, imagePullSecrets, podSecurityContext, extraArgs and extraEnv.
+agent:
+  priorityClassName: system-node-critical
+  tolerations: [{operator: Exists}]
+  # There is no CPU limit, because it would delay a request.
+  resources:
+    requests:
+      cpu: 30m
+      memory: 48Mi
+    limits:
+      memory: 96Mi
 
 image:
   repository: fivespot
@@ -108,6 +121,17 @@ exchangeData: ""
 
 # Namespaces whose ChangeFreezeSchedules may read calendars from ConfigMaps. The provider may read every ConfigMap there.
 calendarNamespaces: []
+
+# For killIfCommands, kata, and edits of nodeTaints on a running Node; see docs/workload-clusters.md.
+workloadAccess:
+  # Where ScheduledMachines may reach their workload cluster. The manager may read every Secret there.
+  namespaces: []
+  # URLs that a kubeconfig may name besides the endpoint of its Cluster, such as https://prod.hosted.svc:30443.
+  servers: []
+  # Namespaces of the workload clusters that spec.kata may read from. Empty: 5spot-system.
+  kataNamespaces: []
+  # The NetworkPolicy rule that leads to the workload clusters. Empty: ports 443 and 6443 of any address.
+  egress: {}
 
 prometheus:
   # The servers that PrometheusSchedules may query, by name. Only `url` is required.

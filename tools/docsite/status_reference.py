@@ -54,7 +54,7 @@ def meanings() -> dict[str, dict[str, str]]:
 def written_names() -> dict[str, dict[str, str]]:
     """Return kind -> condition or reason -> the type of its own event, or "" if it has none."""
     sources = {
-        names.KIND: ["controllers/scheduledmachine/**/*.py", "contract/*.py"],
+        names.KIND: ["controllers/scheduledmachine/**/*.py", "controllers/workload/*.py", "contract/*.py"],
         names.SET_KIND: [f"controllers/scheduledmachineset/{module}.py" for module in ("status", "reconciler")],
         "ScheduledCapacity": ["controllers/scheduledcapacity/*.py", "contract/resolution.py"],
         _ANY_SCHEDULE: ["providers/*.py", "providers/sdk/*.py"],
@@ -90,7 +90,7 @@ def _scan(module: ast.Module) -> Iterator[tuple[str, str]]:
                 event = "Normal" if ast.unparse(given["warning"]) == "False" else "Warning"
             case ast.keyword("unwritten_reason", value):
                 expressions, event = [value], "Warning"
-            case ast.Call(ast.Name("Condition" | "Verdict" | "NoVerdict"), arguments):
+            case ast.Call(ast.Name("Condition" | "Problem" | "Verdict" | "NoVerdict"), arguments):
                 expressions = arguments
             case (
                 ast.keyword("reason", value) | ast.Assign([ast.Name("reason")], value) | ast.Return(ast.expr() as value)

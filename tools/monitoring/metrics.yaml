@@ -158,6 +158,23 @@ Fleet:
     meaning: Duration of reconciles of ScheduledMachines.
 
 Lending:
+  - name: fivespot_emergency_reclaims_total
+    type: counter
+    labels: [namespace, name]
+    meaning: Emergency reclaims that Nodes have asked for. Only with access to workload clusters, as are the next two.
+    panels:
+      - {title: Emergency reclaims since the start, queries: {"{{namespace}}/{{name}}": $metric}}
+
+  - name: fivespot_rapid_re_reclaims_total
+    type: counter
+    labels: [namespace, name]
+    meaning: Emergency reclaims that were at least the third of their machine in ten minutes.
+
+  - name: fivespot_emergency_drain_duration_seconds
+    type: histogram
+    labels: [outcome]
+    meaning: "Time from the deletion of a Machine in an emergency to the end of its drain: `success`, `timeout`, `error`."
+
   - name: fivespot_machine_late
     type: gauge
     labels: [namespace, name, reason]
@@ -530,6 +547,25 @@ Watches and API requests:
   - name: fivespot_event_writes_in_progress
     type: gauge
     meaning: Writes of events in progress.
+
+  - name: fivespot_cluster_reachable
+    type: gauge
+    labels: [cluster]
+    meaning: 1 while a [workload cluster](workload-clusters.md) that the manager is connected to can be read.
+    panels:
+      - {title: Unreachable workload clusters, style: problem, queries: {clusters: sum(1 - $metric)}}
+
+  - name: fivespot_child_kubeconfig_resolutions_total
+    type: counter
+    labels: [result]
+    meaning: Kubeconfigs of workload clusters that were read, as `child_auto`, `child_explicit`, `rebuild` or `error`.
+
+  - name: fivespot_child_kubeconfig_errors_total
+    type: counter
+    labels: [reason]
+    meaning: >-
+      Failures of the access to workload clusters: `secret_missing_key`, `invalid_yaml` (any refused kubeconfig),
+      `unreachable`, `non_404_kube_error`.
 
 Process:
   - name: fivespot_controller_info

@@ -29,11 +29,13 @@ from .observe.live_lookup import LiveLookup
 from .observe.ownership import child_is_ours, machine_is_ours
 from .observe.pause import TEXT_BYTES, Pause, read_pause
 from .observe.protocols import Inputs, NamedKind, ObjectReader
+from .observe.provider_kinds import KATA_PATHS
 from .observe.redact import conceal
 from .observe.snapshot import Answers, CreationHold, Question, Refusal, Slot, Snapshot
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_handback, read_references, read_spec
 from .observe.stored_status import StoredStatus, read_shortest_grace, read_stored_status
+from .observe.workload import WORKLOAD_CONDITIONS, with_access
 from .observe.world import CLUSTER_KIND, KNOWN_VERSIONS, MACHINE_KIND, machine_version, named_kinds, observe_machine
 from .report.status import build_status
 from .settings import ActivationLimits, MachineSettings
@@ -44,12 +46,14 @@ __all__ = [
     "CHILDREN",
     "CLUSTER",
     "CLUSTER_KIND",
+    "KATA_PATHS",
     "KNOWN_VERSIONS",
     "MACHINE",
     "MACHINE_KIND",
     "POLICIES",
     "SCHEDULED_MACHINES",
     "TEXT_BYTES",
+    "WORKLOAD_CONDITIONS",
     "ActivationLimits",
     "Answers",
     "CreateChildren",
@@ -108,4 +112,5 @@ __all__ = [
     "read_stored_status",
     "unbound_reason",
     "unnamed_reason",
+    "with_access",
 ]

@@ -89,7 +89,7 @@ class _Body(msgspec.Struct):
 class _Record:
     """What saves work between runs; nothing in it has to survive a restart."""
 
-    text: bytes = b""
+    inputs: tuple[bytes, str] = (b"", "")
     spec: SetSpec | None = None
     members: dict[str, Member] = field(default_factory=dict)
     obstacles: dict[tuple[Action, str], Obstacle] = field(default_factory=dict)
@@ -154,9 +154,10 @@ class SetReconciler:
             record.obstacles[Action.CREATE, head.name] = Obstacle(note, due, lasting=False)
 
     def _observe(self, obj: Object, record: _Record) -> Snapshot:
-        text = bytes(obj.read(_Body).spec)
-        if record.spec is None or text != record.text:
-            record.text, record.spec = text, read_set(obj.head.name, msgspec.json.decode(text))
+        text, admitted = bytes(obj.read(_Body).spec), obj.head.annotations.get(names.ANNOTATION_ADMITTED, "")
+        if record.spec is None or (text, admitted) != record.inputs:
+            record.spec = read_set(obj.head.name, msgspec.json.decode(text), obj.head.creation_timestamp, admitted)
+            record.inputs = text, admitted
             record.obstacles.clear()
             record.resting.clear()
         known, found = record.members, self.members.by_index(_BY_SET, str(obj.key))

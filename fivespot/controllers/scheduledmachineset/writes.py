@@ -20,6 +20,7 @@ def creation(spec: SetSpec, step: Step) -> dict[str, Any]:
     host = spec.hosts[step.name]
     body = expand(spec, host)
     body["metadata"]["annotations"][names.ANNOTATION_SET_APPLIED] = _applied(host, spec.stops).encode()
+    body["metadata"]["annotations"][names.ANNOTATION_SET_ADMISSION] = spec.admission
     if step.gated:
         body["metadata"]["annotations"][names.ANNOTATION_AWAIT_TURN] = ""
     return body
@@ -71,6 +72,7 @@ def _update(spec: SetSpec, member: Member) -> dict[str, Any]:
     change: dict[str, Any] = {"metadata": {"annotations": annotations}, "spec": {}}
     if before.revision != host.revision:
         annotations |= _replacing(before.annotations, host.annotations)
+        annotations[names.ANNOTATION_SET_ADMISSION] = spec.admission
         change["metadata"]["labels"] = _replacing(before.labels, host.labels)
         change["spec"] = merge_diff(without_stops(member.obj.decode(truncate=True)["spec"]), host.spec)
     # D4

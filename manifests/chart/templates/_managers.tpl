@@ -63,6 +63,7 @@ that it has no flag, file or right that it does not use.
 {{- $layouts := dict
   "combined" (dict "controller" (prepend $providers "scheduledmachine") "fleet" $fleet)
   "split" (dict "controller" (list "scheduledmachine") "fleet" $fleet "providers" $providers)
+  "agent" dict
   "provider" (dict "provider" list) }}
 {{- $managers := list }}
 {{- range $extra, $namespaces := set (.Values.extraManagers | default dict | deepCopy) "" .Values.namespaces }}

@@ -39,6 +39,15 @@ def test_the_past_is_known_as_far_as_periods_are_kept(activations: int, since: i
     assert past == {"since": since, "periods": [[3600, None, 3660, 3690, 0, 1], [7200, None, None, None, 0, 0]]}
 
 
+def test_an_emergency_is_drawn_as_a_drain_and_a_reclaim() -> None:
+    annotations = {"5spot.finos.org/emergency-reclaim": '{"until": "NextOpening", "reason": "java"}'}
+    metadata = {"namespace": "a", "name": "m", "uid": "m", "resourceVersion": "1", "annotations": annotations}
+    scheduled = {"type": "Scheduled", "status": "False", "reason": "Reclaimed"}
+    row = machine_row(stored(metadata=metadata, status={"phase": "EmergencyRemove", "conditions": [scheduled]}))
+    assert (row.state, row.pinned, row.reclaim_end) == ("draining", "Reclaimed", "opening")
+    assert "java" in row.reclaim
+
+
 def test_a_reader_gets_each_changed_row_once() -> None:
     feed = Feed()
     for name in "abc":

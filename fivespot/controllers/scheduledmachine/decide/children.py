@@ -12,7 +12,7 @@ from fivespot.runtime import Head, Object, Resource, owner_reference
 from fivespot.runtime.objects import group_of
 
 from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
-from ..observe.provider_kinds import REGISTER_TAINTS
+from ..observe.provider_kinds import REGISTER_TAINTS, add_kata_file
 from ..observe.spec import SCHEDULED_MACHINES, template_hash
 
 __all__ = [
@@ -58,13 +58,14 @@ def source_of(obj: Object) -> Mapping[str, Any]:
     return obj.decode_as(_source_decoder)
 
 
-def build_embedded(body: Mapping[str, Any], field: str, *, known_hash: str = "") -> dict[str, Any]:
+def build_embedded(body: Mapping[str, Any], field: str, *, known_hash: str = "", kata: bool = False) -> dict[str, Any]:
     """Return the bootstrap or infrastructure object that ``spec.<field>`` of a ScheduledMachine describes.
 
     It has no ownerReferences: Cluster API refuses to adopt an object that another controller owns.
 
     :param body: as :func:`source_of` returns it, or decoded as a whole.
     :param known_hash: :func:`template_hash` of the spec, if the caller has it; needed where embedded specs are JSON.
+    :param kata: a bootstrap object gets the Kata configuration.
     """
     embedded = body["spec"][field]
     built = {
@@ -78,6 +79,9 @@ def build_embedded(body: Mapping[str, Any], field: str, *, known_hash: str = "")
         built["spec"] = msgspec.json.decode(msgspec.json.encode(embedded["spec"]))
         register(built["spec"], taints)
         built["metadata"]["annotations"][names.ANNOTATION_TAINTS] = ""
+    if kata and field == "bootstrapSpec":
+        built["spec"] = msgspec.json.decode(msgspec.json.encode(built["spec"]))
+        add_kata_file(embedded["kind"], built["spec"], body["metadata"]["name"])
     return built
 
 
@@ -95,6 +99,10 @@ def build_machine(
     fields = {"version": template.get("version") or kubernetes, "failureDomain": template.get("failureDomain")}
     if spec["bootstrapSpec"]["kind"] not in REGISTER_TAINTS:
         fields["taints"] = [{**taint, "propagation": "Always"} for taint in _taints(body)]
+    elif taints := _taints(body):
+        # F6: the spec may be edited before there is a Node, and these are ours all the same.
+        registered = [{"key": taint["key"], "effect": taint["effect"]} for taint in taints]
+        machine["metadata"]["annotations"][names.ANNOTATION_TAINTS] = msgspec.json.encode(registered).decode()
     annotations, timeouts = drain_settings(duration_seconds(spec.get("nodeDrainTimeout") or "5m"), version)
     machine["metadata"]["annotations"].update(annotations)
     machine["spec"] |= {name: value for name, value in fields.items() if value} | timeouts

@@ -29,7 +29,7 @@ DRAIN_AGAIN: Final = ((EXCLUDE_DRAIN, None), (EXCLUDE_VOLUMES, None), (names.ANN
 def drain_patch(s: Snapshot, want: Want, machine: MachineView, ends: datetime | None) -> tuple[PatchMachine, ...]:
     """Return the patch that gives a Machine the drain that is wanted now, if it has another.
 
-    :param ends: when a deadline ends the drain and the wait for volumes.
+    :param ends: when a deadline or an emergency ends the drain and the wait for volumes.
     """
     if unprepared(s) is not None:
         return ()
@@ -86,8 +86,9 @@ def drain_message(s: Snapshot, want: Want, machine: MachineView, patch: tuple[Pa
         text = "the kill switch is on: the machine is deleted without drain"
     elif seconds == 0 if patch else EXCLUDE_DRAIN in machine.head.annotations:
         text = "the machine is deleted without drain" + ("" if s.spec.drains else " (nodeDrainTimeout is 0s)")
-        if s.spec.drains and s.spec.handback is not None:
-            text = "the machine is deleted; spec.handback leaves no more time for draining"
+        if s.spec.drains and (s.emergency or s.spec.handback is not None):
+            cause = "the emergency" if s.emergency else "spec.handback"
+            text = f"the machine is deleted; {cause} leaves no more time for draining"
     elif seconds:
         text = f"the machine is drained and deleted; draining may take {seconds} s"
     else:

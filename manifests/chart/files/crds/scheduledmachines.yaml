@@ -412,7 +412,8 @@ spec:
                 default: false
               nodeTaints:
                 description: Taints that the Node registers with. Bootstrap kinds other than KubeadmConfig and K0sWorkerConfig
-                  need Cluster API's MachineTaintPropagation feature for them.
+                  need Cluster API's MachineTaintPropagation feature for them. With access to workload clusters,
+                  edits reach the running Node.
                 type: array
                 items:
                   description: A taint that the machine's Node carries from the start.
@@ -451,17 +452,30 @@ spec:
                 - message: nodeTaints must not hold the same key with the same effect twice
                   rule: self.all(taint, self.exists_one(other, other.key == taint.key && other.effect == taint.effect))
               killIfCommands:
-                description: A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition
-                  UnsupportedFields.
+                description: Names of the owner's programs, such as java. When one runs on the host outside of a
+                  Pod, the machine is removed without grace period and stays down. Needs the agent, and access to
+                  workload clusters.
                 type: array
                 items:
                   type: string
                   maxLength: 256
                   minLength: 1
                 maxItems: 100
+              emergencyReclaim:
+                description: What follows an emergency reclaim.
+                type: object
+                properties:
+                  until:
+                    description: 'Ended: the machine stays down until fivespot reclaim --end. NextOpening: at most
+                      until its schedule has closed and opened again. An edit applies to later reclaims.'
+                    type: string
+                    default: Ended
+                    enum:
+                    - Ended
+                    - NextOpening
               kubeconfigSecretRef:
-                description: A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition
-                  UnsupportedFields.
+                description: The kubeconfig of the workload cluster; by default Secret <clusterName>-kubeconfig,
+                  key value. Used only where the administrator has turned on access to workload clusters.
                 type: object
                 properties:
                   name:
@@ -478,8 +492,8 @@ spec:
                 required:
                 - name
               kata:
-                description: A field of 5-Spot's node agent. It is accepted but not acted on, and listed in condition
-                  UnsupportedFields.
+                description: A containerd configuration for Kata Containers that the machine gets before its first
+                  start, with a KubeadmConfig or K0sWorkerConfig. Needs access to workload clusters.
                 type: object
                 properties:
                   kind:
@@ -494,7 +508,7 @@ spec:
                     maxLength: 253
                     minLength: 1
                   namespace:
-                    description: Namespace of the object.
+                    description: Namespace of the object; one that the administrator lists.
                     type: string
                     default: 5spot-system
                     maxLength: 63
@@ -506,7 +520,7 @@ spec:
                     maxLength: 253
                     minLength: 1
                   restartService:
-                    description: The systemd unit to restart after a change.
+                    description: 'Has no effect: a changed source reaches the next machine, and nothing is restarted.'
                     type: string
                     default: k0sworker.service
                     maxLength: 253
@@ -818,6 +832,9 @@ spec:
                       starts, hand-backs, late hand-backs, and the seconds of the longest start and of the longest
                       teardown.'
                     type: string
+              kataHash:
+                description: Hash of the Kata configuration that the next machine gets.
+                type: string
         required:
         - spec
         x-kubernetes-validations:

@@ -1,0 +1,117 @@
+"""Copies the source of ``spec.kata`` into the Secret from which the bootstrap provider takes the file (F7)."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import re
+from contextlib import suppress
+from typing import Final
+
+from fivespot.api import Reason, names
+from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, machine_is_ours
+from fivespot.runtime import AlreadyExistsError, ApiError, ConflictError, Key, Object, owner_reference
+from fivespot.runtime.errors import ProtocolError
+
+from .access import WorkloadAccess
+from .conditions import Problem, describe
+from .contents import CONFIG_MAPS, SECRETS, content_of
+from .links import Link
+from .wishes import Kata
+
+__all__ = ["KataCopies"]
+
+_SOURCES: Final = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS}
+_TYPE: Final = f"{names.GROUP}/kata"
+_HASH: Final = f"{names.GROUP}/kata-hash"
+"""The label of a copy with the hash of its content; of Secrets only the labels are cached."""
+
+
+class KataCopies:
+    """The one Secret that a ScheduledMachine may own. It outlasts its source, so that machines open on time."""
+
+    def __init__(self, access: WorkloadAccess) -> None:
+        self._access = access
+        self._client = access.context.client
+
+    def hash_of(self, obj: Object) -> str | None:
+        """Return the hash of the copy's content; None if there is no copy."""
+        copy = self._own(obj)
+        return copy.head.labels.get(_HASH) if copy is not None else None
+
+    def read_source(self, obj: Object, kata: Kata, link: Link) -> bytes | None:
+        """Return the content of the source from the cache; None until it has been read.
+
+        :raises Problem: there is none.
+        """
+        if kata.namespace not in self._access.settings.kata_namespaces:
+            link.drop_source(obj.key)
+            raise Problem(
+                "SourceNotAllowed",
+                f"spec.kata.namespace: {kata.namespace} is not among {', '.join(self._access.settings.kata_namespaces)}"
+                "; an administrator can add it to --kata-namespaces (in the chart, workloadAccess.kataNamespaces)",
+            )
+        if not re.fullmatch(r"[-.a-z0-9]+", kata.name):
+            # The schema admits any text, and this one goes into a field selector.
+            link.drop_source(obj.key)
+            raise Problem("SourceNotFound", f"spec.kata.name: no {kata.kind} can be named {kata.name!r}; correct it")
+        key = Key(kata.namespace, kata.name)
+        informer = link.source(obj.key, _SOURCES[kata.kind], key)
+        if (status := informer.status).error_since is not None:
+            raise Problem("SourceUnreadable", f"{kata}: {describe(status.last_error, 'list and watch it')[1]}")
+        if not informer.synced:
+            return None
+        source = informer.get(key)
+        try:
+            content = content_of(kata.kind, source, kata.key) if source is not None else None
+        except ProtocolError:
+            content = None
+        if content is None:
+            raise Problem("SourceNotFound", f"{kata} does not exist or has no key {kata.key}; create it")
+        return content
+
+    async def write(self, obj: Object, content: bytes) -> None:
+        """Create or replace the copy.
+
+        :raises Problem: its name is taken, or the write is refused.
+        """
+        key, copy = _key(obj), self._own(obj)
+        digest = hashlib.sha256(content).hexdigest()[:16]
+        if digest == self.hash_of(obj):
+            return
+        if copy is None and self._access.secrets[key.namespace].get(key) is not None:
+            raise Problem(Reason.NAME_TAKEN, f"Secret {key.name} belongs to somebody else; delete it")
+        metadata = {
+            "name": key.name,
+            "namespace": key.namespace,
+            "labels": {names.LABEL_MACHINE: obj.head.name, _HASH: digest},
+            "ownerReferences": [owner_reference(SCHEDULED_MACHINES, obj.head)],
+        }
+        data = {names.KATA_KEY: base64.b64encode(content).decode()}
+        # Immutable, so that the label stays true without the content being read back.
+        body = {"metadata": metadata, "type": _TYPE, "immutable": True, "data": data}
+        try:
+            if copy is not None:
+                # The next opening needs a copy, so this one stays if its successor would be refused.
+                with suppress(AlreadyExistsError):
+                    await self._client.create(SECRETS, body, dry_run=True)
+                await self.remove(obj)
+            await self._client.create(SECRETS, body)
+        except ConflictError:
+            raise
+        except ApiError as error:
+            # A webhook may quote what it refuses.
+            message = f"Secret {key.name} cannot be written (status {error.status}); check quotas and policies"
+            raise Problem("CopyFailed", message) from None
+
+    async def remove(self, obj: Object) -> None:
+        if (copy := self._own(obj)) is not None:
+            await self._client.delete(SECRETS, copy.key, uid=copy.head.uid)
+
+    def _own(self, obj: Object) -> Object | None:
+        found = self._access.secrets[obj.head.namespace].get(_key(obj))
+        return found if found is not None and machine_is_ours(found.head, obj.head.uid) else None
+
+
+def _key(obj: Object) -> Key:
+    return Key(obj.head.namespace, obj.head.name + names.KATA_SUFFIX)

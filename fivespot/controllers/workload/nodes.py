@@ -1,0 +1,39 @@
+"""The Nodes of workload clusters, and what is kept of them."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import msgspec
+
+from fivespot.api import names
+from fivespot.contract import agent
+from fivespot.runtime import Object, Projection, Resource
+
+__all__ = ["NODE", "NODES", "TAINTS_FROM_MACHINE", "NodeSpec", "node_spec"]
+
+NODES: Final = Resource("", "v1", "nodes", "Node", namespaced=False)
+TAINTS_FROM_MACHINE: Final = "cluster.x-k8s.io/taints-from-machine"
+"""Cluster API's annotation with the taints that it keeps on a Node, as ``key:effect,...``."""
+
+
+class NodeSpec(msgspec.Struct, gc=False, omit_defaults=True):
+    provider_id: str = msgspec.field(default="", name="providerID")
+    taints: list[dict[str, Any]] = []
+
+
+class _Node(msgspec.Struct, gc=False):
+    spec: NodeSpec = msgspec.field(default_factory=NodeSpec)
+
+
+_decoder = msgspec.json.Decoder(_Node)
+
+_KEPT: Final = frozenset(
+    {names.ANNOTATION_APPLIED_TAINTS, TAINTS_FROM_MACHINE, agent.GIVEN, agent.WATCHING, *agent.REQUEST}
+)
+NODE: Final = Projection.fields("node", _Node, annotations=_KEPT)
+
+
+def node_spec(node: Object) -> NodeSpec:
+    """:raises ProtocolError: the server has sent something other than a Node."""
+    return node.decode_as(_decoder).spec
