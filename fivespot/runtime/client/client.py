@@ -195,20 +195,26 @@ class Client(Reader):
         field_manager: str | None = None,
         dry_run: bool = False,
         strict: bool = False,
+        subresource: str = "",
     ) -> Object:
         """Create an object.
 
         :param namespace: defaults to ``metadata.namespace``.
+        :param subresource: send the body to that subresource of the object which ``metadata.name`` names, such as
+            ``eviction`` or ``token``. The result is whatever the server answers, under that object's key.
         :param strict: reject unknown and duplicate fields (400) instead of dropping them with a warning.
         :raises AlreadyExistsError: the name is taken.
         :raises NotFoundError: the namespace does not exist.
         :raises ValueError: a namespaced object without a namespace, or a body without metadata.
         """
-        raw, key = encode_body(resource, body)
+        raw, key = encode_body(None if subresource else resource, body)
         query = self._write_query(field_manager, dry_run)
         if strict:
             query["fieldValidation"] = "Strict"
-        request = create_request(resource, Key(namespace or key.namespace, key.name), self._request_limits, raw, query)
+        key = Key(namespace or key.namespace, key.name)
+        request = create_request(resource, key, self._request_limits, raw, query, subresource)
+        if subresource:
+            return Object((await self._sender.send(request, Repeat.UNSENT)).body, Head(*key, uid="", version=0))
         write = Write(current_writer.get(), demanded=0)
         return await self._send_write(resource, None, request, Repeat.UNSENT, write, dry_run=dry_run)
 

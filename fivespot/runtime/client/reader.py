@@ -35,14 +35,15 @@ class Reader:
         self._request_limits = request_limits
         self._watch_limits = watch_limits
 
-    async def get(self, resource: Resource, key: Key, *, metadata_only: bool = False) -> Object:
+    async def get(self, resource: Resource, key: Key, *, metadata_only: bool = False, subresource: str = "") -> Object:
         """Get one object.
 
         :param metadata_only: request the metadata alone.
+        :param subresource: get that instead, such as ``scale``.
         :raises NotFoundError: the object does not exist.
         :raises NotServedError: the resource is not served.
         """
-        request = get_request(resource, key, self._request_limits, metadata_only=metadata_only)
+        request = get_request(resource, key, self._request_limits, metadata_only=metadata_only, subresource=subresource)
         response = await self._sender.send(request, Repeat.ALWAYS)
         return decode_object(response.body, request.description, read=True)
 

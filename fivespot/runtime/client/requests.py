@@ -102,15 +102,15 @@ def demanded_version(request: Request) -> int | None:
         return None
 
 
-def get_request(resource: Resource, key: Key, limits: Limits, *, metadata_only: bool) -> Request:
-    """Build the GET of one object."""
+def get_request(resource: Resource, key: Key, limits: Limits, *, metadata_only: bool, subresource: str = "") -> Request:
+    """Build the GET of one object, or of a subresource of it."""
     return Request(
         "GET",
-        resource.object_path(key),
+        resource.object_path(key, subresource),
         limits,
         {},
         json_headers(_METADATA if metadata_only else ""),
-        description=f"get {resource.qualified} {key}",
+        description=f"get {resource.qualified} {key}" + (f" {subresource}" if subresource else ""),
         name=key.name,
     )
 
@@ -183,16 +183,21 @@ def watch_request(
     )
 
 
-def create_request(resource: Resource, key: Key, limits: Limits, body: bytes, query: Mapping[str, str]) -> Request:
-    """Build the POST of one object.
+def create_request(
+    resource: Resource, key: Key, limits: Limits, body: bytes, query: Mapping[str, str], subresource: str = ""
+) -> Request:
+    """Build the POST of one object, or to a subresource of it.
 
-    :raises ValueError: a namespaced object without a namespace.
+    :raises ValueError: a namespaced object without a namespace, or a subresource without a name.
     """
     description = f"create {resource.qualified} {key if resource.namespaced else key.name}"
     if resource.namespaced and not key.namespace:
         raise ValueError(f"{description}: no namespace given")
-    path = resource.collection_path(key.namespace)
-    return Request("POST", path, limits, query, json_headers(content_type=_JSON), body, description)
+    headers = json_headers(content_type=_JSON)
+    if subresource:
+        path = resource.object_path(key, subresource)
+        return Request("POST", path, limits, query, headers, body, f"{description} {subresource}", key.name)
+    return Request("POST", resource.collection_path(key.namespace), limits, query, headers, body, description)
 
 
 def update_request(
