@@ -15,10 +15,9 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Final
 
-import structlog
-
 from fivespot.runtime.clock import Clock, Offload
 from fivespot.runtime.errors import ConfigError
+from fivespot.runtime.telemetry.logs import ClientLogger
 
 __all__ = ["Access", "Credentials", "Load", "digest_files"]
 
@@ -28,7 +27,7 @@ FORCED_SECONDS: Final = 10.0
 """Minimum interval between reloads because of a 401: each may run a plugin, which may return the same token again."""
 _EARLY: Final = timedelta(seconds=60)
 
-_logger = structlog.get_logger(__name__)
+_logger = ClientLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,11 +16,10 @@ from types import TracebackType
 from typing import Final, Self
 from urllib.parse import urlsplit
 
-import structlog
-
 from fivespot._deprecated import renamed
 from fivespot.runtime.clock import Clock, DedicatedOffload, InlineOffload, Offload, Random, SystemClock
 from fivespot.runtime.errors import ConfigError, TransportError, UnauthorizedError
+from fivespot.runtime.telemetry.logs import ClientLogger
 
 from .auth import Access, Credentials, Load, digest_files
 from .client import Client
@@ -41,7 +40,7 @@ CHECK_SECONDS: Final = 10.0
 """Time limit of :meth:`Connection.check`, for which a person waits."""
 SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 
-_logger = structlog.get_logger(__name__)
+_logger = ClientLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,11 +7,11 @@ from collections.abc import Mapping, Sequence
 from typing import Final, TypeVar
 
 import msgspec
-import structlog
 
 from fivespot._deprecated import was_dataclass
 from fivespot.runtime.errors import KindNotServedError, NotFoundError, NotServedError, ProtocolError, ServerError
 from fivespot.runtime.objects import UNDECODABLE, GroupKind, Resource
+from fivespot.runtime.telemetry.logs import ClientLogger
 
 from .client import Client
 
@@ -19,7 +19,7 @@ __all__ = ["Discovery", "GroupServed"]
 
 T = TypeVar("T")
 
-_log = structlog.get_logger(__name__)
+_log = ClientLogger(__name__)
 
 _FRESH_SECONDS: Final = 10.0
 """Age of a cached answer from which a kind that is missing in it is looked up again: many keys that wait for one absent

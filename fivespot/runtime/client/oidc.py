@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote_plus, urlsplit
 
-import structlog
 import yaml
 
 from fivespot.runtime.clock import Offload
 from fivespot.runtime.errors import ConfigError
+from fivespot.runtime.telemetry.logs import ClientLogger
 
 from .kubeconfig_context import KubeconfigContext, read_kubeconfig
 from .tls import trusting
@@ -25,7 +25,7 @@ __all__ = ["id_token", "token_expiry"]
 _EARLY: Final = timedelta(seconds=60)
 """A token that ends this soon is renewed; credentials are loaded again as early."""
 
-_logger = structlog.get_logger(__name__)
+_logger = ClientLogger(__name__)
 
 
 async def id_token(selected: KubeconfigContext, now: datetime, offload: Offload) -> str:

@@ -7,12 +7,11 @@ from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager
 from typing import Final
 
-import structlog
-
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import ApiError, TransportError
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry import NULL_TRACER, Span, Tracer
+from fivespot.runtime.telemetry.logs import ClientLogger
 
 from .responses import failure, warning_texts
 from .retry import Repeat, RetryPolicy
@@ -22,7 +21,7 @@ __all__ = ["Sender", "succeeded"]
 
 _LOGGED_WARNINGS: Final = 1000
 
-_logger = structlog.get_logger(__name__)
+_logger = ClientLogger(__name__)
 
 
 def succeeded(response: Response) -> bool:

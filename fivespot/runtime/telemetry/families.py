@@ -73,6 +73,19 @@ class Buckets:
 C = TypeVar("C")
 
 
+class _Labels(tuple[str, ...], Generic[C]):  # noqa: SLOT001 - it holds its family's lookup
+    """The names of a family's labels; called with their values it returns that child, as in prometheus_client."""
+
+    child: Callable[..., C]
+
+    def __call__(self, *values: object, **named: object) -> C:
+        if named:
+            if values or named.keys() != set(self):
+                raise ValueError(f"give the labels {tuple(self)} all by name or all by position, not {tuple(named)}")
+            values = tuple(named[name] for name in self)
+        return self.child(*map(str, values))
+
+
 class _Children(Generic[C]):
     """Children by label values, created on first use. Keep a reference to the child in hot paths."""
 
@@ -82,7 +95,8 @@ class _Children(Generic[C]):
     def __init__(self, name: str, documentation: str, labels: Sequence[str]) -> None:
         self.name = name
         self.documentation = documentation
-        self.labels = tuple(labels)
+        self.labels: _Labels[C] = _Labels(labels)
+        self.labels.child = self.child
         self._children: dict[tuple[str, ...], C] = {}
 
     def _make(self) -> C:

@@ -97,6 +97,23 @@ def configure_logging(
     logging.captureWarnings(True)
 
 
+class ClientLogger:
+    """Logs through structlog once that is configured, and until then through the standard library.
+
+    structlog's default prints every level to standard output; the standard library's, warnings to standard error.
+    """
+
+    def __init__(self, name: str) -> None:
+        self._configured = structlog.get_logger(name)
+        self._name = name
+
+    def __getattr__(self, level: str) -> Any:
+        if structlog.is_configured():
+            return getattr(self._configured, level)
+        render = structlog.processors.KeyValueRenderer(key_order=["event"])
+        return getattr(structlog.wrap_logger(logging.getLogger(self._name), processors=[render]), level)
+
+
 def traceback_text(error: BaseException) -> str:
     """The traceback as text, for the ``exception`` field of a record.
 
