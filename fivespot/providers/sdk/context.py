@@ -123,6 +123,7 @@ class Context:
     :ivar status: the stored status, with the fields that earlier decisions put there (:attr:`Verdict.status`).
     :ivar undecided_for: seconds for which decisions have given no verdict, for one and the same reason.
     :ivar monotonic: the controller's clock in seconds, for a decision to limit its work. In a timeline it stands still.
+    :ivar state: the value of the provider's ``lifespan``; None without one, and in a timeline.
     """
 
     namespace: str
@@ -135,6 +136,7 @@ class Context:
     status: Mapping[str, Any] = field(default_factory=dict)
     undecided_for: float = 0.0
     monotonic: Callable[[], float] = field(default=lambda: 0.0, compare=False)
+    state: Any = field(default=None, compare=False)
 
     def schedule(self, kind: str, name: str, *, field: str = "the reference") -> Resolution:
         """The verdict of another schedule of the namespace, by the rules of the provider contract.

@@ -150,6 +150,14 @@ class _ProviderController(Controller):
         return super().first_pass_done
 
     async def run(self) -> None:
+        loaded = self._loaded
+        if loaded is None or loaded.lifespan is None:
+            await self._run()
+            return
+        async with loaded.lifespan() as loaded.state:
+            await self._run()
+
+    async def _run(self) -> None:
         async with asyncio.TaskGroup() as group:
             tasks = [group.create_task(self._poll(), name=f"{self.name} poller")]
             # A clock that follows the loop's own cannot be set apart from it.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import re
 from collections.abc import Awaitable, Callable, Generator, Iterable
+from contextlib import AbstractAsyncContextManager
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
@@ -116,6 +117,8 @@ class Provider(Generic[Spec]):
         read changes.
     :param poller: makes the :class:`~fivespot.providers.sdk.Poller` of a controller, from its context and a function
         that has an object decided again. For sources whose answers many objects share.
+    :param lifespan: returns an async context manager, such as ``aiohttp.ClientSession``, which is entered before the
+        first decision of a term as leader and left after the last. Decisions find its value in ``context.state``.
     :param poll: seconds after which to decide again although no change is known; None for never. By
         default 60 for an ``async`` decide, else never.
     :param timeout: seconds that one ``async`` decision may take.
@@ -144,6 +147,7 @@ class Provider(Generic[Spec]):
     overrides: bool = True
     reads: tuple[Readable, ...] = ()
     poller: Callable[[ManagerContext, Callable[[Key], None]], Poller] | None = None
+    lifespan: Callable[[], AbstractAsyncContextManager[Any]] | None = None
     poll: float | None = None
     timeout: float = 10.0
     workers: int = 0

@@ -104,6 +104,8 @@ class ProviderReconciler(Generic[Spec]):
         dependencies: Dependencies | None,
         take_turn: Callable[[Key], bool] = lambda key: True,
     ) -> None:
+        self.lifespan = provider.lifespan
+        self.state: Any = None
         self._take_turn = take_turn
         self._provider = provider
         self._get = get
@@ -293,6 +295,7 @@ class ProviderReconciler(Generic[Spec]):
             status,
             waited,
             self._clock.monotonic,
+            self.state,
         )
 
     async def _decided(
