@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextvars import ContextVar
+from typing import TypeVar
 
 from fivespot.runtime.objects import Key, Object, Resource
 
@@ -12,7 +14,11 @@ from .listener import Handler
 from .shared_informer import SharedInformer
 from .store import Keys, Objects
 
-__all__ = ["Informer", "Subscription"]
+__all__ = ["Informer", "Subscription", "with_unwatched"]
+
+T = TypeVar("T")
+
+_opened: ContextVar[list[Informer] | None] = ContextVar("opened_informers", default=None)
 
 
 class Subscription:
@@ -36,6 +42,14 @@ class Informer:
     All reads are synchronous, see our own writes at once and never wait; before :attr:`synced` they show only what
     has arrived so far. What they return is immutable or a private copy.
 
+    ::
+
+        pods = context.cache.informer(PODS, selector=Selector.labels({"app": "web"}))
+        pods.add_index("node", lambda change: [change.body["spec"].get("nodeName", "")])
+        ...
+        pod = pods.get(Key("team", "web-0"))  # None if it is not known
+        neighbours = pods.by_index("node", "node-1")
+
     In a cache bound to a set of namespaces one handle spans an informer for each of them.
 
     Guaranteed: a handler sees the changes of one object in order, each after the store and its indexes show it, and an
@@ -54,6 +68,8 @@ class Informer:
         self._release = release
         self._synced = False
         self._subscriptions: list[Subscription] = []
+        if (opened := _opened.get()) is not None:
+            opened.append(self)
 
     # State
 
@@ -220,3 +236,14 @@ class Informer:
         subscription = Subscription(forget)
         self._subscriptions.append(subscription)
         return subscription
+
+
+def with_unwatched(build: Callable[[], T]) -> tuple[T, list[Informer]]:
+    """Call a function; return its result, and the informers that it opened and kept without subscribing to them."""
+    opened: list[Informer] = []
+    token = _opened.set(opened)
+    try:
+        result = build()
+    finally:
+        _opened.reset(token)
+    return result, [each for each in opened if not each.released and not each._subscriptions]

@@ -12,7 +12,8 @@ from fivespot.runtime.cache import Cache
 from fivespot.runtime.client import Client
 from fivespot.runtime.clock import Clock, Offload, Random
 from fivespot.runtime.objects import Key
-from fivespot.runtime.reconcile import Controller, Reconciler, Records
+from fivespot.runtime.reconcile import Controller, Records
+from fivespot.runtime.reconcile.reconciler import AnyReconciler
 from fivespot.runtime.telemetry import NULL_TRACER, EventRecorder, Metrics, Tracer
 from fivespot.runtime.workqueue import Backoff
 
@@ -78,7 +79,7 @@ class ManagerContext:
     def controller(
         self,
         name: str,
-        reconciler: Reconciler,
+        reconciler: AnyReconciler,
         *,
         workers: int = 8,
         timeout: float = 120.0,

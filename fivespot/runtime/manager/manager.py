@@ -12,6 +12,7 @@ import msgspec
 import structlog
 
 from fivespot._deprecated import reordered
+from fivespot.runtime.cache.informer import with_unwatched
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.telemetry.logs import LogLimiter, traceback_text
 
@@ -64,6 +65,7 @@ class ManagerSettings:
     :param serving: addresses of the HTTP endpoints; None for none.
     :param election: the Lease to stand for; None for no leader election.
     :param tune_collector: tune the cycle collector and trim the C heap, for a process that does nothing else.
+    :param strict: for tests: a bug in a controller ends the manager, where it would be logged and retried.
     """
 
     grace: float = 30.0
@@ -73,6 +75,7 @@ class ManagerSettings:
     serving: ServingSettings | None = None
     election: ElectionSettings | None = None
     tune_collector: bool = False
+    strict: bool = False
 
 
 class _Runnable(msgspec.Struct, frozen=True):
@@ -174,9 +177,7 @@ class Manager:
         """
         self._check_not_stopped()
         if self._running:
-            controller = factory(self.context)
-            self._adopt(controller)
-            self._start_controller(controller)
+            self._start_controller(self._build(factory))
         else:
             self._factories.append(factory)
 
@@ -253,7 +254,7 @@ class Manager:
             await lifetime.enter("cache", context.cache)
             # Built before anything starts, so that nothing runs if one cannot be built. A factory may add others.
             for factory in self._factories:
-                self._adopt(factory(context))
+                self._build(factory)
             self._running = True
             lifetime.next_stage()
             lifetime.spawn("events", context.events.run, before_stop=self._flush_events)
@@ -289,12 +290,17 @@ class Manager:
     def _controller_names(self) -> set[str]:
         return {f"controller {controller.name}" for controller in self.controllers}
 
-    def _adopt(self, controller: Controller) -> None:
+    def _build(self, factory: ControllerFactory) -> Controller:
+        controller, unwatched = with_unwatched(partial(factory, self.context))
         name = f"controller {controller.name}"
         if name in self._controller_names() or any(runnable.name == name for runnable in self._runnables):
             raise ValueError(f"{name} exists already; give every controller a name of its own")
         self.health.add_readiness(name, partial(self._not_ready_reason, controller))
         self.controllers.append(controller)
+        controller.strict |= self.settings.strict
+        for informer in unwatched:
+            controller.reads(informer)
+        return controller
 
     def _start_controller(self, controller: Controller) -> None:
         self._start(f"controller {controller.name}", partial(self._run_in_order, controller), leader_only=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
+from functools import partial
 from typing import Any, Literal
 
 import msgspec
@@ -12,7 +13,7 @@ from fivespot._deprecated import was_dataclass
 
 from .timestamps import rfc3339
 
-__all__ = ["Condition", "ConditionStatus", "find_condition", "set_conditions"]
+__all__ = ["Condition", "ConditionStatus", "StoredCondition", "find_condition", "set_conditions"]
 
 ConditionStatus = Literal["True", "False", "Unknown"]
 
@@ -21,7 +22,8 @@ ConditionStatus = Literal["True", "False", "Unknown"]
 class Condition(msgspec.Struct, frozen=True):
     """A statement of a controller about one aspect of an object (API conventions, "Typical status properties").
 
-    The transition time is not part of it: :func:`set_conditions` derives it.
+    The transition time is not part of it: :func:`set_conditions` derives it. As the type of a field of a pydantic
+    model it has the schema of ``metav1.Condition``, and what is read there keeps its time and generation.
     """
 
     type: str
@@ -29,14 +31,50 @@ class Condition(msgspec.Struct, frozen=True):
     reason: str
     message: str = ""
 
+    @classmethod
+    def __get_pydantic_core_schema__(cls, source: Any, handler: Any) -> Any:
+        from pydantic_core import core_schema as core  # noqa: PLC0415 - loaded by the caller
+
+        text = core.str_schema()
+        required = {"type": text, "status": core.literal_schema(["True", "False", "Unknown"])}
+        optional = {
+            "reason": text,
+            "message": text,
+            "lastTransitionTime": text,
+            "observedGeneration": core.int_schema(),
+        }
+        fields = {
+            name: core.typed_dict_field(schema, required=name in required)
+            for name, schema in (required | optional).items()
+        }
+        read = core.no_info_after_validator_function(
+            partial(msgspec.convert, type=StoredCondition), core.typed_dict_schema(fields)
+        )
+        return core.no_info_wrap_validator_function(
+            lambda value, validate: value if isinstance(value, Condition) else validate(value),
+            read,
+            serialization=core.plain_serializer_function_ser_schema(msgspec.to_builtins),
+        )
+
+
+class StoredCondition(Condition, frozen=True, rename="camel"):
+    """A condition that was read from a status."""
+
+    reason: str = ""
+    last_transition_time: str | msgspec.UnsetType = msgspec.UNSET
+    observed_generation: int | msgspec.UnsetType = msgspec.UNSET
+
 
 def find_condition(conditions: object, type_: str) -> Mapping[str, Any] | None:
     """Find the first entry of that type; anything that is no list of objects has none."""
     if not isinstance(conditions, list):
         return None
     for entry in conditions:
-        if isinstance(entry, dict) and entry.get("type") == type_:
-            return entry
+        if isinstance(entry, dict):
+            if entry.get("type") == type_:
+                return entry
+        elif isinstance(entry, Condition) and entry.type == type_:
+            return dict(msgspec.to_builtins(entry))
     return None
 
 
@@ -58,9 +96,12 @@ def set_conditions(
     gone = set(absent)
     placed = set()
     stamp = rfc3339(now)
-    for entry in existing if isinstance(existing, list) else ():
+    for given in existing if isinstance(existing, list) else ():
+        entry = given
         if not isinstance(entry, dict):
-            continue
+            if not isinstance(given, Condition):
+                continue
+            entry = msgspec.to_builtins(given)
         type_ = str(entry.get("type"))
         if type_ in gone or type_ in placed:
             continue

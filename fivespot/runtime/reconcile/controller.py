@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Callable
+from collections.abc import AsyncIterable, Awaitable, Callable, Coroutine
 from contextvars import Context, copy_context
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import structlog
 
@@ -15,20 +15,23 @@ from fivespot._deprecated import renamed
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.client.client import RunWrites, run_writes
 from fivespot.runtime.clock import Clock, Random
-from fivespot.runtime.errors import (
-    QueueShutDownError,
-)
+from fivespot.runtime.errors import FivespotError, QueueShutDownError
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key, KindState, Object, Resource, current_writer
 from fivespot.runtime.telemetry import NULL_TRACER, Tracer
 from fivespot.runtime.telemetry.logs import traceback_text
 from fivespot.runtime.workqueue import Backoff, QueueMetrics, WorkQueue
 
 from .echoes import Echoes
-from .reconciler import Reconciler
+from .reconciler import AnyReconciler, as_reconciler
 from .records import Records
 from .runner import ControllerMetrics, ReconcileRunner
-from .sources import InformerSource, KindSource, Source, SourceInformer, SourceKinds
-from .triggers import Mapper, Predicate, enqueue_self
+from .sources import InformerSource, KindSource, ReadSource, Source, SourceInformer, SourceKinds
+from .triggers import Mapper, Predicate, enqueue_self, owner_of
+
+if TYPE_CHECKING:
+    from fivespot.runtime.cache import Informer
+
+    from .background import Background
 
 __all__ = ["Controller"]
 
@@ -54,7 +57,7 @@ class Controller:
             widgets, pods = context.cache.informer(WIDGETS), context.cache.informer(PODS)
             controller = context.controller("widgets", WidgetReconciler(context.client, widgets, pods))
             controller.watches(widgets, predicate=not_written_by("widgets"))
-            controller.watches(pods, owner_of(WIDGETS.group_kind))
+            controller.owns(pods)
             return controller
 
     A change runs a failing key at once, with one exception: after a run that wrote the status of its own object and
@@ -69,6 +72,7 @@ class Controller:
     swallows its cancellation ends within ``timeout``: it occupies its worker until it returns.
 
     :param name: label of logs and metrics.
+    :param reconciler: a :class:`Reconciler`, or a function of the key. It may return None for ``DONE``.
     :param workers: runs at the same time.
     :param timeout: seconds after which a run is cancelled and counts as failed.
     :param backoff: between retries of a failing key; its ``connect_cap`` applies after ConnectError, so that work
@@ -81,8 +85,11 @@ class Controller:
     :param metrics: receives the results of runs.
     :param queue_metrics: receives the events of the queue.
     :param tracer: opens a span for every run.
+    :ivar strict: for tests: a bug in the reconciler, a mapper or a predicate ends :meth:`run`, which raises it. A bug
+        is any error but a FivespotError or TimeoutError.
     """
 
+    strict = False
     name: str
     workers: int
     order: int
@@ -91,7 +98,7 @@ class Controller:
     def __init__(
         self,
         name: str,
-        reconciler: Reconciler,
+        reconciler: AnyReconciler,
         *,
         clock: Clock,
         rng: Random,
@@ -114,7 +121,7 @@ class Controller:
         self.queue = WorkQueue(name, clock=clock, rng=rng, backoff=backoff, metrics=queue_metrics)
         self._runner = ReconcileRunner(
             name,
-            reconciler,
+            as_reconciler(reconciler),
             self.queue,
             self._priority_of,
             clock=clock,
@@ -122,8 +129,12 @@ class Controller:
             timeout=timeout,
             metrics=metrics,
             tracer=tracer,
+            on_bug=self._found_bug,
         )
-        self._clock = clock
+        self._bug: BaseException | None = None
+        self._kind: Resource | None = None
+        self._clock, self._rng = clock, rng
+        self._beside: list[Callable[[], Coroutine[Any, Any, None]]] = []
         self._start_within = start_within
         self._priority = priority
         self._sources: list[Source] = []
@@ -167,7 +178,29 @@ class Controller:
         deliver = partial(self.deliver, informer.resource.group_kind, mapper=mapper, predicate=predicate)
         source = InformerSource(informer, deliver, self._source_changed.set, self._drop, gate=gate)
         self._adopt(source)
+        if self._kind is None and mapper is enqueue_self:
+            self._kind = informer.resource
         return source
+
+    def owns(self, informer: SourceInformer, *, predicate: Predicate | None = None) -> InformerSource:
+        """Run the controlling owner of each object that changes. Owners are of the first kind watched without a mapper.
+
+        :raises ValueError: there is no such kind yet.
+        """
+        if self._kind is None:
+            raise ValueError(f"controller {self.name}: call watches() with the informer of the owners before owns()")
+        owner = owner_of(self._kind.group_kind, controller_only=True, namespaced=self._kind.namespaced)
+        return self.watches(informer, owner, predicate=predicate)
+
+    def reads(self, informer: SourceInformer) -> None:
+        """Wait for an informer whose changes run nothing, unless its kind is not served or is watched without a gate.
+
+        A manager calls this for the informers that a factory opened and did not subscribe to.
+        """
+        if not any(
+            not each.gate and each.status and each.status.resource == informer.resource for each in self._sources
+        ):
+            self._adopt(ReadSource(informer, self._source_changed.set, self._drop))
 
     def watches_kind(
         self,
@@ -204,6 +237,20 @@ class Controller:
         self._adopt(source)
         return source
 
+    def watches_stream(self, open_: Callable[[], AsyncIterable[Key]]) -> None:
+        """Enqueue the keys that a stream yields. It is opened again, after a back-off, when it ends or fails."""
+        self._beside.append(partial(self._background().stream, open_, self.enqueue))
+
+    def daemon(self, informer: Informer, work: Callable[[Object], Awaitable[object]]) -> None:
+        """Run a task for each object while the controller runs. It starts again after an error or a new generation."""
+        self._beside.append(partial(self._background().daemon, informer, work))
+
+    def timer(self, informer: Informer, work: Callable[[Object], Awaitable[object]], *, interval: float) -> None:
+        """As :meth:`daemon`, but call ``work`` again, with the current object, ``interval`` seconds after each call."""
+        if not interval > 0:
+            raise ValueError(f"controller {self.name}: the interval of a timer must be above zero")
+        self._beside.append(partial(self._background().timer, informer, work, interval))
+
     def deliver(
         self, kind: GroupKind, change: Change, *, mapper: Mapper = enqueue_self, predicate: Predicate | None = None
     ) -> None:
@@ -213,10 +260,15 @@ class Controller:
                 self._deleted[change.key].append(change.head.uid)
             else:
                 self._records.drop(change.key, change.head.uid)
-        if predicate is None or predicate(change):
-            for key in mapper(change):
-                if not self._echoes.hold(key, kind, change, predicate):
-                    self.queue.add(key, priority=self._priority_of(key) or (INITIAL_PRIORITY if change.initial else 0))
+        priority = INITIAL_PRIORITY if change.initial else 0
+        try:
+            if predicate is None or predicate(change):
+                for key in mapper(change):
+                    if not self._echoes.hold(key, kind, change, predicate):
+                        self.queue.add(key, priority=self._priority_of(key) or priority)
+        except Exception as error:
+            self._found_bug(error)
+            raise
 
     def caught_up(self, obj: Object) -> None:
         """Say that the run for ``obj`` reads the caches again, so earlier changes of other objects need no more run."""
@@ -278,7 +330,7 @@ class Controller:
         """
         if self._running:
             raise RuntimeError(f"controller {self.name} is already running")
-        self._running = True
+        self._running, self._bug = True, None
         if self.queue.closed:
             self.queue.reopen()
         try:
@@ -295,6 +347,7 @@ class Controller:
             _log.info("controller started", controller=self.name, workers=self.workers, keys=len(self.queue))
             async with asyncio.TaskGroup() as group:
                 self._started = 0
+                beside = [group.create_task(work()) for work in self._beside]
                 try:
                     # A worker ends only when the queue is closed, which ends all of them.
                     await asyncio.wait({self._start_worker(group, copy_context())})
@@ -302,6 +355,8 @@ class Controller:
                     # Before the group cancels the workers: a closed queue tells them a stop from a cancellation inside
                     # a run, and no key can be taken from it even by a run that swallows its cancellation.
                     self.queue.shut_down()
+                    for task in beside:
+                        task.cancel()
         finally:
             self._attached = False
             self._first_pass, self._first_pass_over = None, False
@@ -311,6 +366,8 @@ class Controller:
                 source.detach()
             self.queue.shut_down()
             self._running = False
+        if self._bug is not None:
+            raise self._bug
 
     async def _wait_for_sources(self) -> None:
         if not self._all_delivered() and self.not_ready_reason:
@@ -386,6 +443,18 @@ class Controller:
             self._first_pass, self._first_pass_over = None, True
 
     # Internals
+
+    def _background(self) -> Background:
+        from .background import Background  # noqa: PLC0415 - few controllers need it
+
+        if self._running:
+            raise RuntimeError(f"controller {self.name} runs already; add streams, daemons and timers in its factory")
+        return Background(self.name, self._clock, self._rng, lambda: self.queue.closed, self._found_bug)
+
+    def _found_bug(self, error: BaseException) -> None:
+        if self.strict and self._bug is None and not isinstance(error, (FivespotError, TimeoutError)):
+            self._bug = error
+            self.queue.shut_down()
 
     def _priority_of(self, key: Key) -> int:
         if self._priority is None:

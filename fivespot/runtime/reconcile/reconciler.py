@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import inspect
 import math
+from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
-from typing import Protocol
+from typing import Protocol, TypeAlias, cast
 
 import msgspec
 
@@ -12,7 +14,7 @@ from fivespot._deprecated import was_dataclass
 from fivespot.runtime.clock import Random
 from fivespot.runtime.objects import Key
 
-__all__ = ["DONE", "Reconciler", "Result", "new_reconcile_id", "reconcile_id"]
+__all__ = ["DONE", "AnyReconciler", "Reconciler", "Result", "as_reconciler", "new_reconcile_id", "reconcile_id"]
 
 reconcile_id: ContextVar[str] = ContextVar("reconcile_id", default="")
 """Id of the run that the current task belongs to, for logs and traces; "" outside of runs. Tasks that a run starts
@@ -49,6 +51,39 @@ class Reconciler(Protocol):
     """
 
     async def reconcile(self, key: Key) -> Result: ...
+
+
+_Outcome: TypeAlias = Awaitable[Result | None] | Result | None
+
+
+class _HasReconcile(Protocol):
+    def reconcile(self, key: Key, /) -> _Outcome: ...
+
+
+AnyReconciler: TypeAlias = _HasReconcile | Callable[[Key], _Outcome]
+"""A :class:`Reconciler` or just its function; it need not be a coroutine, and None stands for :data:`DONE`."""
+
+
+class _Function:
+    def __init__(self, function: Callable[[Key], _Outcome]) -> None:
+        self._function = function
+
+    async def reconcile(self, key: Key) -> Result:
+        outcome = self._function(key)
+        return (await outcome if inspect.isawaitable(outcome) else outcome) or DONE
+
+
+def as_reconciler(given: AnyReconciler) -> Reconciler:
+    """Return something whose ``reconcile`` can be awaited.
+
+    :raises TypeError: it is no function, and has no ``reconcile``.
+    """
+    function = getattr(given, "reconcile", given)
+    if not callable(function):
+        raise TypeError(f"a reconciler is a function of a key, or has one named reconcile; {given!r} is neither")
+    if function is not given and inspect.iscoroutinefunction(function):
+        return cast("Reconciler", given)
+    return _Function(function)
 
 
 def new_reconcile_id(rng: Random) -> str:

@@ -24,7 +24,7 @@ from fivespot.runtime.telemetry import Tracer
 from fivespot.runtime.telemetry.logs import error_text, traceback_text
 from fivespot.runtime.workqueue import WorkQueue
 
-from .reconciler import Reconciler, Result, new_reconcile_id, reconcile_id
+from .reconciler import DONE, Reconciler, Result, new_reconcile_id, reconcile_id
 
 __all__ = ["ControllerMetrics", "ReconcileRunner"]
 
@@ -69,7 +69,9 @@ class ReconcileRunner:
         timeout: float,
         metrics: ControllerMetrics | None,
         tracer: Tracer,
+        on_bug: Callable[[BaseException], None],
     ) -> None:
+        self._on_bug = on_bug
         self._name = name
         self._reconciler = reconciler
         self._queue = queue
@@ -112,7 +114,7 @@ class ReconcileRunner:
                     "reconcile", controller=self._name, namespace=key.namespace, name=key.name, reconcile_id=run_id
                 ):
                     result = await self._reconciler.reconcile(key)
-            return self._succeeded(key, result)
+            return self._succeeded(key, result or DONE)
         except asyncio.CancelledError as error:
             if self._queue.closed:
                 raise
@@ -170,6 +172,8 @@ class ReconcileRunner:
             attempt=self._queue.failures(key),
             retry_in=round(wait, 3),
         )
+        if level == "error":
+            self._on_bug(error)
         return "error"
 
     def _log_failure(

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import partial
 from types import TracebackType
 from typing import Any, Final, Self
 
@@ -33,6 +34,7 @@ from fivespot.runtime.manager import ControllerFactory, ControllerSettings, asse
 from fivespot.testing._objects import NAMESPACES
 from fivespot.testing.faults import Faults
 
+from .rights import Rights
 from .transport import ServerTransport
 
 __all__ = ["EmbeddedCluster", "RunningManager"]
@@ -60,7 +62,9 @@ class RunningManager:
         return self
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        await (self.stop() if kind is None else self.kill())
+        # The bug that ended a strict manager explains the test's own failure.
+        ended = self.manager.settings.strict and self._task is not None and self._task.done()
+        await (self.stop() if kind is None or ended else self.kill())
 
     async def wait(self) -> None:
         """Wait until it has ended; its error is raised by the scope or by :meth:`stop`."""
@@ -123,6 +127,7 @@ class EmbeddedCluster:
         # Not the server's middleware: faults do not apply to the test's own client.
         self.server = ApiServer(clock=self.clock, seed=seed, window=window, bookmarks=stride)
         self._connections: list[Connection] = []
+        self._rights: dict[str, Rights] = {}
         self.client: Client
         """The test's own client; faults do not apply to it."""
 
@@ -158,7 +163,8 @@ class EmbeddedCluster:
         return ServerTransport(self._scripted, user_agent=user_agent)
 
     async def _scripted(self, request: ApiRequest) -> ApiResponse:
-        return await self.faults(request, self.server.handle)
+        rights = self._rights.get(request.header("user-agent"))
+        return await self.faults(request, partial(rights.guard, self.server.handle) if rights else self.server.handle)
 
     async def install(self, *definitions: Mapping[str, Any]) -> None:
         """Create CustomResourceDefinitions, and wait until their kinds are served."""
@@ -185,12 +191,18 @@ class EmbeddedCluster:
         settings: ManagerSettings | None = None,
         controllers: ControllerSettings | None = None,
         setup: Callable[[Manager], None] | None = None,
+        strict: bool = False,
+        roles: Sequence[Mapping[str, Any]] | None = None,
     ) -> AsyncIterator[RunningManager]:
         """Run a manager with a connection of its own inside the scope.
 
         :param name: user agent, field manager and reporter of events.
         :param setup: adds runnables that are not controllers.
+        :param strict: a bug in a controller, such as a TypeError, fails the test; otherwise it is logged and retried.
+        :param roles: manifests of Roles and ClusterRoles for ``name``. Requests that none of them allows get 403.
         """
+        settings = settings or ManagerSettings(look_interval=self._stride / 4)
+        self._rights.setdefault(name, Rights(name)).bind(roles)
         manager = assemble(
             self.connect(name),
             name=name,
@@ -198,7 +210,7 @@ class EmbeddedCluster:
             rng=self.rng,
             offload=InlineOffload(),
             controllers=controllers or ControllerSettings(instance=name),
-            settings=settings or ManagerSettings(look_interval=self._stride / 4),
+            settings=replace(settings, strict=True) if strict else settings,
             watch_limits=replace(WATCH_LIMITS, read=self._stride * 1.5),
             reflector=ReflectorSettings(watch_timeout=(self._stride * 5, self._stride * 10)),
         )
@@ -208,6 +220,13 @@ class EmbeddedCluster:
             setup(manager)
         async with RunningManager(manager) as running:
             yield running
+
+    def needed_role(self, name: str = "manager") -> dict[str, Any]:
+        """Build the ClusterRole that allows every request which the managers of that name have sent.
+
+        :raises KeyError: no manager had that name.
+        """
+        return self._rights[name].role()
 
     async def until(
         self,

@@ -39,7 +39,7 @@ class RequestInfo:
         else:
             return cls("", request.path)
         namespace = ""
-        if rest[0] == "namespaces" and len(rest) >= 3:
+        if rest[0] == "namespaces" and len(rest) >= 3 and rest[2] not in {"status", "finalize"}:
             namespace, rest = rest[1], rest[2:]
         name = rest[1] if len(rest) > 1 else ""
         resource = "/".join([rest[0], *rest[2:3]])

@@ -1,0 +1,92 @@
+"""RBAC for one user: which rights its requests need, and a refusal of those that a role does not give."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from fivespot.apiserver import ApiRequest, ApiResponse, Handler, StatusError
+from fivespot.testing.faults import RequestInfo
+
+__all__ = ["Rights"]
+
+Manifest = Mapping[str, Any]
+
+
+class Rights:
+    """The requests and the roles of one user."""
+
+    def __init__(self, user: str) -> None:
+        self._user = user
+        self._roles: Sequence[Manifest] | None = None
+        self._asked: set[tuple[str, str, str]] = set()
+
+    def bind(self, roles: Sequence[Manifest] | None) -> None:
+        """Allow what these Roles and ClusterRoles allow and nothing else; None allows everything.
+
+        :raises ValueError: a manifest is no role, or a Role has no namespace.
+        """
+        for role in roles or ():
+            kind, metadata = role.get("kind"), role.get("metadata", {})
+            if kind != "ClusterRole" and not (kind == "Role" and metadata.get("namespace")):
+                raise ValueError(f"{kind} {metadata.get('name')}: give a ClusterRole, or a Role with its namespace")
+        self._roles = roles
+
+    async def guard(self, handler: Handler, request: ApiRequest) -> ApiResponse:
+        """Note a request, and pass it on if it is allowed."""
+        seen = RequestInfo.of(request)
+        if not seen.verb:
+            return await handler(request)
+        if seen.verb == "delete" and not seen.name:
+            seen = replace(seen, verb="deletecollection")
+        needed = [seen]
+        self._asked.add((seen.group, seen.resource, seen.verb))
+        if seen.verb == "watch":
+            # An informer falls back to a list where the server does not stream one.
+            self._asked.add((seen.group, seen.resource, "list"))
+        elif "apply-patch" in request.header("content-type") and "/" not in seen.resource:
+            self._asked.add((seen.group, seen.resource, "create"))
+            if self._roles is not None and (await handler(ApiRequest("GET", request.path))).status == 404:
+                needed.append(replace(seen, verb="create"))
+        for each in needed:
+            if self._roles is not None and not any(_allows(role, each) for role in self._roles):
+                return self._refusal(each)
+        return await handler(request)
+
+    def role(self) -> dict[str, Any]:
+        """Build the ClusterRole that allows every request so far."""
+        verbs: dict[tuple[str, str], list[str]] = defaultdict(list)
+        for group, resource, verb in sorted(self._asked):
+            verbs[group, resource].append(verb)
+        return {
+            "apiVersion": "rbac.authorization.k8s.io/v1",
+            "kind": "ClusterRole",
+            "metadata": {"name": self._user},
+            "rules": [
+                {"apiGroups": [group], "resources": [name], "verbs": used} for (group, name), used in verbs.items()
+            ],
+        }
+
+    def _refusal(self, seen: RequestInfo) -> ApiResponse:
+        plural = seen.resource.partition("/")[0]
+        what = f"{plural}.{seen.group}".rstrip(".") + (f' "{seen.name}"' if seen.name else "")
+        where = f'in the namespace "{seen.namespace}"' if seen.namespace else "at the cluster scope"
+        why = f'User "{self._user}" cannot {seen.verb} resource "{seen.resource}" in API group "{seen.group}" {where}'
+        details = {"name": seen.name, "group": seen.group, "kind": plural}
+        return StatusError(403, "Forbidden", f"{what} is forbidden: {why}", details).response()
+
+
+def _allows(role: Manifest, seen: RequestInfo) -> bool:
+    if role["kind"] == "Role" and role["metadata"]["namespace"] != seen.namespace:
+        return False
+    subresource = seen.resource.partition("/")[2]
+    resources = {"*", seen.resource, f"*/{subresource}"}
+    return any(
+        {"*", seen.verb} & set(rule.get("verbs", ()))
+        and {"*", seen.group} & set(rule.get("apiGroups", ()))
+        and resources & set(rule.get("resources", ()))
+        and seen.name in (rule.get("resourceNames") or (seen.name,))
+        for rule in role.get("rules") or ()
+    )

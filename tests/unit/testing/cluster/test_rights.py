@@ -1,0 +1,52 @@
+"""A manager under roles, and the role that it needed."""
+
+from __future__ import annotations
+
+import pytest
+
+from fivespot.runtime import ForbiddenError, Key, Resource
+
+MAPS = Resource("", "v1", "configmaps", "ConfigMap")
+
+
+def role(*verbs, namespace="default", **more):
+    rule = {"apiGroups": [""], "resources": ["configmaps"], "verbs": list(verbs), **more}
+    return {"kind": "Role", "metadata": {"name": "maps", "namespace": namespace}, "rules": [rule]}
+
+
+@pytest.mark.parametrize(
+    ("given", "missing"),
+    [
+        (role("patch", "create"), ""),
+        (role("*", resourceNames=["a"]), ""),
+        (role("create"), "patch"),
+        (role("patch"), "create"),
+        (role("*", resourceNames=["b"]), "patch"),
+        (role("*", namespace="other"), "patch"),
+        (role("*", apiGroups=["apps"]), "patch"),
+        (role("*", resources=["configmaps/status"]), "patch"),
+    ],
+)
+async def test_an_apply_that_creates_needs_both_verbs_on_that_object(fivespot_cluster, given, missing) -> None:
+    async with fivespot_cluster.manager(roles=[given]) as running:
+        applying = running.manager.context.client.apply(MAPS, Key("default", "a"), {})
+        if missing:
+            with pytest.raises(ForbiddenError, match=f'User "manager" cannot {missing} resource "configmaps"'):
+                await applying
+        else:
+            await applying
+    assert len(await fivespot_cluster.client.list(MAPS)) == (not missing)
+
+
+async def test_the_needed_role_has_what_was_asked_and_what_informers_fall_back_to(fivespot_cluster) -> None:
+    async with fivespot_cluster.manager() as running:
+        await running.manager.context.cache.informer(MAPS).wait_synced()
+        await fivespot_cluster.namespace("of-the-test")
+    [rule] = fivespot_cluster.needed_role()["rules"]
+    assert rule == {"apiGroups": [""], "resources": ["configmaps"], "verbs": ["list", "watch"]}
+
+
+async def test_a_role_without_a_namespace_is_refused(fivespot_cluster) -> None:
+    with pytest.raises(ValueError, match="Role maps"):
+        async with fivespot_cluster.manager(roles=[role("get", namespace="")]):
+            pass
