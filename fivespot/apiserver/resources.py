@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
@@ -47,6 +48,8 @@ class Resources:
     """Answers everything under ``/api/v1`` and ``/apis/GROUP/VERSION``."""
 
     def __init__(self, cluster: Cluster) -> None:
+        self.status_writes: Counter[tuple[str, str, str]] = Counter()
+        """Accepted writes of a status, by method, group and plural."""
         self._cluster = cluster
         self._writer = Writer(cluster)
         self._deleter = Deleter(cluster)
@@ -74,7 +77,10 @@ class Resources:
         if kind.namespaced and not target.namespace:
             raise nothing_served()
         if target.subresource:
-            return self._warned(served, self._subresource(request, kind, served, target))
+            response = self._subresource(request, kind, served, target)
+            if target.subresource == "status" and request.method != "GET":
+                self.status_writes[request.method, kind.group, kind.plural] += 1
+            return self._warned(served, response)
         return self._warned(served, self._object(request, kind, served, target))
 
     def _built_in(self, target: RequestTarget) -> bool:

@@ -159,6 +159,8 @@ class ApiServer:
         check_json(request.header("accept")) if path.startswith(("/api/", "/apis/")) else None
         if path == "/version":
             return json_response(200, _version())
+        if path == "/metrics":
+            return text_response(200, self._metrics())
         if path == "/":
             return json_response(200, msgspec.json.encode({"paths": self._paths()}))
         found = self._openapi.answer(path) if path.startswith("/openapi") else self._reviews.answer(request)
@@ -169,6 +171,14 @@ class ApiServer:
     def _known(self, authorization: str) -> bool:
         scheme, _, given = authorization.partition(" ")
         return scheme.lower() == "bearer" and hmac.compare_digest(given.strip().encode(), self._token.encode())
+
+    def _metrics(self) -> str:
+        """The count of status writes, for clients without a socket; a listener counts all requests itself."""
+        return "".join(
+            f'apiserver_request_total{{code="200",group="{group}",resource="{plural}",subresource="status",'
+            f'verb="{verb}"}} {count}\n'
+            for (verb, group, plural), count in self._resources.status_writes.items()
+        )
 
     def _paths(self) -> list[str]:
         paths = ["/api", "/apis", "/openapi/v3", "/version", *_HEALTH]

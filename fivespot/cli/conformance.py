@@ -135,7 +135,7 @@ class Command:
     "--file",
     type=_FILE,
     metavar="FILE",
-    help="Objects of the kind named active, inactive, invalid and soon, and their prerequisites.",
+    help="Objects of the kind named active, inactive, invalid, soon and opening, and their prerequisites.",
 )
 @click.option("--spec-active", type=_FILE, metavar="FILE", help="A manifest or a spec that is active now.")
 @click.option("--spec-inactive", type=_FILE, metavar="FILE", help="A manifest or a spec that is inactive now.")
@@ -295,6 +295,7 @@ def _subject(given: dict[str, Any]) -> Subject:
         invalid=specs["invalid"],
         flip=flip,
         boundary=soon(specs["soon"]) if specs["soon"] is not None else None,
+        opening=soon(samples.opening) if samples.opening is not None else None,
         restart=restart,
         prerequisites=samples.prerequisites,
         version=given["api_version"] or "",

@@ -43,7 +43,7 @@ TIMING = Timing(settle=12.0, steady=4.0)
 IMPATIENT = Timing(settle=10.0, steady=4.0)
 """A shorter timeout for providers that never respond; still enough for thirty running at once."""
 
-ALWAYS_ALONG = ("flip", "verdict")
+ALWAYS_ALONG = ("flip", "verdict", "boundary")
 """Rules that produce the activity which the history-based rules examine."""
 
 

@@ -71,3 +71,11 @@ def test_it_works_under_the_rights_of_its_own_manifests(project: Path, control_p
         [lease] = plane.api.list("coordination.k8s.io/v1", "Lease", NAMES.slug)
         assert lease["metadata"]["name"] == f"5spot-{NAMES.kind.lower()}-leader"
     plane.api.delete("v1", "Namespace", namespace)
+
+
+def test_its_conformance_tests_need_no_cluster(tmp_path: Path) -> None:
+    write_project(NAMES, tmp_path / "project")
+    command = [sys.executable, "-m", "pytest", "-q", "-W", "error", "-p", "no:cacheprovider", "-k", "conformance"]
+    environ = {**os.environ, "KUBECONFIG": ""}
+    done = subprocess.run(command, cwd=tmp_path / "project", env=environ, capture_output=True, text=True, check=False)
+    assert f"{len(RULES)} passed" in done.stdout, done.stdout + done.stderr

@@ -38,6 +38,5 @@ async def judged(cluster: EmbeddedCluster, kind: str) -> ConformanceReport:
 @pytest.mark.parametrize("kind", sorted(SHIPPED))
 async def test_a_shipped_provider_keeps_every_rule(fivespot_cluster: EmbeddedCluster, kind: str) -> None:
     report = await judged(fivespot_cluster, kind)
-    # The cluster in memory does not count its requests by resource.
-    expected = [rule.id for rule in RULES if rule.id != "redundant-writes"]
+    expected = [rule.id for rule in RULES]
     assert [result.rule.id for result in report.of(RuleOutcome.PASSED)] == expected, report.to_text()

@@ -117,6 +117,43 @@ class ForgottenBoundaryToy(Toy):
         return seconds + 3600
 
 
+class NeverOpensToy(Toy):
+    """Comes back to close, but not to open."""
+
+    rules, words = ("boundary",), "it did not become active"
+
+    async def reconcile(self, key: Key) -> Result:
+        result, obj = await super().reconcile(key), self.informer.get(key)
+        return result if obj is not None and obj.decode()["spec"].get("active") else Result()
+
+
+class LosesTimersToy(Toy):
+    """Passes over the objects that it has decided before it was started."""
+
+    rules, words = ("restart",), "missed the boundary"
+
+    def wakes(self, change: Change) -> bool:
+        return super().wakes(change) and not (change.initial and change.body.get("status"))
+
+
+class KeepsAnnouncementToy(Toy):
+    """Never takes back the time of a change."""
+
+    rules, words = ("next-transition",), "after that change was made"
+
+    def status(self, key: Key, spec: Spec, old: Json, obj: Object, now: datetime) -> Json:
+        return {**super().status(key, spec, old, obj, now), "nextTransitionTime": spec.get("until")}
+
+
+class StaleConditionToy(Toy):
+    """Leaves the first generation in its condition."""
+
+    rules, words = ("observed-generation",), "observedGeneration of Ready stays 1"
+
+    def conditions(self, old: Json, ready: Condition, obj: Object, now: datetime) -> Any:
+        return [{**entry, "observedGeneration": 1} for entry in super().conditions(old, ready, obj, now)]
+
+
 class StartsInactiveToy(Toy):
     """Begins every status with false."""
 

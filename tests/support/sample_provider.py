@@ -1,6 +1,7 @@
 """A small provider that keeps every rule of the conformance kit, as the base of those that break one.
 
-A toy's spec is ``{active: bool, until?: instant}``; without ``active`` it cannot be followed.
+A toy's spec is ``{active: bool, until?: instant}``, the contrary holding from ``until`` on.
+Without ``active`` it cannot be followed.
 """
 
 from __future__ import annotations
@@ -8,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from pathlib import Path
 from typing import Any, ClassVar
 
@@ -130,7 +132,7 @@ class Toy:
         if not isinstance(spec.get("active"), bool):
             return self.broken(old, obj, now)
         ends = _ends(spec)
-        active = self.verdict(key, bool(spec["active"]) and (ends is None or now < ends))
+        active = self.verdict(key, spec["active"] is (ends is None or now < ends))
         since = old.get("lastTransitionTime")
         flipped = old.get("active") is not active
         return {
@@ -139,7 +141,7 @@ class Toy:
             "conditions": self.conditions(old, Condition("Ready", "True", "Decided", "as asked"), obj, now),
             "observedGeneration": obj.head.generation,
             "lastTransitionTime": self.time(since, now, flipped=flipped),
-            "nextTransitionTime": rfc3339(ends) if active and ends is not None else None,
+            "nextTransitionTime": rfc3339(ends) if ends is not None and now < ends else None,
         }
 
     def broken(self, old: Json, obj: Object, now: datetime) -> Json:
@@ -237,7 +239,8 @@ def toy_subject(toy: type[Toy], **more: Any) -> Subject:
             "active": {"active": True},
             "inactive": {"active": False},
             "invalid": {},
-            "boundary": _boundary,
+            "boundary": partial(_boundary, True),
+            "opening": partial(_boundary, False),
             **more,
         }
     )
@@ -250,13 +253,15 @@ def following_subject(**more: Any) -> Subject:
         FollowingToy.world[Key(namespace, name)] = active
 
     settings = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings"}, "data": {"a": "b"}}
-    return toy_subject(FollowingToy, inactive=None, boundary=None, flip=flip, prerequisites=[settings], **more)
+    return toy_subject(
+        FollowingToy, inactive=None, boundary=None, opening=None, flip=flip, prerequisites=[settings], **more
+    )
 
 
-def _boundary(now: datetime) -> tuple[Spec, datetime]:
+def _boundary(active: bool, now: datetime) -> tuple[Spec, datetime]:
     # The verdict before it has to be there by then, also on a busy machine.
     ends = (now + timedelta(seconds=8)).replace(microsecond=0).astimezone(UTC)
-    return {"active": True, "until": rfc3339(ends)}, ends
+    return {"active": active, "until": rfc3339(ends)}, ends
 
 
 def _ends(spec: Mapping[str, Any]) -> datetime | None:

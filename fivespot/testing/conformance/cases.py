@@ -51,9 +51,9 @@ class ProviderConformance:
     @pytest.fixture(scope="class")
     @classmethod
     def conformance_kubeconfig(cls) -> str:
-        """The kubeconfig of the server to run against: ``KUBECONFIG``, or the tests are skipped."""
+        """The kubeconfig of the server to run against: ``KUBECONFIG``; "" has ``provider`` checked in memory."""
         found = os.environ.get("KUBECONFIG", "")
-        if not found:
+        if not found and cls.provider is None:
             pytest.skip("KUBECONFIG is not set, so there is no server to check the provider on")
         return found
 
@@ -100,7 +100,12 @@ class ProviderConformance:
 
         # In a thread, because pytest plugins may keep an event loop for this one.
         with ThreadPoolExecutor(1) as thread:
-            return thread.submit(asyncio.run, run()).result()
+            if conformance_kubeconfig or cls.provider is None:
+                return thread.submit(asyncio.run, run()).result()
+            # Only here is the embedded server needed.
+            from .in_memory import check_in_memory  # noqa: PLC0415
+
+            return thread.submit(check_in_memory, cls.provider, conformance_subject, cls.timing, cls.skip).result()
 
     @pytest.mark.parametrize("rule", [rule.id for rule in RULES])
     def test_rule(self, rule: str, conformance_report: ConformanceReport) -> None:

@@ -5,7 +5,10 @@ A check returns a remark or None, raises ViolationError for a broken rule, and I
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from datetime import datetime
 from typing import Any, Final
 
 from fivespot.providers.sdk.status import stored_instant
@@ -14,6 +17,7 @@ from fivespot.runtime.objects import rfc3339
 
 from .harness import FINALIZER, Harness, InconclusiveError, NoVerdictError, ViolationError
 from .history import ObjectHistory, Observation, StatusWrite, brief
+from .subject import BoundarySpec
 
 __all__ = [
     "check_boundary",
@@ -95,25 +99,50 @@ async def check_flip(harness: Harness) -> None:
 
 
 async def check_boundary(harness: Harness) -> str | None:
-    if harness.subject.boundary is None:
+    boundaries = {True: harness.subject.boundary, False: harness.subject.opening}
+    if not any(boundaries.values()):
         raise InconclusiveError("no spec was given that ends within seconds")
-    spec, ends = harness.subject.boundary(harness.clock.now())
+    # At the same time, and both to their end, so that a violation of either is reported.
+    results = await asyncio.gather(
+        *(_follow_boundary(harness, boundary, active) for active, boundary in boundaries.items() if boundary),
+        return_exceptions=True,
+    )
+    errors = [result for result in results if isinstance(result, BaseException)]
+    if errors:
+        raise min(errors, key=lambda error: isinstance(error, InconclusiveError))
+    return "; ".join(map(str, results)) + ("" if boundaries[False] else "; no spec was given that opens within seconds")
+
+
+async def _before_boundary(
+    harness: Harness, name: str, boundary: BoundarySpec, active: bool
+) -> tuple[Key, Observation, datetime]:
+    """Create an object whose verdict ends within seconds, and wait for that verdict."""
+    spec, ends = boundary(harness.clock.now())
     ahead = (ends - harness.clock.now()).total_seconds()
     if ahead > _FAR:
         raise InconclusiveError(f"the spec given ends only after {ahead:.0f} s")
-    key = await harness.create("boundary", active=True, spec=spec, ends=ends)
+    key = await harness.create(name, active=active, spec=spec, ends=ends)
     try:
-        before = await harness.verdict(key, True)
+        return key, await harness.verdict(key, active), ends
     except NoVerdictError as error:
         raise InconclusiveError(f"the boundary passed before the first verdict: {error}") from None
+
+
+async def _changes_at(harness: Harness, key: Key, ends: datetime, *, to: bool) -> bool:
+    ahead = max((ends - harness.clock.now()).total_seconds(), 0.0)
+    return await harness.until(key, lambda seen: seen.active is to, ahead + harness.timing.settle) is not None
+
+
+async def _follow_boundary(harness: Harness, boundary: BoundarySpec, active: bool) -> str:
+    key, before, ends = await _before_boundary(harness, "boundary" if active else "opening", boundary, active)
+    state = "inactive" if active else "active"
     announced = before.status.get("nextTransitionTime")
-    seen = await harness.until(key, lambda seen: seen.active is False, max(ahead, 0.0) + harness.timing.settle)
-    if seen is None:
-        raise ViolationError(f"it did not become inactive at {rfc3339(ends)}; {harness.describe(key)}")
-    first = next(state for state in harness.record(key).seen if state.active is False)
+    if not await _changes_at(harness, key, ends, to=not active):
+        raise ViolationError(f"it did not become {state} at {rfc3339(ends)}; {harness.describe(key)}")
+    first = next(seen for seen in harness.record(key).seen if seen.active is (not active))
     late = (first.wall - ends).total_seconds()
     if abs(late) > _LATE:
-        raise ViolationError(f"it became inactive {late:+.1f} s from {rfc3339(ends)}, by the local clock")
+        raise ViolationError(f"it became {state} {late:+.1f} s from {rfc3339(ends)}, by the local clock")
     if announced is None:
         return "the boundary was not announced in nextTransitionTime"
     instant = stored_instant(before.status, "nextTransitionTime")
@@ -342,6 +371,11 @@ async def check_restart(harness: Harness) -> None:
         if seen is not None and seen.active is True:
             keys[held] = seen.status
     since = {key: harness.version(key) for key in keys}
+    pending = None
+    if harness.subject.boundary is not None:
+        # The rule on boundaries reports what keeps this part from being judged.
+        with suppress(InconclusiveError):
+            pending = await _before_boundary(harness, "restart-boundary", harness.subject.boundary, True)
     await harness.subject.restart()
     probe = await harness.create("restart-probe", active=True)
     # The process may take its time; it only has to work again.
@@ -359,6 +393,10 @@ async def check_restart(harness: Harness) -> None:
     first = next(iter(keys))
     await harness.edit(first, active=False)
     await harness.require_verdict(first, False, "after the restart")
+    if pending is not None and not await _changes_at(harness, pending[0], pending[2], to=False):
+        raise ViolationError(
+            f"it missed the boundary at {rfc3339(pending[2])} of an object that it had decided before the restart"
+        )
 
 
 async def _until_deleted(harness: Harness, key: Key) -> Observation:

@@ -147,6 +147,9 @@ def observed_generation(record: ObjectHistory) -> Iterator[str]:
         observed = last.status.get("observedGeneration")
         if isinstance(observed, int) and observed < last.generation:
             yield f"observedGeneration stays {observed} at metadata.generation {last.generation}"
+        observed = (last.ready or {}).get("observedGeneration")
+        if isinstance(observed, int) and observed < last.generation:
+            yield f"the observedGeneration of Ready stays {observed} at metadata.generation {last.generation}"
 
 
 def observed_generation_present(record: ObjectHistory) -> Iterator[str]:
@@ -169,6 +172,11 @@ def next_transition(record: ObjectHistory) -> Iterator[str]:
         # An announcement binds only the episode of the report that made it: an edit may change the verdict at any time.
         if flipped and announced is not None and announced_in == episode and after.wall < announced - CLOCK_SKEW:
             yield f"active flipped at {rfc3339(after.wall)}, although {rfc3339(announced)} was announced"
+        if flipped and _due(before, after) and record.last is not None:
+            # The last state, because a provider may write the next change after the verdict.
+            stays = strict_instant(record.last.status.get("nextTransitionTime"))
+            if stays is not None and stays == announced:
+                yield f"nextTransitionTime stays {rfc3339(stays)} after that change was made"
         announced, announced_in = ends, episode
 
 

@@ -344,9 +344,10 @@ RULES: Final = (
     ),
     ConformanceRule(
         "restart",
-        "A restart changes nothing and writes nothing",
+        "A restart changes nothing, writes nothing and misses no boundary",
         "C9",
-        "Derive the status from spec, stored status and time only, and write only a difference.",
+        "Derive the status from spec, stored status and time only, and write only a difference. Decide every "
+        "object at the start, so that its timer is set again.",
         CheckPhase.RESTART,
         checks.check_restart,
     ),

@@ -246,8 +246,9 @@ async def _try_samples(harness: Harness, skip: Collection[str]) -> None:
     """
     subject = harness.subject
     samples: dict[str, Spec | None] = {"active": subject.active, "inactive": subject.inactive}
-    if subject.boundary is not None and "boundary" not in skip:
-        samples["soon"] = subject.boundary(harness.clock.now())[0]
+    for name, boundary in (("soon", subject.boundary), ("opening", subject.opening)):
+        if boundary is not None and not {"boundary", "restart"} <= set(skip):
+            samples[name] = boundary(harness.clock.now())[0]
     for name, spec in samples.items():
         refusal = await _refusal(harness, f"conformance-{name}", spec) if spec is not None else ""
         if refusal:

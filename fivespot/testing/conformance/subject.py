@@ -40,7 +40,7 @@ Restart: TypeAlias = Callable[[], Awaitable[None]]
 BoundarySpec: TypeAlias = Callable[[datetime], tuple[Spec, datetime]]
 """Maps the current instant to a spec that is active now, and to the instant within seconds at which that ends."""
 
-_STATES = ("active", "inactive", "invalid", "soon")
+_STATES = ("active", "inactive", "invalid", "soon", "opening")
 _SOON: Final = "$(SOON)"
 """Stands for the instant of the boundary in the spec of the state ``soon``."""
 _AHEAD = timedelta(seconds=8)
@@ -63,6 +63,7 @@ class Subject:
         invalid specs are skipped.
     :param flip: for providers that read an external source; every object then has the ``active`` spec.
     :param boundary: without it the rule on boundaries is skipped.
+    :param opening: as ``boundary``, but its spec is inactive until the instant. Without it only ends are checked.
     :param restart: without it the rule on restarts is skipped.
     :param prerequisites: other objects, with apiVersion and kind, that the specs refer to; created first, in the same
         namespace.
@@ -75,6 +76,7 @@ class Subject:
     invalid: Spec | None = None
     flip: Flip | None = None
     boundary: BoundarySpec | None = None
+    opening: BoundarySpec | None = None
     restart: Restart | None = None
     prerequisites: Sequence[Mapping[str, Any]] = ()
     version: str = ""
@@ -114,6 +116,7 @@ class Samples:
     invalid: Spec | None = None
     soon: Spec | None = None
     prerequisites: tuple[Mapping[str, Any], ...] = ()
+    opening: Spec | None = None
 
     def subject(self, kind: str, **more: Any) -> Subject:
         """Build the subject of a run.
@@ -129,7 +132,11 @@ class Samples:
             inactive=self.inactive,
             invalid=self.invalid,
             prerequisites=self.prerequisites,
-            **{"boundary": soon(self.soon) if self.soon is not None else None, **more},
+            **{
+                "boundary": soon(self.soon) if self.soon is not None else None,
+                "opening": soon(self.opening) if self.opening is not None else None,
+                **more,
+            },
         )
 
 
@@ -176,8 +183,8 @@ def read_spec(text: str, *, source: str, kind: str) -> Spec:
 def read_samples(text: str, *, source: str, kind: str) -> Samples:
     """Read all samples from a file of several documents.
 
-    Objects of the kind are named ``active``, ``inactive``, ``invalid`` and ``soon`` (see :func:`soon`); all others are
-    prerequisites.
+    Objects of the kind are named ``active``, ``inactive``, ``invalid``, ``soon`` and ``opening`` (see :func:`soon`);
+    all others are prerequisites.
 
     :raises ConfigError: it holds none of them, or is no such file.
     """
@@ -249,6 +256,7 @@ SHIPPED: Final[Mapping[str, Subject]] = MappingProxyType(
                 inactive={"daysOfWeek": [], "hoursOfDay": []},
                 invalid={**_ALWAYS, "timezone": _NO_ZONE},
                 boundary=soon({**_ALWAYS, "validUntil": _SOON}),
+                opening=soon({**_ALWAYS, "validFrom": _SOON}),
             ),
             Subject(
                 kind="CapitalMarketsSchedule",

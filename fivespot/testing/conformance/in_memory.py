@@ -1,0 +1,50 @@
+"""Checks a provider written with the SDK on a cluster in memory."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Collection
+from contextlib import AsyncExitStack
+from dataclasses import replace
+from datetime import UTC, datetime
+from functools import partial
+from typing import Any
+
+from fivespot.providers.sdk import Provider, build_controller
+from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.virtual_time import run_virtual
+
+from .report import ConformanceReport
+from .runner import check_provider
+from .subject import Subject, Timing
+
+__all__ = ["check_in_memory"]
+
+
+def check_in_memory(
+    provider: Provider[Any], subject: Subject, timing: Timing, skip: Collection[str]
+) -> ConformanceReport:
+    """Run the kit on an event loop of its own. A bug in the provider's controller is raised."""
+
+    async def check() -> ConformanceReport:
+        # Samples are active or inactive "now".
+        async with EmbeddedCluster(start=datetime.now(UTC)) as cluster, AsyncExitStack() as running:
+
+            async def restart() -> None:
+                await running.aclose()
+                await running.enter_async_context(cluster.manager(partial(build_controller, provider), strict=True))
+
+            await cluster.install(provider.definition())
+            await restart()
+            return await check_provider(
+                replace(subject, restart=restart),
+                cluster.client,
+                clock=cluster.clock,
+                rng=cluster.rng,
+                timing=timing,
+                skip=skip,
+            )
+
+    # Virtual time does not wait for sockets.
+    asks_outside = provider.asynchronous or provider.poller or provider.lifespan or subject.flip
+    return asyncio.run(check()) if asks_outside else run_virtual(check())

@@ -1,0 +1,90 @@
+"""The kit in virtual time: it catches every wrong provider, and refuses no right one, whatever its style."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import AsyncExitStack
+
+import pytest
+
+from fivespot.runtime import Result
+from fivespot.testing.conformance import RULES, RuleOutcome, check_provider
+from fivespot.testing.faults import Latency, Rule
+from support.faulty_providers import WRONG
+from support.sample_provider import Toy, toy_subject
+
+
+class ReplacingToy(Toy):
+    """Replaces the status with the version that it read, as client-go's UpdateStatus does."""
+
+    async def write(self, key, obj, old, wanted) -> None:
+        status = {name: value for name, value in wanted.items() if value is not None}
+        if status != old:
+            await self.client.replace(self.resource, {**obj.decode(), "status": status}, subresource="status")
+
+
+class ApplyingToy(Toy):
+    """Applies the status on the server's side."""
+
+    async def write(self, key, obj, old, wanted) -> None:
+        status = {name: value for name, value in wanted.items() if value is not None}
+        if status != old:
+            await self.client.apply(self.resource, key, {"status": status}, subresource="status", force=True)
+
+
+class TwoStepToy(Toy):
+    """Writes the verdict first, and the time of the next change a moment later."""
+
+    async def write(self, key, obj, old, wanted) -> None:
+        first = {**wanted, "nextTransitionTime": old.get("nextTransitionTime")}
+        await super().write(key, obj, old, first)
+        await asyncio.sleep(0.1)
+        await super().write(key, obj, first, wanted)
+
+
+class PollingToy(Toy):
+    """Has no timers and reacts to no change: it looks at every object once a second, as a shell script does."""
+
+    def build(self, context):
+        async def keys():
+            while True:
+                for obj in await self.client.list(self.resource):
+                    yield obj.key
+                await asyncio.sleep(1)
+
+        controller = context.controller(self.resource.kind, self)
+        controller.watches_stream(keys)
+        return controller
+
+    async def reconcile(self, key) -> Result:
+        await super().reconcile(key)
+        return Result()
+
+
+async def judged(cluster, toy, **options):
+    await cluster.install(toy.definition())
+    # Virtual time stands still in a loop of writes that take no time.
+    cluster.faults.add(Rule(Latency(0.1), verb="patch"))
+    async with AsyncExitStack() as running:
+
+        async def restart() -> None:
+            await running.aclose()
+            await running.enter_async_context(cluster.manager(lambda context: toy(context).build(context)))
+
+        await restart()
+        subject = toy_subject(toy, restart=restart)
+        return await check_provider(subject, cluster.client, clock=cluster.clock, rng=cluster.rng, **options)
+
+
+@pytest.mark.parametrize("toy", [Toy, ReplacingToy, ApplyingToy, TwoStepToy, PollingToy])
+async def test_a_right_provider_keeps_every_rule(fivespot_cluster, toy) -> None:
+    report = await judged(fivespot_cluster, toy)
+    assert len(report.of(RuleOutcome.PASSED)) == len(RULES), report.to_text()
+
+
+@pytest.mark.parametrize("toy", WRONG)
+async def test_a_wrong_provider_is_caught_by_its_rule(fivespot_cluster, toy) -> None:
+    report = await judged(fivespot_cluster, toy, only=[*toy.rules, "flip", "verdict", "boundary"])
+    for rule in toy.rules:
+        assert report[rule].outcome in {RuleOutcome.FAILED, RuleOutcome.WARNING}, report.to_text()
+    assert any(toy.words in report[rule].seen for rule in toy.rules), report.to_text()
