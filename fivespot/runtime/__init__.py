@@ -5,7 +5,7 @@ world, a tutorial, and what is guaranteed and what is not; ``examples`` has prog
 
 ``__all__`` lists what most controllers need. Everything else that is public is in the ``__all__`` of a package below:
 ``client``, ``cache``, ``objects``, ``reconcile``, ``manager``, ``telemetry``, ``workqueue``, or of a module:
-``errors``, ``clock``, ``backoff``, ``crd``.
+``errors``, ``clock``, ``backoff``, ``crd``, ``models``, ``resources``, ``operator``, ``webhooks``.
 
 Heavy libraries are imported where they are used: aiohttp and prometheus_client for endpoints, kubernetes_asyncio for
 its models, pydantic with :mod:`fivespot.runtime.crd`, opentelemetry for traces. Unless it says otherwise, everything

@@ -30,7 +30,7 @@ from fivespot.runtime._crd.annotations import (
     preserve_unknown_fields,
     undefaulted,
 )
-from fivespot.runtime._crd.definition import Column, CrdVersion, crd
+from fivespot.runtime._crd.definition import Column, CrdVersion, Scale, crd
 from fivespot.runtime._crd.schema import SchemaError, structural_schema
 
 __all__ = [
@@ -40,6 +40,7 @@ __all__ = [
     "CrdVersion",
     "Extra",
     "RuledModel",
+    "Scale",
     "SchemaError",
     "crd",
     "list_atomic",

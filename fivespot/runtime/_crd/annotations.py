@@ -178,7 +178,7 @@ def _member(item: Any, keys: Iterable[str]) -> Iterable[Any]:
     if isinstance(item, BaseModel):
         names = {info.alias or name: name for name, info in type(item).model_fields.items()}
         return (getattr(item, names[key]) for key in keys)
-    return (item.get(key) for key in keys)
+    return (item.get(key) if isinstance(item, dict) else getattr(item, key) for key in keys)
 
 
 def list_map(*keys: str) -> _Unique:

@@ -40,6 +40,20 @@ class Column:
 
 
 @dataclass(frozen=True, slots=True)
+class Scale:
+    """The fields behind the scale subresource. A HorizontalPodAutoscaler needs `selector`, a label selector as text."""
+
+    spec: str = ".spec.replicas"
+    status: str = ".status.replicas"
+    selector: str = ""
+
+    def to_json(self) -> dict[str, str]:
+        """Convert to `subresources.scale`."""
+        paths = {"specReplicasPath": self.spec, "statusReplicasPath": self.status, "labelSelectorPath": self.selector}
+        return {name: path for name, path in paths.items() if path}
+
+
+@dataclass(frozen=True, slots=True)
 class CrdVersion:
     """One version of a kind.
 
@@ -53,6 +67,7 @@ class CrdVersion:
     served: bool = True
     storage: bool = True
     rules: Sequence[Cel] = ()
+    scale: Scale | None = None
 
 
 def crd(
@@ -60,19 +75,24 @@ def crd(
     group: str,
     kind: str,
     plural: str,
-    singular: str,
+    singular: str = "",
     versions: Sequence[CrdVersion],
     short_names: Sequence[str] = (),
     categories: Sequence[str] = (),
     columns: Sequence[Column] = (),
     labels: Mapping[str, str] | None = None,
     annotations: Mapping[str, str] | None = None,
+    scope: Literal["Namespaced", "Cluster"] = "Namespaced",
+    conversion: Mapping[str, Any] | None = None,
 ) -> dict[str, Any]:
-    """Generate the CustomResourceDefinition of a namespaced kind, without conversion.
+    """Generate the CustomResourceDefinition of a kind.
 
-    Raises `SchemaError` if a model cannot be expressed, if a column points at a missing field, or if not exactly one
-    version is stored.
+    `conversion` is what `Webhooks.conversion` returns; without it the server only changes `apiVersion`.
+
+    Raises `SchemaError` if a model cannot be expressed, if a column or scale points at a missing field, or if not
+    exactly one version is stored.
     """
+    singular = singular or kind.lower()
     if not _LABEL.fullmatch(plural) or not _LABEL.fullmatch(singular):
         raise SchemaError(kind, f"plural {plural!r} and singular {singular!r} must be lower-case DNS labels")
     if sum(version.storage for version in versions) != 1:
@@ -98,9 +118,9 @@ def crd(
         "metadata": metadata,
         "spec": {
             "group": group,
-            "scope": "Namespaced",
+            "scope": scope,
             "names": names,
-            "conversion": {"strategy": "None"},
+            "conversion": dict(conversion or {"strategy": "None"}),
             "versions": [_version(version, columns) for version in versions],
         },
     }
@@ -109,7 +129,7 @@ def crd(
 def _version(version: CrdVersion, columns: Sequence[Column]) -> dict[str, Any]:
     schema = _root(version)
     for column in columns:
-        _check_column(column, schema, version.model.__name__)
+        _check_path(f"column {column.name}", column.path, schema, version.model.__name__)
     entry: dict[str, Any] = {
         "name": version.name,
         "served": version.served,
@@ -118,6 +138,10 @@ def _version(version: CrdVersion, columns: Sequence[Column]) -> dict[str, Any]:
     }
     if "status" in schema["properties"]:
         entry["subresources"] = {"status": {}}
+    if version.scale is not None:
+        scale = entry.setdefault("subresources", {})["scale"] = version.scale.to_json()
+        for path in scale.values():
+            _check_path("scale", path, schema, version.model.__name__)
     if columns:
         entry["additionalPrinterColumns"] = [column.to_json() for column in columns]
     return entry
@@ -141,14 +165,14 @@ def _root(version: CrdVersion) -> dict[str, Any]:
     return schema
 
 
-def _check_column(column: Column, schema: Mapping[str, Any], model: str) -> None:
-    if not column.path.startswith("."):
-        raise SchemaError(model, f"column {column.name}: the path {column.path!r} must begin with a dot")
+def _check_path(what: str, path: str, schema: Mapping[str, Any], model: str) -> None:
+    if not path.startswith("."):
+        raise SchemaError(model, f"{what}: the path {path!r} must begin with a dot")
     node: Mapping[str, Any] = schema
-    plain = column.path.split("[")[0].strip(".")
+    plain = path.split("[", maxsplit=1)[0].strip(".")
     for step in plain.split("."):
         if step == "metadata" or node.get(PRESERVE):
             return
         if step not in node.get("properties", {}):
-            raise SchemaError(model, f"column {column.name}: {column.path} is not a field of the schema")
+            raise SchemaError(model, f"{what}: {path} is not a field of the schema")
         node = node["properties"][step]

@@ -14,7 +14,7 @@ from fivespot.runtime.errors import ProtocolError
 
 from .timestamps import parse_rfc3339, rfc3339_micro
 
-__all__ = ["Body", "encode_json", "fields_of", "is_generated", "read_generated"]
+__all__ = ["CONTAINER", "Body", "encode_json", "fields_of", "generated_library", "is_generated", "read_generated"]
 
 
 class _PydanticModel(Protocol):
@@ -28,7 +28,8 @@ class _GeneratedModel(Protocol):
 Body: TypeAlias = Mapping[str, Any] | _PydanticModel | _GeneratedModel
 """An object or a part of one: a mapping, which may hold models, or a model of kubernetes_asyncio or pydantic."""
 
-_CONTAINER: Final = re.compile(r"(list)\[(.+)\]|(dict)[(\[]str, (.+)[)\]]")
+CONTAINER: Final = re.compile(r"(list)\[(.+)\]|(dict)[(\[]str, (.+)[)\]]")
+"""Matches the types of lists and maps, as the models of kubernetes_asyncio write them."""
 _PLAIN: Final = frozenset({"str", "int", "float", "bool", "object"})
 
 
@@ -55,7 +56,8 @@ def fields_of(body: Any) -> Mapping[str, Any]:
         return body
     if is_generated(body):
         values = ((name, getattr(body, attribute)) for attribute, name in body.attribute_map.items())
-        return {name: _timestamp(body, name, value) for name, value in values if value is not None}
+        declared = {name: _timestamp(body, name, value) for name, value in values if value is not None}
+        return declared | getattr(body, "_undeclared", {})
     if hasattr(body, "model_dump"):
         fields: Mapping[str, Any] = body.model_dump(mode="json", by_alias=True, exclude_none=True)
     else:
@@ -76,7 +78,7 @@ _encoder: Final = msgspec.json.Encoder(enc_hook=fields_of)
 
 
 def read_generated(model: Any, value: Any, path: str = "$") -> Any:
-    """Make a model of kubernetes_asyncio of decoded JSON. Fields that the model does not declare are left out.
+    """Make a model of kubernetes_asyncio of decoded JSON. Fields that the model lacks are kept for the next write.
 
     That library does this only in an ``ApiClient``, which needs an event loop and opens an HTTP session.
 
@@ -88,7 +90,10 @@ def read_generated(model: Any, value: Any, path: str = "$") -> Any:
         for attribute, name in model.attribute_map.items()
         if name in value
     }
-    return model(**fields, local_vars_configuration=_library()[1])
+    made = model(**fields, local_vars_configuration=generated_library()[1])
+    if len(fields) < len(value):
+        made._undeclared = {name: member for name, member in value.items() if name not in model.attribute_map.values()}
+    return made
 
 
 def _read(kind: str, value: Any, path: str) -> Any:
@@ -99,9 +104,9 @@ def _read(kind: str, value: Any, path: str) -> Any:
             return parse_rfc3339(str(value))
         except ValueError as error:
             raise ProtocolError(f"{error} - at `{path}`") from error
-    container = _CONTAINER.fullmatch(kind)
+    container = CONTAINER.fullmatch(kind)
     if container is None:
-        return read_generated(getattr(_library()[0], kind), value, path)
+        return read_generated(getattr(generated_library()[0], kind), value, path)
     if container[1]:
         _expect(value, list, path)
         return [_read(container[2], item, f"{path}[{index}]") for index, item in enumerate(value)]
@@ -115,7 +120,7 @@ def _expect(value: Any, kind: type, path: str) -> None:
 
 
 @cache
-def _library() -> tuple[Any, Any]:
+def generated_library() -> tuple[Any, Any]:
     """The module of all models, and a configuration under which they accept what the server sent."""
     from kubernetes_asyncio.client import Configuration, models  # noqa: PLC0415 - 38 MiB
 

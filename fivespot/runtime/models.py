@@ -1,0 +1,68 @@
+"""Bases for the pydantic models of a kind of your own.
+
+::
+
+    class Spec(Model):
+        min_replicas: int = 1                    # minReplicas
+        template: Embedded[V1PodTemplateSpec]    # with the schema of a Pod template
+
+    class Pool(CustomResource):
+        spec: Spec
+        status: Status = Status()
+
+:func:`fivespot.runtime.crd.crd` makes the definition of such a model, and ``Object.read`` an instance.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+from operator import not_
+from typing import Annotated, TypeAlias, TypeVar
+
+from pydantic import BaseModel, ConfigDict, Field
+from pydantic.alias_generators import to_camel
+
+from fivespot.runtime._crd.annotations import list_map, undefaulted
+from fivespot.runtime._crd.embedded import BuiltIn
+from fivespot.runtime.objects import Condition
+
+__all__ = ["CustomResource", "Embedded", "Model", "ObjectMeta", "Status"]
+
+T = TypeVar("T")
+
+Embedded: TypeAlias = Annotated[T, BuiltIn()]
+"""``Embedded[V1PodTemplateSpec]`` is a field that holds that model of kubernetes_asyncio, and has its schema."""
+
+
+class Model(BaseModel):
+    """A model whose fields are in snake case in Python and in camel case in the API; their docstrings describe them."""
+
+    model_config = ConfigDict(alias_generator=to_camel, validate_by_name=True, use_attribute_docstrings=True)
+
+
+class ObjectMeta(Model, extra="allow"):
+    """The metadata of an object. Fields that are not named here are kept, and empty ones are not written."""
+
+    name: str = Field(default="", exclude_if=not_)
+    namespace: str = Field(default="", exclude_if=not_)
+    uid: str = Field(default="", exclude_if=not_)
+    generation: int = Field(default=0, exclude_if=not_)
+    labels: dict[str, str] = Field(default={}, exclude_if=not_)
+    annotations: dict[str, str] = Field(default={}, exclude_if=not_)
+    creation_timestamp: datetime | None = None
+    deletion_timestamp: datetime | None = None
+
+
+class CustomResource(Model):
+    """The base of a root model, which adds ``spec`` and ``status``."""
+
+    metadata: ObjectMeta = ObjectMeta()
+
+
+class Status(Model):
+    """The state that the controller observed."""
+
+    observed_generation: int | None = None
+    """The generation that this status describes."""
+    conditions: Annotated[list[Condition], list_map("type"), undefaulted()] = []
+    """Ready says whether the object is as its spec asks, and why not."""
