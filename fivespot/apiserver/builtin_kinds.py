@@ -17,6 +17,7 @@ from .builtin_strategies import (
 )
 from .certificates import SigningRequestStrategy
 from .events import EventStrategy, NewEventStrategy, from_core_event, to_core_event
+from .generic_kinds import generic_kinds
 from .kinds import Served, ServedKind, Strategy
 from .nodes import NodeStrategy
 from .pods import PodStrategy
@@ -67,6 +68,7 @@ def built_in_kinds(definitions: Strategy) -> list[ServedKind]:
     :param definitions: the strategy of CustomResourceDefinitions.
     """
     return [
+        *generic_kinds(),
         _kind("", "v1", "Namespace", "namespaces", NamespaceStrategy(), "ns", namespaced=False, status=True),
         _kind("", "v1", "ConfigMap", "configmaps", DataStrategy(), "cm"),
         _kind("", "v1", "Secret", "secrets", SecretStrategy()),

@@ -9,6 +9,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from .clock import IdGenerator, ServerClock, timestamp
+from .conversion import convert
 from .embedded import decode_embedded
 from .json_codec import decode_json, encode_json, json_equal
 from .jsonpath import JsonPathError, find
@@ -17,6 +18,7 @@ from .schema import apply_defaults, drop_nulls, prune
 from .status import StatusError, internal, not_found
 from .store import Collection, Emptied, Entry, ObjectStore, encode_tail
 from .typed import misfit
+from .webhooks import WebhookCalls
 
 __all__ = ["Cluster", "Object"]
 
@@ -41,6 +43,7 @@ class Cluster:
         self.ids = ids
         self.store = ObjectStore(window)
         self.registry = Registry()
+        self.webhooks = WebhookCalls(ids)
 
     def now(self) -> str:
         """The current time as a ``metav1.Time``."""
@@ -80,8 +83,21 @@ class Cluster:
         if entry.epoch != kind.epoch:
             self._bring_up_to_date(body, kind)
         if served.name != kind.storage:
+            if kind.conversion is not None:
+                return self.convert(kind, body, kind.versions[kind.storage], served)
             _coerce(body, served)
         return {"apiVersion": kind.api_version(served.name), "kind": kind.kind, **body}
+
+    def convert(self, kind: ServedKind, body: Object, source: Served, target: Served) -> Object:
+        """Return an object in another version, as a copy; or itself, if it is in that version."""
+        if source is target:
+            return body
+        if kind.conversion is not None:
+            made = convert(self.webhooks, kind, body, source.name, target.name)
+        else:
+            made = decode_json(encode_json({"metadata": body["metadata"], **content_of(body)}))
+        _coerce(made, target)
+        return {"apiVersion": kind.api_version(target.name), "kind": kind.kind, **made}
 
     @staticmethod
     def _bring_up_to_date(body: Object, kind: ServedKind) -> None:
@@ -109,14 +125,12 @@ class Cluster:
         epoch = kind.epoch
         target = kind.versions.get(kind.storage)
         if kind.custom and target is not None and not (regular and served is target):
-            if served is not target:
-                stored = decode_json(encode_json(stored))
-                _coerce(stored, target)
+            stored = self.convert(kind, stored, served, target)
             read = decode_json(encode_json(content_of(stored)))
             self._bring_up_to_date(read, kind)
             if not json_equal(read, content_of(stored)) or misfit(read, target.node):
                 epoch = _IRREGULAR
-        metadata = body["metadata"]
+        metadata = stored["metadata"]
         owners = metadata.get("ownerReferences")
         return Entry(
             key=kind.key(metadata.get("namespace", ""), metadata["name"]),
@@ -149,6 +163,9 @@ class Cluster:
         :param regular: see :meth:`entry`.
         :raises StatusError: 500, the object is larger than etcd accepts.
         """
+        if kind.conversion is not None:
+            # Both conversions have to be at hand before anything changes, that of the response too.
+            self.as_stored(kind, served, body)
         version = self.store.next_version()
         entry = self.entry(kind, served, body, version, regular=regular, emptied=emptied)
         _check_stored_size(len(entry.tail))

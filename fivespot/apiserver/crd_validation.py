@@ -144,9 +144,6 @@ def _conversion_problems(conversion: Object) -> list[FieldCause]:
         causes.append(required_value(f"{path}.webhookClientConfig", "required when strategy is set to Webhook"))
     if not webhook.get("conversionReviewVersions"):
         causes.append(required_value(f"{path}.conversionReviewVersions"))
-    if not causes:
-        words = 'Forbidden: the embedded API server converts with the strategy "None" only'
-        causes.append(FieldCause(f"{path}.strategy", "FieldValueForbidden", words))
     return causes
 
 

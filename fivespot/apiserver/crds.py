@@ -87,7 +87,14 @@ class DefinitionStrategy(Strategy):
         return list(dict.fromkeys(words for each in schemas if each for words in schema_warnings(each)))
 
     def validate(self, new: Object, old: Object | None) -> list[FieldCause]:
-        return definition_problems(new, old)
+        causes = definition_problems(new, old)
+        if not causes and new["spec"]["conversion"].get("strategy") == "Webhook":
+            # Stored objects do not note their version.
+            served = [each["name"] for each in versions_of(new) if each["storage"] and each["served"]]
+            if new["status"]["storedVersions"] != served:
+                why = "Forbidden: the embedded API server calls a webhook only for one storage version that is served"
+                causes.append(FieldCause("spec.conversion", "FieldValueForbidden", why))
+        return causes
 
 
 class _CustomStrategy(Strategy):
@@ -138,6 +145,7 @@ def kind_of(body: Mapping[str, Any], epoch: int) -> ServedKind:
         categories=tuple(names.get("categories") or ()),
         custom=True,
         generated=True,
+        conversion=((spec.get("conversion") or {}).get("webhook") or {}).get("clientConfig"),
         strategy=_CustomStrategy(tuple(sorted(paths))),
         epoch=epoch,
         terminating="deletionTimestamp" in body["metadata"],

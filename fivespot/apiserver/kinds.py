@@ -158,6 +158,7 @@ class ServedKind:
     :param epoch: changes with the schemas, so that objects stored before are pruned and defaulted again when read.
     :param stored_as: group and plural of the kind whose storage it shares (the two kinds of Event).
     :param to_storage: from this kind's form to the stored one; ``from_storage`` back.
+    :param conversion: the ``clientConfig`` of the webhook that converts between its versions.
     """
 
     group: str
@@ -178,6 +179,7 @@ class ServedKind:
     stored_as: tuple[str, str] | None = None
     to_storage: Callable[[Object], Object] = _unchanged
     from_storage: Callable[[Object], Object] = _unchanged
+    conversion: Mapping[str, Any] | None = None
 
     @property
     def place(self) -> tuple[str, str]:

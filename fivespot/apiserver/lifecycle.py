@@ -234,7 +234,7 @@ def _facts(kind: ServedKind) -> tuple[Any, ...]:
         for each in kind.versions.values()
     ]
     names = (kind.kind, kind.singular, kind.lists, kind.short_names, kind.categories)
-    return (versions, kind.storage, names, kind.strategy.selectable)
+    return (versions, kind.storage, names, kind.strategy.selectable, kind.conversion)
 
 
 def _definition_status(body: Object, problem: tuple[str, str] | None, *, established: bool, now: str) -> Object:

@@ -7,6 +7,7 @@ import base64
 import binascii
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any, Final, TypeVar
 
 import msgspec
@@ -126,10 +127,10 @@ async def list_objects(
     if view.form is Form.TABLE:
         table = view.table([], columns=True, metadata=metadata)
         del table["rows"]
-        rows = await _sliced(picked, lambda entry: encode_json(view.row(entry)), _ROWS)
+        rows = await _sliced(cluster, kind, picked, lambda entry: encode_json(view.row(entry)), _ROWS)
         head = encode_json(table)
         return json_response(200, b"".join((head[:-1], b',"rows":[', b",".join(rows), b"]}")))
-    items = await _sliced(picked, view.item)
+    items = await _sliced(cluster, kind, picked, view.item)
     return json_response(200, list_body(kind, served, view.form, metadata, items))
 
 
@@ -194,7 +195,11 @@ async def _pick(
     return picked, None
 
 
-async def _sliced(entries: list[Entry], encode: Callable[[Entry], T], size: int = _SLICE) -> list[T]:
+async def _sliced(
+    cluster: Cluster, kind: ServedKind, entries: list[Entry], encode: Callable[[Entry], T], size: int = _SLICE
+) -> list[T]:
+    if kind.conversion is not None:
+        return [await cluster.webhooks.settle(partial(encode, entry)) for entry in entries]
     shown: list[T] = []
     for start in range(0, len(entries), size):
         if start:

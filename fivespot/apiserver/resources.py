@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 
+from .admission import MUTATING, Admission
 from .apply import apply_configuration
 from .apply_request import decode_configuration
 from .body import decode_options
@@ -19,7 +21,7 @@ from .managed_fields import Owner, ignored_parts, schemas_of, version_misfit, wi
 from .messages import ApiRequest, ApiResponse, json_response, text_response
 from .metadata import EMPTY
 from .negotiation import Form
-from .options import WriteOptions, delete_options, list_options, write_options
+from .options import DeleteOptions, WriteOptions, delete_options, list_options, write_options
 from .patch import APPLY, STRATEGIC, apply_patch, patch_kind
 from .read import get_object, list_body, list_objects, list_page, view_of
 from .routes import RequestTarget, resource_target
@@ -51,6 +53,7 @@ class Resources:
         self.status_writes: Counter[tuple[str, str, str]] = Counter()
         """Accepted writes of a status, by method, group and plural."""
         self._cluster = cluster
+        self._settle = cluster.webhooks.settle
         self._writer = Writer(cluster)
         self._deleter = Deleter(cluster)
         self._subresources = Subresources(cluster, self._writer, self._deleter)
@@ -77,11 +80,11 @@ class Resources:
         if kind.namespaced and not target.namespace:
             raise nothing_served()
         if target.subresource:
-            response = self._subresource(request, kind, served, target)
+            response = await self._settle(partial(self._subresource, request, kind, served, target))
             if target.subresource == "status" and request.method != "GET":
                 self.status_writes[request.method, kind.group, kind.plural] += 1
             return self._warned(served, response)
-        return self._warned(served, self._object(request, kind, served, target))
+        return self._warned(served, await self._settle(partial(self._object, request, kind, served, target)))
 
     def _built_in(self, target: RequestTarget) -> bool:
         kinds = self._cluster.registry.kinds(target.group)
@@ -106,7 +109,7 @@ class Resources:
         if kind.namespaced and not target.namespace:
             raise method_not_allowed()
         if request.method == "POST":
-            return self._create(request, kind, served, target)
+            return await self._settle(partial(self._create, request, kind, served, target))
         if request.method == "DELETE" and kind.strategy.deletes_many:
             return await self._delete_collection(request, kind, served, target)
         raise method_not_allowed()
@@ -240,7 +243,7 @@ class Resources:
         def change(old: Object) -> Object:
             if kind.custom and (problem := misfit(content_of(old), served.node)):
                 raise internal(f"failed to create typed live object: {problem}")
-            if problem := version_misfit(old, config, served, kind.versions):
+            if not kind.conversion and (problem := version_misfit(old, config, served, kind.versions)):
                 raise internal(f"failed to convert new object: {problem}")
             merged = apply_configuration(
                 old, config, schemas_of(kind), owner, now, force=options.force, ignored=ignored
@@ -299,7 +302,7 @@ class Resources:
 
     def _delete(self, request: ApiRequest, kind: ServedKind, served: Served, target: RequestTarget) -> ApiResponse:
         options = delete_options(request, decode_options(request.body, request.header("content-type")))
-        body, gone = self._deleter.delete(kind, served, target.namespace, target.name, options)
+        body, gone = self._delete_one(kind, served, target.namespace, target.name, options)
         if not gone or kind.strategy.returns_deleted:
             return json_response(202 if options.cascades and not gone else 200, encode_json(body))
         details: dict[str, Any] = {"name": target.name, "kind": kind.plural, "uid": body["metadata"]["uid"]}
@@ -315,10 +318,21 @@ class Resources:
         options = delete_options(request, decode_options(request.body, request.header("content-type")))
         entries, metadata = await list_page(self._cluster, kind, target.namespace, list_options(request))
         view = ObjectView(self._cluster, kind, served, Form.WHOLE)
+        items = [await self._settle(partial(view.item, each)) for each in entries]
         for entry in entries:
             if self._cluster.find(kind, entry.namespace, entry.name) is not None:
-                self._deleter.delete(kind, served, entry.namespace, entry.name, options)
-        return json_response(200, list_body(kind, served, Form.WHOLE, metadata, [view.item(each) for each in entries]))
+                await self._settle(partial(self._delete_one, kind, served, entry.namespace, entry.name, options))
+        return json_response(200, list_body(kind, served, Form.WHOLE, metadata, items))
+
+    def _delete_one(
+        self, kind: ServedKind, served: Served, namespace: str, name: str, options: DeleteOptions
+    ) -> tuple[Object, bool]:
+        if (entry := self._cluster.find(kind, namespace, name)) is not None:
+            old = self._cluster.decode(entry, kind, served)
+            admission = Admission(self._cluster, kind, served, old, "", options.dry_run, [])
+            admission.validate(None, MUTATING)
+            admission.validate(None)
+        return self._deleter.delete(kind, served, namespace, name, options)
 
 
 @contextmanager

@@ -65,6 +65,8 @@ class ApiServer:
     :param token: the bearer token that requests need; "" for anonymous access.
     :param bookmarks: seconds between bookmarks.
     :param middleware: called for every request.
+    :ivar services: webhooks that are called without a socket: by namespace and name of their Service, a coroutine
+        function from the path and the body of a review to the body of the answer.
     """
 
     def __init__(
@@ -79,6 +81,7 @@ class ApiServer:
     ) -> None:
         self.cluster = Cluster(clock or WallClock(), IdGenerator(seed), window, bookmarks)
         self.middleware = middleware
+        self.services = self.cluster.webhooks.services
         self._token = token
         self._lifecycle = Lifecycle(self.cluster)
         self._resources = Resources(self.cluster)

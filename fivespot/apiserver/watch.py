@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import deque
+from collections.abc import Callable, Iterator
 from itertools import islice
 from typing import Final
 
@@ -24,6 +25,7 @@ BOOKMARK_SECONDS: Final = 60.0
 _FAREWELL_SECONDS: Final = 2.0
 """Time between the last bookmark and the end of a watch."""
 _BATCH: Final = 200
+_UNCONVERTED: Final = b"?\n"
 _SHORTEST: Final = 1800.0
 _INITIAL_END: Final = {"k8s.io/initial-events-end": "true"}
 
@@ -83,6 +85,8 @@ class WatchStream:
         self._first = True
         self._future = 0
         self._failure: StatusError | None = None
+        # Where a webhook converts, events wait here, and `_UNCONVERTED` holds the place of each.
+        self._unconverted: deque[Callable[[], bytes]] | None = deque() if kind.conversion is not None else None
 
     def begin(self, version: int, initial_events: bool | None) -> None:
         """Set the start of the stream.
@@ -117,7 +121,7 @@ class WatchStream:
         while not self._closed:
             lines = self._take()
             if lines:
-                return lines
+                return await self._converted(lines) if self._unconverted else lines
             if self._ended():
                 break
             now = self._cluster.clock.monotonic()
@@ -127,6 +131,18 @@ class WatchStream:
             await self._collection.changed.wait(max(0.0, until - now))
         self._closed = True
         return b""
+
+    async def _converted(self, lines: bytes) -> bytes:
+        assert self._unconverted is not None
+        made = []
+        try:
+            for line in lines.splitlines(keepends=True):
+                waits = line == _UNCONVERTED
+                made.append(await self._cluster.webhooks.settle(self._unconverted.popleft()) if waits else line)
+        except StatusError as failure:
+            self._closed = True
+            made.append(_event("ERROR", encode_json(failure.status())))
+        return b"".join(made)
 
     def _ended(self) -> bool:
         return self._closed or self._collection.closed
@@ -175,9 +191,11 @@ class WatchStream:
         return self._line("DELETED", event.old.at(event.version))
 
     def _line(self, type_: str, entry: Entry) -> bytes:
-        line = _event(type_, self._view.event(entry, first=self._first))
-        self._first = False
-        return line
+        first, self._first = self._first, False
+        if self._unconverted is None:
+            return _event(type_, self._view.event(entry, first=first))
+        self._unconverted.append(lambda: _event(type_, self._view.event(entry, first=first)))
+        return _UNCONVERTED
 
     def _bookmark(self) -> bytes:
         now = self._cluster.clock.monotonic()

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from .admission import Admission
 from .cluster import Cluster, Object
 from .custom_validation import custom_problems
 from .delete import is_held
@@ -64,11 +65,14 @@ class Writer:
         :param owner: owner of its fields; None when managedFields is set already (server-side apply).
         :raises StatusError: 400, 403, 404, 409, 422, 500.
         """
-        metadata = body["metadata"]
+        self._place(kind, namespace, body["metadata"])
+        admission = Admission(self._cluster, kind, served, None, "", options.dry_run, options.warnings)
+        body = admission.mutate(body)
+        metadata, once = body["metadata"], self._cluster.webhooks.once
         emptied = _take_emptied(kind, served, metadata, "")
         self._place(kind, namespace, metadata)
         if not metadata.get("name") and metadata.get("generateName"):
-            metadata["name"] = metadata["generateName"][:_NAME_LIMIT] + self._cluster.ids.suffix()
+            metadata["name"] = metadata["generateName"][:_NAME_LIMIT] + once("suffix", self._cluster.ids.suffix)
         if kind.terminating:
             why = "create not allowed while custom resource definition is terminating"
             raise forbidden(kind.group, kind.plural, metadata.get("name", ""), why)
@@ -76,7 +80,7 @@ class Writer:
         options.warnings.extend(deduplicate_owners(metadata))
         if _is_version(metadata.pop("resourceVersion", "")) and not options.dry_run:
             raise internal("resourceVersion should not be set on objects to be created")
-        set_creation_fields(metadata, self._cluster.ids.uid(), self._cluster.now())
+        set_creation_fields(metadata, once("uid", self._cluster.ids.uid), self._cluster.now())
         tracked = owner is not None and _fits(kind, served, body, {})
         if kind.custom and served.status:
             body.pop("status", None)
@@ -90,6 +94,7 @@ class Writer:
             metadata["generation"] = 1
         self._validate(kind, served, body, None)
         options.warnings.extend(kind.strategy.warnings(body, None))
+        admission.validate(body)
         if self._cluster.find(kind, namespace, metadata["name"]) is not None:
             raise already_exists(kind.group, kind.plural, metadata["name"])
         if options.dry_run:
@@ -207,6 +212,10 @@ class Writer:
     ) -> Object:
         old = self._cluster.decode(entry, kind, served)
         new = change(old if shares else self._cluster.decode(entry, kind, served))
+        admission = Admission(self._cluster, kind, served, old, owner.subresource, options.dry_run, options.warnings)
+        if (mutated := admission.mutate(new)) is not new:
+            self._check_address(kind, entry.namespace, entry.name, mutated["metadata"])
+            new = mutated
         metadata = new["metadata"]
         emptied = _take_emptied(kind, served, metadata, owner.subresource)
         self._check_version(kind, entry, metadata.get("resourceVersion") or "")
@@ -219,13 +228,14 @@ class Writer:
             self._prepare_update(kind, served, new, old, owner.subresource)
         verbatim = entry.epoch == kind.epoch and served.name == kind.storage
         regular = tracked and _fits(kind, served, new, old) and (verbatim or _fits(kind, served, old, {}))
-        if regular and not version_misfit(old, new, served, kind.versions):
+        if regular and (kind.conversion or not version_misfit(old, new, served, kind.versions)):
             track_update(old, new, schemas_of(kind), owner, self._cluster.now(), ignored)
         if kind.custom:
             self._prepare_update(kind, served, new, old, owner.subresource)
         unchanged = json_equal(new, old) if verbatim else self._cluster.holds(entry, kind, served, new)
         if kind.custom or not unchanged:
             self._validate(kind, served, new, old, owner.subresource)
+        admission.validate(new)
         if unchanged and emptied == entry.emptied:
             return old
         if not tracked and not json_equal(new, old):
@@ -333,7 +343,9 @@ def _zero(kind: ServedKind, served: Served) -> Object:
         return {}
     if served.struct:
         return normalize({}, served.struct, defaults=False)
-    return {"metadata": {}, "spec": {"names": {}}, "status": {}}
+    if kind.group == "apiextensions.k8s.io":
+        return {"metadata": {}, "spec": {"names": {}}, "status": {}}
+    return {"metadata": {}}
 
 
 def _spec(body: Object, kind: ServedKind, served: Served) -> Object:
