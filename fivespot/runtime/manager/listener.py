@@ -31,7 +31,7 @@ SEND_SECONDS: Final = 30.0
 HEADER_BYTES: Final = 16 * 1024
 """The size limit of one header. A token with many groups is larger than aiohttp's default."""
 REQUEST_BYTES: Final = 64 * 1024
-"""The most that a peer may send before it has read a response. No route takes a body."""
+"""The most that a peer may send before it has read a response. The default allows no large body."""
 _HEADERS: Final = {"Server": "fivespot", "X-Content-Type-Options": "nosniff", "Cache-Control": "no-store"}
 _LOG_INTERVAL: Final = 60.0
 
@@ -51,6 +51,7 @@ class Listener:
         head of a request.
     :param speed: seconds on the loop's clock per real second. Peers live in real time, so time limits are scaled by it.
     :param metrics: gets the duration of each request.
+    :param request_bytes: the size limit of a request, with its body.
     """
 
     def __init__(
@@ -61,7 +62,9 @@ class Listener:
         tls: Callable[[], ssl.SSLContext] | None = None,
         speed: float = 1.0,
         metrics: Metrics | None = None,
+        request_bytes: int = REQUEST_BYTES,
     ) -> None:
+        self._request_bytes = request_bytes
         self._what = what
         self._tls = tls
         self._speed = speed
@@ -115,6 +118,7 @@ class Listener:
                 await asyncio.sleep(0.1 * self._speed)
                 continue
             connection = _Connection(self._runner.server, accepted, self._speed, self._warn)
+            connection.request_bytes = self._request_bytes
             self._connections.add(connection)
             self._evictable[connection] = None
             self._tasks.create_task(self._serve(connection))
@@ -167,6 +171,8 @@ class Listener:
 
 class _Connection(web.RequestHandler):
     """aiohttp's protocol, with a deadline for whatever it waits for from the peer."""
+
+    request_bytes = REQUEST_BYTES
 
     def __init__(self, server: web.Server, accepted: socket.socket, speed: float, warn: Callable[..., None]) -> None:
         super().__init__(
@@ -253,8 +259,8 @@ class _Connection(web.RequestHandler):
             self._in_head = False
             self._limit(SEND_SECONDS)
         self._unanswered += len(data)
-        if self._unanswered > REQUEST_BYTES:
-            self._warn("a request is too large", bytes=REQUEST_BYTES)
+        if self._unanswered > self.request_bytes:
+            self._warn("a request is too large", bytes=self.request_bytes)
             self.drop()
         else:
             super().data_received(data)

@@ -31,6 +31,8 @@ from fivespot.runtime.client import WATCH_LIMITS
 from fivespot.runtime.clock import InlineOffload, LoopClock, system_random
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 from fivespot.runtime.manager import ControllerFactory, ControllerSettings, assemble
+from fivespot.runtime.resources import MUTATING_WEBHOOK_CONFIGURATIONS, VALIDATING_WEBHOOK_CONFIGURATIONS
+from fivespot.runtime.webhooks import Webhooks
 from fivespot.testing._objects import NAMESPACES
 from fivespot.testing.faults import Faults
 
@@ -166,8 +168,13 @@ class EmbeddedCluster:
         rights = self._rights.get(request.header("user-agent"))
         return await self.faults(request, partial(rights.guard, self.server.handle) if rights else self.server.handle)
 
-    async def install(self, *definitions: Mapping[str, Any]) -> None:
-        """Create CustomResourceDefinitions, and wait until their kinds are served."""
+    async def install(self, *definitions: Mapping[str, Any], webhooks: Webhooks | None = None) -> None:
+        """Create CustomResourceDefinitions, and wait until their kinds are served.
+
+        :param webhooks: called from now on, without a socket; also for those definitions that convert by a webhook.
+        """
+        if webhooks is not None:
+            definitions = await self._install_webhooks(webhooks, definitions)
         for definition in definitions:
             await self.client.create(CRDS, definition)
         names = [Key("", definition["metadata"]["name"]) for definition in definitions]
@@ -177,6 +184,21 @@ class EmbeddedCluster:
             return all(read_definition(definition).established for definition in found)
 
         await self.until(established, what="the definitions are established")
+
+    async def _install_webhooks(
+        self, webhooks: Webhooks, definitions: Sequence[Mapping[str, Any]]
+    ) -> tuple[Mapping[str, Any], ...]:
+        service = Key("default", webhooks.name.replace(".", "-"))
+        self.server.services[service] = webhooks.review
+        resources = {each.kind: each for each in (MUTATING_WEBHOOK_CONFIGURATIONS, VALIDATING_WEBHOOK_CONFIGURATIONS)}
+        for configuration in webhooks.configurations(service):
+            await self.client.create(resources[configuration["kind"]], configuration)
+        return tuple(
+            {**each, "spec": {**each["spec"], "conversion": webhooks.conversion(service)}}
+            if each["spec"].get("conversion", {}).get("strategy") == "Webhook"
+            else each
+            for each in definitions
+        )
 
     async def namespace(self, name: str) -> str:
         """Create a namespace; returns its name."""

@@ -1,0 +1,47 @@
+"""Calls of a user's function on an object in a review, and what its errors mean to the caller."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+import structlog
+
+from fivespot.runtime._explain import explain
+from fivespot.runtime.errors import ApiError, ProtocolError, TerminalError
+from fivespot.runtime.objects import Head, Object
+from fivespot.runtime.telemetry.logs import traceback_text
+
+__all__ = ["call", "read", "refusal"]
+
+T = TypeVar("T")
+
+_log = structlog.get_logger(__name__)
+
+
+def read(raw: bytes, model: type[T], name: str) -> T:
+    """Read an object that may not be stored yet, and so have no uid.
+
+    :raises ProtocolError: it does not fit the model.
+    """
+    return Object(raw, Head("", name, "", 0)).read(model)
+
+
+async def call(function: Callable[..., Any], *arguments: object) -> Any:
+    """Call a function or a coroutine function."""
+    result = function(*arguments)
+    return await result if inspect.isawaitable(result) else result
+
+
+def refusal(error: BaseException, path: str) -> dict[str, Any]:
+    """Build the Status for an error. One that is not meant as a refusal is logged, and named by its type only."""
+    if isinstance(error, (ValueError, TerminalError, ProtocolError)):
+        return {"status": "Failure", "code": 403, "reason": "Forbidden", "message": explain(error, ValueError)}
+    _log.error("a webhook failed", path=path, exception=traceback_text(error))
+    if isinstance(error, TimeoutError):
+        message = "the webhook did not finish in time"
+    else:
+        # The text of a failed request names objects that the author of this one may not be allowed to see.
+        message = f"a request of the webhook got {error.status}" if isinstance(error, ApiError) else explain(error)
+    return {"status": "Failure", "code": 500, "reason": "InternalError", "message": message}

@@ -1,0 +1,87 @@
+"""The HTTPS port of the webhooks."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Final
+
+import structlog
+from aiohttp import web
+
+from fivespot.runtime.errors import ConfigError
+from fivespot.runtime.manager.listener import REQUEST_BYTES, Listener
+from fivespot.runtime.manager.serving_certificate import ServingCertificate
+from fivespot.runtime.telemetry import Metrics
+
+from .conversion import Conversions
+
+__all__ = ["serve"]
+
+_ADMISSION_BYTES: Final = 7 * 1024 * 1024
+"""An object and its old state, each at the API server's limit of 3 MiB, and the rest of the review."""
+_CONVERSION_BYTES: Final = 32 * 1024 * 1024
+"""A review holds a whole page of a list."""
+_RELOAD: Final = 5.0
+"""Seconds between two looks at the files of the certificate."""
+
+_log = structlog.get_logger(__name__)
+
+
+async def serve(
+    paths: Iterable[str],
+    review: Callable[[str, bytes], Awaitable[bytes]],
+    *,
+    address: str,
+    port: int,
+    cert_dir: str,
+    seconds: float,
+    metrics: Metrics,
+    listening: Callable[[int], None],
+) -> None:
+    """Serve until cancelled.
+
+    :param seconds: for a peer to send the body of a request.
+    :raises ConfigError: the certificate or the port cannot be used.
+    """
+
+    async def handle(request: web.Request) -> web.Response:
+        limit = _CONVERSION_BYTES if request.path == Conversions.path else _ADMISSION_BYTES
+        try:
+            async with asyncio.timeout(seconds):
+                body = await _read(request, limit)
+        except TimeoutError:
+            raise web.HTTPRequestTimeout from None
+        try:
+            return web.Response(body=await review(request.path, body), content_type="application/json")
+        except (ValueError, RecursionError):
+            raise web.HTTPBadRequest(text="the body is not a review of version v1\n") from None
+
+    certificate = ServingCertificate(cert_dir, flags=("webhooks", "cert_dir of the webhooks"), name="fivespot-webhooks")
+    certificate.load()
+    async with Listener(
+        [web.post(path, handle) for path in paths],
+        what="webhook",
+        tls=lambda: certificate.context,
+        metrics=metrics,
+        request_bytes=_CONVERSION_BYTES + REQUEST_BYTES,
+    ) as listener:
+        try:
+            port = listener.listen(address, port)
+        except OSError as error:
+            raise ConfigError(f"cannot listen on {address or '*'}:{port} for webhooks: {error.strerror}") from error
+        _log.info("serving webhooks", address=address or "all addresses", port=port)
+        listening(port)
+        while True:
+            await asyncio.sleep(_RELOAD)
+            certificate.refresh()
+
+
+async def _read(request: web.Request, limit: int) -> bytes:
+    body = bytearray()
+    while (request.content_length or len(body)) <= limit:
+        block = await request.content.readany()
+        if not block:
+            return bytes(body)
+        body += block
+    raise web.HTTPRequestEntityTooLarge(limit, request.content_length or len(body))
