@@ -113,8 +113,8 @@ class ReconcileRunner:
                 with self._tracer.span(
                     "reconcile", controller=self._name, namespace=key.namespace, name=key.name, reconcile_id=run_id
                 ):
-                    result = await self._reconciler.reconcile(key)
-            return self._succeeded(key, result or DONE)
+                    result: Result | None = await self._reconciler.reconcile(key)
+            return self._succeeded(key, DONE if result is None else result)
         except asyncio.CancelledError as error:
             if self._queue.closed:
                 raise

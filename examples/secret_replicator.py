@@ -1,0 +1,44 @@
+"""An operator that copies each Secret with the label `example.com/shared` to the namespaces that ask for it.
+
+A namespace asks with the label `example.com/secrets-from: NAMESPACE`, so nobody can plant a Secret in another's.
+"""
+
+from kubernetes_asyncio.client import V1ObjectMeta, V1Secret
+
+from fivespot.runtime import Key, Object, run
+from fivespot.runtime.operator import ReconcileContext, controller_for
+from fivespot.runtime.resources import NAMESPACES, SECRETS
+
+SHARED, FROM, COPY_OF = "example.com/shared", "example.com/secrets-from", "example.com/copy-of"
+
+
+async def reconcile(secret: V1Secret, context: ReconcileContext) -> None:
+    asking = context.list(NAMESPACES, labels={FROM: context.key.namespace})
+    targets = {namespace.head.name for namespace in asking if not namespace.head.deleting}
+    await remove_copies(secret, context, keep=targets)
+    copy = V1Secret(metadata=V1ObjectMeta(labels={COPY_OF: secret.metadata.uid}), type=secret.type, data=secret.data)
+    for key in (Key(namespace, context.key.name) for namespace in sorted(targets)):
+        present = context.get(SECRETS, key)
+        if present is not None and present.head.labels.get(COPY_OF) != secret.metadata.uid:
+            context.event("NameTaken", f"{key} exists and is no copy", type="Warning")
+        elif present is None or present.read(V1Secret).data != secret.data:
+            await context.client.apply(SECRETS, key, copy, force=True)
+
+
+async def remove_copies(secret: V1Secret, context: ReconcileContext, keep: set[str] | None = None) -> None:
+    # Owner references do not reach into other namespaces.
+    for copy in context.list(SECRETS, labels={COPY_OF: secret.metadata.uid}):
+        if copy.head.namespace not in (keep or ()):
+            await context.client.delete(SECRETS, copy.key, uid=copy.head.uid)
+
+
+def is_shared(secret: Object) -> bool:
+    return SHARED in secret.head.labels
+
+
+CONTROLLER = controller_for(
+    SECRETS, V1Secret, reconcile, reads=[NAMESPACES, SECRETS], when=is_shared, finalizer=SHARED, finalize=remove_copies
+)
+
+if __name__ == "__main__":
+    run(lambda manager: manager.add(CONTROLLER), name="secret-replicator")
