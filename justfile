@@ -177,6 +177,7 @@ lock *ARGS:
     uv pip compile {{ compile }} requirements/build.in -c requirements/dev.txt -o requirements/build.txt "$@"
     uv pip compile {{ compile }} requirements/go.in -o requirements/go.txt "$@"
     uv pip compile {{ compile }} requirements/exchanges.in -c requirements/runtime.txt -o requirements/exchanges.txt "$@"
+    uv pip compile {{ compile }} requirements/kopf.in -c requirements/runtime.txt -o requirements/kopf.txt "$@"
     uv pip compile {{ compile }} requirements/docs.in -o requirements/docs.txt "$@"
 
 compile := "--quiet --universal --python-version 3.11 --generate-hashes --no-header --no-annotate --no-emit-index-url --no-emit-find-links"

@@ -19,7 +19,7 @@ from benchmarks._report import parser, positive, progress, report
 from controlplane import BuildFailed
 
 from .job import Job, new_job
-from .programs import PEERS, Program, ToolchainMissing, on_fivespot, started
+from .programs import PEERS, Program, ToolchainMissing, declared, on_fivespot, started
 from .results import FIRST_CREATE, FLIP_CPU, IDLE_MEMORY, START, Samples, new_samples, rows
 
 
@@ -98,6 +98,7 @@ def _arguments() -> argparse.Namespace:
         help="further numbers of objects, for starts and memory only; may be empty (default: 5000 20000)",
     )
     options.add_argument("--without", action="append", default=[], choices=PEERS, help="leave this peer out")
+    options.add_argument("--declared", action="store_true", help="add the same job through controller_for")
     add_build_options(options)
     given = options.parse_args()
     given.larger = sorted({objects for objects in given.larger if objects > given.objects})
@@ -106,7 +107,7 @@ def _arguments() -> argparse.Namespace:
 
 def main() -> None:
     given = _arguments()
-    programs = [on_fivespot(build) for build in builds(given)]
+    programs = [on_fivespot(build) for build in builds(given)] + ([declared()] if given.declared else [])
     for name in [name for name in PEERS if name not in given.without]:
         try:
             programs.append(PEERS[name]())

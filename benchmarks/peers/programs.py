@@ -6,6 +6,7 @@ import hashlib
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import tomllib
 from collections.abc import Callable, Iterator, Mapping
@@ -22,7 +23,7 @@ from controlplane import BuildFailed, GoUnavailable, build_go_program
 from controlplane.build import build_once
 from controlplane.versions import cache_root
 
-__all__ = ["PEERS", "Program", "ToolchainMissing", "on_fivespot", "started"]
+__all__ = ["PEERS", "Program", "ToolchainMissing", "declared", "on_fivespot", "started"]
 
 _GO = Path(__file__).with_name("controller-runtime")
 _RUST = Path(__file__).with_name("kube-rs")
@@ -50,6 +51,12 @@ def on_fivespot(build: Build) -> Program:
     python = subprocess.check_output([build.python, "--version"], text=True).strip()
     script = Path(__file__).with_name("fivespot_runtime.py")
     return Program(name, f"on {python}", [build.python, str(script)], {"PYTHONPATH": str(build.checkout)})
+
+
+def declared() -> Program:
+    """Return the Python program that uses ``controller_for``."""
+    command = [sys.executable, "-m", "benchmarks.peers.fivespot_declared"]
+    return Program("controller_for", "of this checkout", command, {"PYTHONPATH": str(REPOSITORY)})
 
 
 def _on_controller_runtime() -> Program:

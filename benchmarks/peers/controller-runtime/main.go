@@ -127,6 +127,9 @@ func (r *reconciler) serversOf(ctx context.Context, schedule client.Object) []ct
 }
 
 func run(arguments []string) error {
+	if len(arguments) == 3 && arguments[0] == "webhook" {
+		return serveWebhook(arguments[1], arguments[2])
+	}
 	if len(arguments) != 2 {
 		return errors.New("arguments: WORKERS SERVERS")
 	}

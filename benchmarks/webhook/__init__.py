@@ -1,0 +1,1 @@
+"""One validating webhook on fivespot.runtime, controller-runtime and kopf."""
