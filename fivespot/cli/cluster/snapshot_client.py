@@ -36,7 +36,9 @@ class SnapshotClient(Client):
         """Answer ``get`` in a namespace (None: in all) from one list per resource, where the user may list."""
         self._listed.add(namespace)
 
-    async def get(self, resource: Resource, key: Key, *, metadata_only: bool = False) -> Object:
+    async def get(self, resource: Resource, key: Key, *, metadata_only: bool = False, subresource: str = "") -> Object:
+        if subresource:
+            return await super().get(resource, key, metadata_only=metadata_only, subresource=subresource)
         scope = None if None in self._listed else key.namespace
         if resource.namespaced and scope in self._listed:
             try:
