@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
-from fivespot.runtime.errors import FivespotError
+from fivespot.runtime.errors import FivespotError, ProtocolError
 from fivespot.runtime.telemetry.logs import error_text
 
 __all__ = ["explain"]
@@ -16,10 +16,11 @@ def explain(error: BaseException, *expected: type[Exception]) -> str:
     """Give the text of fivespot's errors and of the expected types. Others may hold secrets, and show their type."""
     if not isinstance(error, (FivespotError, *expected)):
         return f"unexpected {type(error).__name__}; see the log of the controller"
-    # pydantic's own text has several lines, and quotes the input.
-    problems = getattr(error.__cause__ or error, "errors", None)
-    if callable(problems):
-        text = "; ".join(f"{'.'.join(map(str, each['loc']))}: {each['msg']}".removeprefix(": ") for each in problems())
+    cause: Any = error.__cause__ if isinstance(error, ProtocolError) else error
+    if type(cause).__module__.startswith("pydantic_core") and hasattr(cause, "errors"):
+        # Its own text has several lines, and quotes the input.
+        problems = cause.errors()
+        text = "; ".join(f"{'.'.join(map(str, each['loc']))}: {each['msg']}".removeprefix(": ") for each in problems)
     else:
         text = error_text(error)
     return " ".join(text.split())[:_LONGEST]

@@ -297,7 +297,8 @@ class Manager:
             raise ValueError(f"{name} exists already; give every controller a name of its own")
         self.health.add_readiness(name, partial(self._not_ready_reason, controller))
         self.controllers.append(controller)
-        controller.strict |= self.settings.strict
+        if self.settings.strict:
+            controller.strict = True
         for informer in unwatched:
             controller.reads(informer)
         return controller
