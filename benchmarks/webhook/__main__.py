@@ -58,8 +58,15 @@ def _request(data: dict[str, str]) -> bytes:
     metadata = {"name": "a", "namespace": "default", "uid": "1", "labels": {"app": "shop", "tier": "web"}}
     request = {
         "uid": "705ab4f5-6393-11e8-b7cc-42010a800002",
-        "kind": kind, "requestKind": kind, "resource": resource, "requestResource": resource,
-        "name": "a", "namespace": "default", "operation": "CREATE", "dryRun": False, "oldObject": None,
+        "kind": kind,
+        "requestKind": kind,
+        "resource": resource,
+        "requestResource": resource,
+        "name": "a",
+        "namespace": "default",
+        "operation": "CREATE",
+        "dryRun": False,
+        "oldObject": None,
         "userInfo": {"username": "ann", "groups": ["system:authenticated"]},
         "object": {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data},
     }
