@@ -17,10 +17,11 @@ from __future__ import annotations
 
 from datetime import datetime
 from operator import not_
-from typing import Annotated, TypeAlias, TypeVar
+from typing import Annotated, Any, Literal, TypeAlias, TypeVar, cast
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, GetJsonSchemaHandler
 from pydantic.alias_generators import to_camel
+from pydantic_core import CoreSchema
 
 from fivespot.runtime._crd.annotations import list_map, undefaulted
 from fivespot.runtime._crd.embedded import BuiltIn
@@ -34,10 +35,31 @@ Embedded: TypeAlias = Annotated[T, BuiltIn()]
 """``Embedded[V1PodTemplateSpec]`` is a field that holds that model of kubernetes_asyncio, and has its schema."""
 
 
-class Model(BaseModel):
-    """A model whose fields are in snake case in Python and in camel case in the API; their docstrings describe them."""
+class _Implied(str):
+    """The value of a setting that a model inherits, as opposed to the same value stated by its author."""
 
-    model_config = ConfigDict(alias_generator=to_camel, validate_by_name=True, use_attribute_docstrings=True)
+    __slots__ = ()
+
+
+class Model(BaseModel):
+    """A model whose fields are in snake case in Python and in camel case in the API; their docstrings describe them.
+
+    Fields that it does not declare are kept for the next write. Its schema allows them only with ``extra="allow"``.
+    """
+
+    model_config = ConfigDict(
+        alias_generator=to_camel,
+        validate_by_name=True,
+        use_attribute_docstrings=True,
+        extra=cast("Literal['allow']", _Implied("allow")),
+    )
+
+    @classmethod
+    def __get_pydantic_json_schema__(cls, schema: CoreSchema, handler: GetJsonSchemaHandler, /) -> dict[str, Any]:
+        found = handler(schema)
+        if isinstance(cls.model_config.get("extra"), _Implied):
+            handler.resolve_ref_schema(found).pop("additionalProperties", None)
+        return found
 
 
 class ObjectMeta(Model, extra="allow"):

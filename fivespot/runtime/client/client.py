@@ -332,6 +332,8 @@ class Client(Reader):
             head = {"apiVersion": resource.api_version, "kind": resource.kind}
             fields = fields_of(body)
             metadata = {"name": key.name, **fields_of(fields.get("metadata", {}))}
+            # An object that was read has them, and the server refuses them in an apply.
+            metadata.pop("managedFields", None)
             raw = encode_json({**head, **fields, "metadata": metadata})
         query = self._write_query(field_manager, dry_run)
         if force:

@@ -128,5 +128,6 @@ class ReconcileContext:
         if self.key.namespace not in {"", namespace}:
             raise ValueError(f"{self.key} cannot own a {resource.kind} outside its namespace; use a finalizer")
         owner = owner_reference(self._shared.resource, self.object)
-        metadata["ownerReferences"] = [*metadata.get("ownerReferences", ()), owner]
+        others = [each for each in metadata.get("ownerReferences", ()) if fields_of(each).get("uid") != owner["uid"]]
+        metadata["ownerReferences"] = [*others, owner]
         return Key(namespace, metadata.get("name", "")), {**fields, "metadata": metadata}

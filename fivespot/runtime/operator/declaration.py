@@ -65,7 +65,7 @@ def controller_for(
 
         manager.add(controller_for(NOTES, Note, reconcile, owns=[CONFIG_MAPS]))
 
-    If the model's ``status`` is a :class:`~fivespot.runtime.models.Status`, the result replaces the stored status, and
+    If the model's ``status`` is a :class:`~fivespot.runtime.models.Status`, the result replaces the fields of that, and
     ``observedGeneration`` and ``Ready`` are set: False with the message of an error, else True unless the result has a
     Ready of its own. For other models the result is written as by ``Client.patch_status``.
 
@@ -126,17 +126,19 @@ class _Declared(Generic[T]):
         if not wanted and self.finalizer not in obj.head.finalizers:
             shared.inputs.records.drop(obj.key, obj.head.uid)
             return DONE
-        if wanted and self.finalizer:
-            try:
-                obj = await ensure_finalizer(client, resource, obj, self.finalizer)
-            except NotFoundError:
-                return DONE
         context = ReconcileContext(shared, obj)
         try:
             typed = obj.read(self.model)
         except ProtocolError as error:
             await self._report_failure(resource, context, "InvalidSpec", error)
             raise TerminalError(f"it is no {self.model.__name__}: {explain(error)}") from None
+        # Only now, because an object that does not fit the model cannot be finalized.
+        if wanted and self.finalizer and self.finalizer not in obj.head.finalizers:
+            try:
+                obj = context.object = await ensure_finalizer(client, resource, obj, self.finalizer)
+            except NotFoundError:
+                return DONE
+            typed = obj.read(self.model)
         try:
             if wanted:
                 await self._write(resource, context, await self.reconcile(typed, context))
@@ -176,8 +178,11 @@ class _Declared(Generic[T]):
             # Conditions that were read are no statement of this run.
             stated = [each for each in status.conditions if not isinstance(each, StoredCondition)] if status else []
             generation = obj.head.generation
+            fields = {} if status is None else type(status).model_fields
+            replaced = {field.serialization_alias or name for name, field in fields.items()}
             new = {
-                **(old if status is None else fields_of(status)),
+                **{name: value for name, value in old.items() if name not in replaced},
+                **({} if status is None else fields_of(status)),
                 "observedGeneration": generation,
                 "conditions": set_conditions(
                     old.get("conditions"), [ready, *stated], generation=generation, now=context.now

@@ -13,6 +13,7 @@ from fivespot.runtime.objects import Resource
 from fivespot.runtime.objects.models import encode_json, fields_of
 
 from .calls import call, read, refusal
+from .patches import carry_over
 
 __all__ = ["Conversions"]
 
@@ -80,8 +81,12 @@ class Conversions:
 
     async def _convert(self, obj: dict[str, Any], desired: str) -> dict[str, Any]:
         for step in self._route(obj["kind"], obj["apiVersion"], desired):
-            result = await call(step.function, read(encode_json(obj), step.model, _name(obj)))
-            made = msgspec.json.decode(encode_json(dict(fields_of(result))))
+            raw = encode_json(obj)
+            typed = read(raw, step.model, _name(obj))
+            # Before the call, which may change the object.
+            validate = getattr(step.model, "model_validate_json", None)
+            known = _json(typed if validate is None else validate(raw, extra="ignore"))
+            made = _json(await call(step.function, typed))
             metadata, given = obj.get("metadata") or {}, made.get("metadata") or {}
             if "name" in given:
                 # It is a copy of the metadata, so what it lacks was removed on purpose.
@@ -90,7 +95,7 @@ class Conversions:
             if "status" not in obj:
                 # The model's default must not pass for a controller's report.
                 made.pop("status", None)
-            obj = {**made, "apiVersion": step.target, "kind": obj["kind"], "metadata": metadata}
+            obj = {**carry_over(obj, known, made), "apiVersion": step.target, "kind": obj["kind"], "metadata": metadata}
         return obj
 
     def _route(self, kind: str, source: str, target: str) -> list[_Step]:
@@ -105,6 +110,11 @@ class Conversions:
         if target not in routes:
             raise ValueError(f"no function converts a {kind} from {source} to {target}")
         return routes[target]
+
+
+def _json(body: object) -> dict[str, Any]:
+    found: dict[str, Any] = msgspec.json.decode(encode_json(dict(fields_of(body))))
+    return found
 
 
 def _name(obj: dict[str, Any]) -> str:

@@ -1,11 +1,14 @@
-"""The JSON patch for what a function changed in a model, which may know only a part of the object. Pure."""
+"""What a function changed in a model, which may know only a part of the object, as a change of the whole. Pure."""
 
 from __future__ import annotations
 
+from collections import defaultdict, deque
 from collections.abc import Iterator
 from typing import Any
 
-__all__ = ["operations", "rebase"]
+import msgspec
+
+__all__ = ["carry_over", "operations", "rebase"]
 
 
 def rebase(original: Any, before: Any, after: Any) -> Any:
@@ -25,26 +28,41 @@ def rebase(original: Any, before: Any, after: Any) -> Any:
     return after
 
 
+def carry_over(original: Any, known: Any, made: Any) -> Any:
+    """Add to ``made`` the fields of ``original`` that its view ``known`` lacks, where their parents are still there."""
+    if all(isinstance(each, dict) for each in (original, known, made)):
+        unknown = {name: value for name, value in original.items() if name not in known}
+        return unknown | {name: carry_over(original.get(name), known.get(name), value) for name, value in made.items()}
+    if all(isinstance(each, list) for each in (original, known, made)) and len(original) == len(known):
+        return [
+            item if at is None else carry_over(original[at], known[at], item)
+            for item, at in zip(made, _origins(known, made), strict=True)
+        ]
+    return made
+
+
 def _origins(before: list[Any], after: list[Any]) -> list[int | None]:
     """Find where each item was: as an equal item, under the same name, or, without a name, in the same place."""
     origins: list[int | None] = [None] * len(after)
-    free = dict(enumerate(before))
-    for position, item in enumerate(after):
-        origins[position] = at = next((at for at, old in free.items() if old == item), None)
-        if at is not None:
-            del free[at]
-    for position, item in enumerate(after):
-        if origins[position] is None:
-            name = _name(item)
-            alike = (at for at, old in free.items() if _name(old) == name and (name is not None or at == position))
-            origins[position] = at = next(alike, None)
-            if at is not None:
-                del free[at]
+    # By hashing, because the length of a list is the user's to choose, and no time limit interrupts this.
+    for identify in (_content, _name_or_place):
+        taken, free = set(origins), defaultdict[object, deque[int]](deque)
+        for at, old in enumerate(before):
+            if at not in taken:
+                free[identify(old, at)].append(at)
+        for position, item in enumerate(after):
+            if origins[position] is None and (alike := free.get(identify(item, position))):
+                origins[position] = alike.popleft()
     return origins
 
 
-def _name(item: Any) -> Any:
-    return item.get("name") if isinstance(item, dict) else None
+def _content(item: Any, _: int) -> object:
+    return msgspec.json.encode(item, order="sorted")
+
+
+def _name_or_place(item: Any, place: int) -> object:
+    name = item.get("name") if isinstance(item, dict) else None
+    return place if name is None else _content(name, place)
 
 
 def operations(old: dict[str, Any], new: dict[str, Any], path: str = "") -> Iterator[dict[str, Any]]:

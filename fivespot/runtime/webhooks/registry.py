@@ -85,7 +85,10 @@ class Webhooks:
         return partial(self._add, "validate", resource, model, operations, configuration or {})
 
     def convert(self, resource: Resource, model: type[T], *, to: str) -> Callable[[Convert[T]], Convert[T]]:
-        """Register a function that returns the object in the version ``to``. It need not copy the metadata."""
+        """Register a function that returns the object in the version ``to``.
+
+        The metadata is carried over, and so are fields that ``model`` lacks, if the result has their parent.
+        """
 
         def register(function: Convert[T]) -> Convert[T]:
             self._conversions.add(resource, model, to, function)

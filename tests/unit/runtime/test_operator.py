@@ -220,3 +220,14 @@ import sys, fivespot.runtime.operator, fivespot.runtime.webhooks, fivespot.runti
 assert not {"kubernetes_asyncio", "aiohttp"} & sys.modules.keys()
 """
     subprocess.run([sys.executable, "-c", code], check=True)
+
+
+async def test_an_object_that_never_fitted_the_model_can_be_deleted(cluster) -> None:
+    class Stricter(Note):
+        spec: dict[str, int]
+
+    async with cluster.manager(controller_for(NOTES, Stricter, store, finalizer="example.com/notes", finalize=store)):
+        assert ready(await status_after(cluster))[1] == "InvalidSpec"
+        await cluster.client.delete(NOTES, A, uid=(await cluster.client.get(NOTES, A)).head.uid)
+        await asyncio.sleep(2)
+    assert not await cluster.client.list(NOTES)

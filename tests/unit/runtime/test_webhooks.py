@@ -76,6 +76,21 @@ def test_a_patch_creates_the_parents_that_only_the_model_had_and_escapes_names()
     ]
 
 
+def test_the_work_for_a_patch_grows_with_the_length_of_a_list_and_not_with_its_square() -> None:
+    compared = []
+
+    class Item(dict):
+        def __eq__(self, other):
+            compared.append(other)
+            return super().__eq__(other)
+
+    before = [Item(name=str(n)) for n in range(300)]
+    after = [Item(item, image="set") for item in reversed(before)]
+    changed = rebase([{**item, "args": item["name"]} for item in before], before, after)
+    assert len(compared) < 10 * len(before)
+    assert changed == [{**item, "args": item["name"]} for item in after]
+
+
 def test_a_generated_model_keeps_the_fields_of_a_newer_server() -> None:
     pod = {
         "metadata": {"name": "a", "uid": "1", "resourceVersion": "1"},
