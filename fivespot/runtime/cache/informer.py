@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable, Sequence
-from contextvars import ContextVar
-from typing import TypeVar
+from typing import Final, TypeVar
 
 from fivespot.runtime.objects import Key, Object, Resource
 
@@ -18,7 +18,8 @@ __all__ = ["Informer", "Subscription", "with_unwatched"]
 
 T = TypeVar("T")
 
-_opened: ContextVar[list[Informer] | None] = ContextVar("opened_informers", default=None)
+_building: Final = threading.local()
+"""Has ``opened`` during :func:`with_unwatched`. A context variable would live on in tasks that are started then."""
 
 
 class Subscription:
@@ -68,7 +69,7 @@ class Informer:
         self._release = release
         self._synced = False
         self._subscriptions: list[Subscription] = []
-        if (opened := _opened.get()) is not None:
+        if (opened := getattr(_building, "opened", None)) is not None:
             opened.append(self)
 
     # State
@@ -241,9 +242,9 @@ class Informer:
 def with_unwatched(build: Callable[[], T]) -> tuple[T, list[Informer]]:
     """Call a function; return its result, and the informers that it opened and kept without subscribing to them."""
     opened: list[Informer] = []
-    token = _opened.set(opened)
+    outer, _building.opened = getattr(_building, "opened", None), opened
     try:
         result = build()
     finally:
-        _opened.reset(token)
+        _building.opened = outer
     return result, [each for each in opened if not each.released and not each._subscriptions]

@@ -299,8 +299,8 @@ class Manager:
         self.controllers.append(controller)
         if self.settings.strict:
             controller.strict = True
-        for informer in unwatched:
-            controller.reads(informer)
+        if unwatched:
+            controller._wait_also_for(unwatched)
         return controller
 
     def _start_controller(self, controller: Controller) -> None:

@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import asyncio
+import hashlib
 from collections.abc import AsyncGenerator, AsyncIterable, Awaitable, Callable
 from contextvars import copy_context
 from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
+import msgspec
 import structlog
 
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.cache import Informer
 from fivespot.runtime.clock import Clock, Random
-from fivespot.runtime.errors import FivespotError, TerminalError
+from fivespot.runtime.errors import FivespotError, ProtocolError, TerminalError
 from fivespot.runtime.objects import Key, Object
 from fivespot.runtime.telemetry.logs import error_text, traceback_text
 
@@ -32,7 +34,7 @@ Work = Callable[[Object], Awaitable[object]]
 class _Started:
     """The task of one object, and the uid and generation that it was started for."""
 
-    identity: tuple[str, int]
+    identity: tuple[str, int | bytes]
     task: asyncio.Task[None]
     stopping: bool = False
 
@@ -58,6 +60,8 @@ class Background:
             keys = open_()
             try:
                 async for key in keys:
+                    if self.stopped():
+                        return
                     enqueue(Key(*key))
                     # A stream that never waits must not starve the workers.
                     await asyncio.sleep(0)
@@ -67,35 +71,30 @@ class Background:
 
         await self._keep("a stream of keys", read, self.stopped, may_end=False)
 
-    async def timer(self, informer: Informer, work: Work, interval: float) -> None:
-        """Call a function with each object as it is then, again and again."""
-
-        async def repeat(first: Object) -> None:
-            obj: Object | None = first
-            while obj is not None:
-                await work(obj)
-                await asyncio.sleep(interval)
-                obj = informer.get(first.key)
-
-        await self.daemon(informer, repeat, "a timer")
-
-    async def daemon(self, informer: Informer, work: Work, what: str = "a daemon") -> None:
-        """Keep one task for each object."""
+    async def daemon(self, informer: Informer, work: Work, interval: float | None = None) -> None:
+        """Keep one task for each object. With an interval, it calls ``work`` again and again."""
         started: dict[Key, _Started] = {}
         # Changes are delivered in the context of whoever caused them, which may be a run.
         context = copy_context()
 
         async def serve(key: Key) -> None:
-            async def once() -> None:
-                if (obj := informer.get(key)) is not None:
+            def stopped() -> bool:
+                return self.stopped() or started[key].stopping
+
+            async def call() -> None:
+                while (obj := informer.get(key)) is not None:
                     await work(obj)
+                    # The work may have swallowed its cancellation.
+                    if interval is None or stopped():
+                        return
+                    await asyncio.sleep(interval)
 
             structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name)
-            await self._keep(what, once, lambda: self.stopped() or started[key].stopping, may_end=True)
+            await self._keep("a daemon" if interval is None else "a timer", call, stopped, may_end=True)
 
         def sync(key: Key, _: object = None) -> None:
             obj, present = informer.get(key), started.get(key)
-            wanted = None if obj is None or obj.head.deleting else (obj.head.uid, obj.head.generation)
+            wanted = None if obj is None or obj.head.deleting else (obj.head.uid, obj.head.generation or _content(obj))
             if self.stopped() or (present is not None and present.identity == wanted and not present.stopping):
                 return
             if present is not None and not present.task.done():
@@ -145,3 +144,12 @@ class Background:
         else:
             _log.error(f"{what} failed", controller=self.controller, exception=traceback_text(error))
             self.on_error(error)
+
+
+def _content(obj: Object) -> bytes:
+    """Stand in for the generation, which kinds such as ConfigMap lack."""
+    try:
+        fields = obj.decode(truncate=True) | {"metadata": None, "status": None}
+    except ProtocolError:
+        return b""
+    return hashlib.blake2b(msgspec.json.encode(fields, order="sorted"), digest_size=16).digest()

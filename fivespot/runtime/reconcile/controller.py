@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import AsyncIterable, Awaitable, Callable, Coroutine
+from collections.abc import AsyncIterable, Awaitable, Callable, Coroutine, Iterable
 from contextvars import Context, copy_context
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -25,8 +25,9 @@ from .echoes import Echoes
 from .reconciler import AnyReconciler, as_reconciler
 from .records import Records
 from .runner import ControllerMetrics, ReconcileRunner
-from .sources import InformerSource, KindSource, ReadSource, Source, SourceInformer, SourceKinds
+from .sources import InformerSource, KindSource, Source, SourceInformer, SourceKinds
 from .triggers import Mapper, Predicate, enqueue_self, owner_of
+from .unwatched import wait_for_unwatched
 
 if TYPE_CHECKING:
     from fivespot.runtime.cache import Informer
@@ -138,6 +139,7 @@ class Controller:
         self._start_within = start_within
         self._priority = priority
         self._sources: list[Source] = []
+        self._unwatched: list[SourceInformer] = []
         self._attached = False
         self._running = False
         self._at_start: list[Callable[[], None]] = []
@@ -192,16 +194,6 @@ class Controller:
         owner = owner_of(self._kind.group_kind, controller_only=True, namespaced=self._kind.namespaced)
         return self.watches(informer, owner, predicate=predicate)
 
-    def reads(self, informer: SourceInformer) -> None:
-        """Wait for an informer whose changes run nothing, unless its kind is not served or is watched without a gate.
-
-        A manager calls this for the informers that a factory opened and did not subscribe to.
-        """
-        if not any(
-            not each.gate and each.status and each.status.resource == informer.resource for each in self._sources
-        ):
-            self._adopt(ReadSource(informer, self._source_changed.set, self._drop))
-
     def watches_kind(
         self,
         kinds: SourceKinds,
@@ -249,7 +241,7 @@ class Controller:
         """As :meth:`daemon`, but call ``work`` again, with the current object, ``interval`` seconds after each call."""
         if not interval > 0:
             raise ValueError(f"controller {self.name}: the interval of a timer must be above zero")
-        self._beside.append(partial(self._background().timer, informer, work, interval))
+        self._beside.append(partial(self._background().daemon, informer, work, interval))
 
     def deliver(
         self, kind: GroupKind, change: Change, *, mapper: Mapper = enqueue_self, predicate: Predicate | None = None
@@ -374,6 +366,8 @@ class Controller:
             _log.info("waiting for sources", controller=self.name, waiting_for=self.not_ready_reason)
         try:
             async with asyncio.timeout(None if math.isinf(self._start_within) else self._start_within) as limit:
+                if self._unwatched:
+                    await wait_for_unwatched(self.name, self._unwatched, self._clock)
                 while not self._all_delivered():
                     self._source_changed.clear()
                     await self._source_changed.wait()
@@ -443,6 +437,11 @@ class Controller:
             self._first_pass, self._first_pass_over = None, True
 
     # Internals
+
+    def _wait_also_for(self, informers: Iterable[SourceInformer]) -> None:
+        """For the manager, with those that the factory opened and did not subscribe to."""
+        optional = {each.status.resource for each in self._sources if not each.gate and each.status}
+        self._unwatched += [each for each in informers if each.resource not in optional]
 
     def _background(self) -> Background:
         from .background import Background  # noqa: PLC0415 - few controllers need it

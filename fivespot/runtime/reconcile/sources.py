@@ -15,11 +15,10 @@ import structlog
 from fivespot._deprecated import renamed
 from fivespot.runtime.cache import InformerStatus
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
-from fivespot.runtime.errors import NotServedError
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, KindAbsent, KindState, KindUnknown, Object, Resource
 from fivespot.runtime.telemetry.logs import traceback_text
 
-__all__ = ["Closable", "InformerSource", "KindSource", "ReadSource", "Source", "SourceInformer", "SourceKinds"]
+__all__ = ["Closable", "InformerSource", "KindSource", "Source", "SourceInformer", "SourceKinds"]
 
 Deliver = Callable[[Change], None]
 Callback = Callable[[], None]
@@ -196,34 +195,6 @@ class InformerSource:
         self.detach()
         self._status.close()
         self._on_close(self)
-
-
-class ReadSource(InformerSource):
-    """An informer that is only waited for. One that is released, or whose kind is not served, has nothing to show."""
-
-    def __init__(self, informer: SourceInformer, on_state_change: Callback, on_close: Callable[[Source], None]) -> None:
-        super().__init__(informer, lambda _: None, on_state_change, on_close, gate=True)
-
-    @property
-    def delivered(self) -> bool:
-        return not self.not_ready_reason
-
-    @property
-    def not_ready_reason(self) -> str:
-        return "" if self.status is None else self._feed.not_ready_reason
-
-    @property
-    def status(self) -> InformerStatus | None:
-        status = super().status
-        return None if status is None or (status.error_since is not None and _not_served(status)) else status
-
-    def attach(self) -> None:
-        """Do nothing, because no change is delivered."""
-
-
-def _not_served(status: InformerStatus) -> bool:
-    errors = (status.last_error, status.last_error and status.last_error.__cause__)
-    return any(isinstance(error, NotServedError) for error in errors)
 
 
 @renamed(poke="on_state_change", problem="not_ready_reason", told="delivered")

@@ -80,6 +80,8 @@ def test_the_work_for_a_patch_grows_with_the_length_of_a_list_and_not_with_its_s
     compared = []
 
     class Item(dict):
+        __hash__ = None
+
         def __eq__(self, other):
             compared.append(other)
             return super().__eq__(other)

@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 
 import pytest
 from pydantic import BaseModel
+from structlog.testing import capture_logs
 
 from fivespot.runtime import (
     Condition,
@@ -75,6 +76,42 @@ async def test_it_does_not_wait_for_what_is_optional(fivespot_cluster, resource)
         await cluster.until(lambda: ran, within=1)
         await asyncio.sleep(300)
         assert not running.manager.health.ready().problems
+
+
+@pytest.mark.parametrize(("code", "within"), [(403, 1), (503, 35)])
+async def test_it_starts_with_a_warning_without_what_cannot_be_read(fivespot_cluster, code, within) -> None:
+    cluster, ran = fivespot_cluster, []
+    await create(cluster, MAPS)
+    cluster.faults.add(Rule(Fail(code), resource="secrets"))
+
+    def build(context):
+        context.cache.informer(SECRETS)
+        return on_maps(ran.append)(context)
+
+    with capture_logs() as logs:
+        async with cluster.manager(build) as running:
+            await cluster.until(lambda: ran, within=within)
+            await asyncio.sleep(300)
+            assert not running.manager.health.ready().problems
+    assert any(line["log_level"] == "warning" and "secrets" in line.get("missing", "") for line in logs)
+
+
+async def test_informers_that_a_task_of_a_factory_opens_later_are_not_kept(fivespot_cluster) -> None:
+    opened, tasks = [], []
+
+    async def later(cache):
+        informer = cache.informer(SECRETS)
+        informer.release()
+        opened.append(sys.getrefcount(informer))
+
+    def build(context):
+        tasks.append(asyncio.ensure_future(later(context.cache)))
+        return on_maps(print)(context)
+
+    async with fivespot_cluster.manager(build) as running:
+        await fivespot_cluster.until(lambda: opened)
+        await later(running.manager.context.cache)
+    assert opened[0] == opened[1]
 
 
 class Plain:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 
 import pytest
 
 from fivespot.runtime import ElectionSettings, Key, ManagerSettings, Resource, TerminalError, merge_patch
+from fivespot.runtime.resources import CONFIG_MAPS
 
 BUDGETS = Resource("policy", "v1", "poddisruptionbudgets", "PodDisruptionBudget")
 A = Key("default", "a")
@@ -141,3 +143,37 @@ async def test_a_stream_runs_its_keys_and_is_opened_again_and_closed(fivespot_cl
         await asyncio.sleep(60)
     assert [key.name for key in runs] == ["0", "1", "2"]
     assert closed == [0, 1, 2]
+
+
+async def test_a_timer_that_swallows_its_cancellation_ends_with_its_object(fivespot_cluster) -> None:
+    cluster, ticks = fivespot_cluster, []
+
+    async def tick(obj):
+        ticks.append(obj.head.generation)
+        with suppress(asyncio.CancelledError):
+            await asyncio.sleep(5)
+
+    obj = await create(cluster, finalizers=["example.com/held"])
+    async with cluster.manager(with_work(lambda controller, informer: controller.timer(informer, tick, interval=10))):
+        await asyncio.sleep(1)
+        await cluster.client.delete(BUDGETS, A, uid=obj.head.uid)
+        await asyncio.sleep(100)
+    assert ticks == [1]
+
+
+async def test_a_daemon_of_a_kind_without_generations_starts_again_when_the_content_changes(fivespot_cluster) -> None:
+    cluster, seen = fivespot_cluster, []
+
+    async def work(obj):
+        seen.append(obj.decode()["data"]["feed"])
+
+    def build(context):
+        controller = context.controller("work", lambda key: None)
+        controller.daemon(context.cache.informer(CONFIG_MAPS), work)
+        return controller
+
+    async with cluster.manager(build, strict=True):
+        for feed, label in ("a1", "a2", "b2"):
+            await cluster.client.apply(CONFIG_MAPS, A, {"metadata": {"labels": {"n": label}}, "data": {"feed": feed}})
+            await asyncio.sleep(1)
+    assert seen == ["a", "b"]
