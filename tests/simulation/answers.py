@@ -391,7 +391,7 @@ class _Scene:
             # Within the lag, the checker would accept acting on a state of the set-up.
             await asyncio.sleep(LAG + 30)
             if self._plan.restart:
-                await self._running.kill()
+                await self._running._cancel()
             self._stack = stack.pop_all()
         return self
 

@@ -53,7 +53,8 @@ class Managers:
     async def kill(self, name: str) -> None:
         """Kill a manager at an arbitrary point of its work."""
         running, scope = self._running.pop(name)
-        await running.kill()
+        # This releases the Lease. The seeds of the mutants rest on the prompt takeover that follows.
+        await running._cancel()
         await scope.__aexit__(None, None, None)
 
     async def stop(self, name: str) -> None:

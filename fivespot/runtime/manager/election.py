@@ -156,6 +156,7 @@ class Election:
         self._silent = False
         self._log_limiter = LogLimiter(_LOG_INTERVAL, size=64)
         self._holder = ""
+        self._releases = True
 
     @property
     def leading(self) -> bool:
@@ -391,7 +392,7 @@ class Election:
     # Releasing ---------------------------------------------------------------------------------------------------
 
     async def _release(self) -> None:
-        if not self._candidate.claimed:
+        if not (self._releases and self._candidate.claimed):
             return
         settings = self._settings
         try:

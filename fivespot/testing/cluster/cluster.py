@@ -82,6 +82,11 @@ class RunningManager:
 
     async def kill(self) -> None:
         """End at once, as when its node fails; the Lease is not released."""
+        if self.manager._election is not None:
+            self.manager._election._releases = False
+        await self._cancel()
+
+    async def _cancel(self) -> None:
         task, self._task = self._task, None
         if task is not None:
             task.cancel()

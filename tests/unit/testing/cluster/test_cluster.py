@@ -12,8 +12,18 @@ import yaml
 
 from fivespot.controllers import scheduledmachine
 from fivespot.providers.registry import shipped_controller
-from fivespot.runtime import Discovery, GroupKind, Key, NotFoundError, Object, Resource
+from fivespot.runtime import (
+    Discovery,
+    ElectionSettings,
+    GroupKind,
+    Key,
+    ManagerSettings,
+    NotFoundError,
+    Object,
+    Resource,
+)
 from fivespot.runtime.client import WATCH_LIMITS, WatchEnd, WatchEnded
+from fivespot.runtime.resources import LEASES
 from fivespot.testing.cluster import START, EmbeddedCluster
 from fivespot.testing.faults import HalfOpen, Rule
 from fivespot.testing.virtual_time import StuckError, run_virtual
@@ -70,6 +80,16 @@ async def test_a_manager_becomes_ready_and_can_die_and_be_followed_by_another(
         await running.kill()
     async with cluster.manager(shipped_controller("TimeBasedSpotSchedule"), name="next") as running:
         await cluster.until(lambda: running.manager.controllers[0].ready, what="the next one is ready")
+
+
+@pytest.mark.parametrize(("end", "holder"), [("stop", ""), ("kill", "first")])
+async def test_only_a_manager_that_is_stopped_releases_its_lease(fivespot_cluster, end, holder) -> None:
+    settings = ManagerSettings(election=ElectionSettings("default", "work", "first", "example.com/work"))
+    async with fivespot_cluster.manager(settings=settings) as running:
+        await fivespot_cluster.until(lambda: running.manager.leading)
+        await getattr(running, end)()
+    [lease] = await fivespot_cluster.client.list(LEASES, "default")
+    assert lease.decode()["spec"].get("holderIdentity", "") == holder
 
 
 async def test_what_does_not_come_true_is_said_with_what_was_seen_last(fivespot_cluster: EmbeddedCluster) -> None:
