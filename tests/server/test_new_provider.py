@@ -79,3 +79,8 @@ def test_its_conformance_tests_need_no_cluster(tmp_path: Path) -> None:
     environ = {**os.environ, "KUBECONFIG": ""}
     done = subprocess.run(command, cwd=tmp_path / "project", env=environ, capture_output=True, text=True, check=False)
     assert f"{len(RULES)} passed" in done.stdout, done.stdout + done.stderr
+
+    [decide] = (tmp_path / "project").glob("*/decide.py")
+    decide.write_text(decide.read_text().replace("spec.valid_from if then.active else then.until", "None"))
+    done = subprocess.run(command, cwd=tmp_path / "project", env=environ, capture_output=True, text=True, check=False)
+    assert "did not become active" in done.stdout, done.stdout + done.stderr
