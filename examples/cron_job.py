@@ -2,6 +2,7 @@
 
 import re
 from datetime import datetime, timedelta
+from typing import Generic, TypeVar
 
 from kubernetes_asyncio.client import V1Job, V1JobSpec
 
@@ -20,19 +21,15 @@ class Schedule(Model):
     hour: str = "*"
 
 
-class Common(Model):
+When = TypeVar("When", str, Schedule)
+
+
+class Spec(Model, Generic[When]):
+    schedule: When
+    """In v1 the minute and the hour as one text, such as `*/15 *`."""
     job: Embedded[V1JobSpec]
     history: int | None = None
     """How many finished Jobs to keep."""
-
-
-class SpecV1(Common):
-    schedule: str
-    """The minute and the hour, such as `*/15 *`."""
-
-
-class Spec(Common):
-    schedule: Schedule
 
 
 class CronStatus(Status):
@@ -40,16 +37,13 @@ class CronStatus(Status):
     last_schedule_time: datetime | None = None
 
 
-class CronJobV1(CustomResource):
-    spec: SpecV1
+class Cron(CustomResource, Generic[When]):
+    spec: Spec[When]
     status: CronStatus = CronStatus()
 
 
-class CronJob(CustomResource):
-    spec: Spec
-    status: CronStatus = CronStatus()
-
-
+CronJobV1 = Cron[str]
+CronJob = Cron[Schedule]
 V1, V2 = (Resource("batch.example.com", version, "cronjobs", "CronJob") for version in ("v1", "v2"))
 WEBHOOKS, SERVICE = Webhooks(V2.qualified), Key("cron-system", "cron-webhooks")
 VERSIONS = [CrdVersion("v1", CronJobV1, storage=False), CrdVersion("v2", CronJob)]
@@ -73,14 +67,15 @@ def times(schedule: Schedule) -> list[timedelta]:
 @WEBHOOKS.convert(V1, CronJobV1, to="v2")
 def upgrade(cron: CronJobV1) -> CronJob:
     minute, _, hour = cron.spec.schedule.partition(" ")
-    spec = Spec(schedule=Schedule(minute=minute, hour=hour), job=cron.spec.job, history=cron.spec.history)
+    spec = Spec[Schedule](schedule=Schedule(minute=minute, hour=hour), job=cron.spec.job, history=cron.spec.history)
     return CronJob(spec=spec, status=cron.status)
 
 
 @WEBHOOKS.convert(V2, CronJob, to="v1")
 def downgrade(cron: CronJob) -> CronJobV1:
     schedule = f"{cron.spec.schedule.minute} {cron.spec.schedule.hour}"
-    return CronJobV1(spec=SpecV1(schedule=schedule, job=cron.spec.job, history=cron.spec.history), status=cron.status)
+    spec = Spec[str](schedule=schedule, job=cron.spec.job, history=cron.spec.history)
+    return CronJobV1(spec=spec, status=cron.status)
 
 
 @WEBHOOKS.mutate(V2, CronJob)
