@@ -165,7 +165,7 @@ async def test_each_feed_has_an_address_checked_again(control_plane, namespace) 
 
     feed, feed_address = await listen(feeds.put_nowait)
     build = partial(operator.build, namespace, feed_address)
-    async with feed, managing(control_plane.admin_kubeconfig, lambda manager: manager.add(build)) as manager:
+    async with managing(control_plane.admin_kubeconfig, lambda manager: manager.add(build)) as manager:
         client, of_all = manager.context.client, await feeds.get()
         result = partial(shows, client, CONFIG_MAPS, key, "metadata", "annotations", operator.REACHABLE)
         for own_feed in (True, False):
@@ -179,4 +179,10 @@ async def test_each_feed_has_an_address_checked_again(control_plane, namespace) 
             await result(value="false")
             if own_feed:
                 of_one = writer
-        of_one.close(), of_all.close()
+        # The new address started the daemon again.
+        writers = [of_one, of_all, await feeds.get()]
+    # Only now, or the operator would connect again.
+    for writer in writers:
+        writer.close()
+        await writer.wait_closed()
+    feed.close()
