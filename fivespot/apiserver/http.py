@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 import ssl
 from collections.abc import Awaitable, Sequence
@@ -91,7 +92,13 @@ class HttpListener:
         assert self._runner is not None
         # Open watches would hold their connections until the shutdown time-out.
         self._server.cluster.store.close()
+        assert self._runner.server is not None
+        transports = [each.transport for each in self._runner.server.connections if each.transport is not None]
         await self._runner.cleanup()
+        # The close of a TLS connection waits for the peer's answer, and the loop may end before that comes.
+        for transport in transports:
+            transport.abort()
+        await asyncio.sleep(0)
 
     def set_speed(self, speed: float) -> None:
         """Follow a change of the loop's speed, for the requests that arrive from now on."""

@@ -40,6 +40,14 @@ _SECONDS = 20.0
 _CRD = ("apiextensions.k8s.io/v1", "CustomResourceDefinition")
 
 
+async def _end_handshakes() -> None:
+    """Cancel the remaining tasks, as ``asyncio.run`` would. Those that accept a connection hold its socket."""
+    others = asyncio.all_tasks() - {asyncio.current_task()}
+    for task in others:
+        task.cancel()
+    await asyncio.gather(*others, return_exceptions=True)
+
+
 class ServedApi(Api):
     """The test client, with access to the server's request faults."""
 
@@ -107,6 +115,7 @@ class ServedControlPlane:
             self._call(self._front.__aexit__(None, None, None))
         self._loop.call_soon_threadsafe(self._ended.set)
         self._life.result(_SECONDS)
+        self._call(_end_handshakes())
         self._call(self._loop.shutdown_asyncgens())
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join(_SECONDS)
