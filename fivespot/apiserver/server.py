@@ -65,6 +65,8 @@ class ApiServer:
     :param token: the bearer token that requests need; "" for anonymous access.
     :param bookmarks: seconds between bookmarks.
     :param middleware: called for every request.
+    :ivar services: webhooks that are called without a socket: by namespace and name of their Service, a coroutine
+        function from the path and the body of a review to the body of the answer.
     """
 
     def __init__(
@@ -79,6 +81,7 @@ class ApiServer:
     ) -> None:
         self.cluster = Cluster(clock or WallClock(), IdGenerator(seed), window, bookmarks)
         self.middleware = middleware
+        self.services = self.cluster.webhooks.services
         self._token = token
         self._lifecycle = Lifecycle(self.cluster)
         self._resources = Resources(self.cluster)
@@ -159,6 +162,8 @@ class ApiServer:
         check_json(request.header("accept")) if path.startswith(("/api/", "/apis/")) else None
         if path == "/version":
             return json_response(200, _version())
+        if path == "/metrics":
+            return text_response(200, self._metrics())
         if path == "/":
             return json_response(200, msgspec.json.encode({"paths": self._paths()}))
         found = self._openapi.answer(path) if path.startswith("/openapi") else self._reviews.answer(request)
@@ -169,6 +174,14 @@ class ApiServer:
     def _known(self, authorization: str) -> bool:
         scheme, _, given = authorization.partition(" ")
         return scheme.lower() == "bearer" and hmac.compare_digest(given.strip().encode(), self._token.encode())
+
+    def _metrics(self) -> str:
+        """The count of status writes, for clients without a socket; a listener counts all requests itself."""
+        return "".join(
+            f'apiserver_request_total{{code="200",group="{group}",resource="{plural}",subresource="status",'
+            f'verb="{verb}"}} {count}\n'
+            for (verb, group, plural), count in self._resources.status_writes.items()
+        )
 
     def _paths(self) -> list[str]:
         paths = ["/api", "/apis", "/openapi/v3", "/version", *_HEALTH]

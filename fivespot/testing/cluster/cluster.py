@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import partial
 from types import TracebackType
 from typing import Any, Final, Self
 
@@ -30,9 +31,12 @@ from fivespot.runtime.client import WATCH_LIMITS
 from fivespot.runtime.clock import InlineOffload, LoopClock, system_random
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 from fivespot.runtime.manager import ControllerFactory, ControllerSettings, assemble
+from fivespot.runtime.resources import MUTATING_WEBHOOK_CONFIGURATIONS, VALIDATING_WEBHOOK_CONFIGURATIONS
+from fivespot.runtime.webhooks import Webhooks
 from fivespot.testing._objects import NAMESPACES
 from fivespot.testing.faults import Faults
 
+from .rights import Rights
 from .transport import ServerTransport
 
 __all__ = ["EmbeddedCluster", "RunningManager"]
@@ -60,7 +64,9 @@ class RunningManager:
         return self
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        await (self.stop() if kind is None else self.kill())
+        # The bug that ended a strict manager explains the test's own failure.
+        ended = self.manager.settings.strict and self._task is not None and self._task.done()
+        await (self.stop() if kind is None or ended else self.kill())
 
     async def wait(self) -> None:
         """Wait until it has ended; its error is raised by the scope or by :meth:`stop`."""
@@ -76,6 +82,11 @@ class RunningManager:
 
     async def kill(self) -> None:
         """End at once, as when its node fails; the Lease is not released."""
+        if self.manager._election is not None:
+            self.manager._election._releases = False
+        await self._cancel()
+
+    async def _cancel(self) -> None:
         task, self._task = self._task, None
         if task is not None:
             task.cancel()
@@ -123,6 +134,7 @@ class EmbeddedCluster:
         # Not the server's middleware: faults do not apply to the test's own client.
         self.server = ApiServer(clock=self.clock, seed=seed, window=window, bookmarks=stride)
         self._connections: list[Connection] = []
+        self._rights: dict[str, Rights] = {}
         self.client: Client
         """The test's own client; faults do not apply to it."""
 
@@ -158,10 +170,16 @@ class EmbeddedCluster:
         return ServerTransport(self._scripted, user_agent=user_agent)
 
     async def _scripted(self, request: ApiRequest) -> ApiResponse:
-        return await self.faults(request, self.server.handle)
+        rights = self._rights.get(request.header("user-agent"))
+        return await self.faults(request, partial(rights.guard, self.server.handle) if rights else self.server.handle)
 
-    async def install(self, *definitions: Mapping[str, Any]) -> None:
-        """Create CustomResourceDefinitions, and wait until their kinds are served."""
+    async def install(self, *definitions: Mapping[str, Any], webhooks: Webhooks | None = None) -> None:
+        """Create CustomResourceDefinitions, and wait until their kinds are served.
+
+        :param webhooks: called from now on, without a socket; also for those definitions that convert by a webhook.
+        """
+        if webhooks is not None:
+            definitions = await self._install_webhooks(webhooks, definitions)
         for definition in definitions:
             await self.client.create(CRDS, definition)
         names = [Key("", definition["metadata"]["name"]) for definition in definitions]
@@ -171,6 +189,21 @@ class EmbeddedCluster:
             return all(read_definition(definition).established for definition in found)
 
         await self.until(established, what="the definitions are established")
+
+    async def _install_webhooks(
+        self, webhooks: Webhooks, definitions: Sequence[Mapping[str, Any]]
+    ) -> tuple[Mapping[str, Any], ...]:
+        service = Key("default", webhooks.name.replace(".", "-"))
+        self.server.services[service] = webhooks.review
+        resources = {each.kind: each for each in (MUTATING_WEBHOOK_CONFIGURATIONS, VALIDATING_WEBHOOK_CONFIGURATIONS)}
+        for configuration in webhooks.configurations(service):
+            await self.client.create(resources[configuration["kind"]], configuration)
+        return tuple(
+            {**each, "spec": {**each["spec"], "conversion": webhooks.conversion(service)}}
+            if each["spec"].get("conversion", {}).get("strategy") == "Webhook"
+            else each
+            for each in definitions
+        )
 
     async def namespace(self, name: str) -> str:
         """Create a namespace; returns its name."""
@@ -185,12 +218,18 @@ class EmbeddedCluster:
         settings: ManagerSettings | None = None,
         controllers: ControllerSettings | None = None,
         setup: Callable[[Manager], None] | None = None,
+        strict: bool = False,
+        roles: Sequence[Mapping[str, Any]] | None = None,
     ) -> AsyncIterator[RunningManager]:
         """Run a manager with a connection of its own inside the scope.
 
         :param name: user agent, field manager and reporter of events.
         :param setup: adds runnables that are not controllers.
+        :param strict: a bug in a controller, such as a TypeError, fails the test; otherwise it is logged and retried.
+        :param roles: manifests of Roles and ClusterRoles for ``name``. Requests that none of them allows get 403.
         """
+        settings = settings or ManagerSettings(look_interval=self._stride / 4)
+        self._rights.setdefault(name, Rights(name)).bind(roles)
         manager = assemble(
             self.connect(name),
             name=name,
@@ -198,7 +237,7 @@ class EmbeddedCluster:
             rng=self.rng,
             offload=InlineOffload(),
             controllers=controllers or ControllerSettings(instance=name),
-            settings=settings or ManagerSettings(look_interval=self._stride / 4),
+            settings=replace(settings, strict=True) if strict else settings,
             watch_limits=replace(WATCH_LIMITS, read=self._stride * 1.5),
             reflector=ReflectorSettings(watch_timeout=(self._stride * 5, self._stride * 10)),
         )
@@ -208,6 +247,13 @@ class EmbeddedCluster:
             setup(manager)
         async with RunningManager(manager) as running:
             yield running
+
+    def needed_role(self, name: str = "manager") -> dict[str, Any]:
+        """Build the ClusterRole that allows every request which the managers of that name have sent.
+
+        :raises KeyError: no manager had that name.
+        """
+        return self._rights[name].role()
 
     async def until(
         self,
