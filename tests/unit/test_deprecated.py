@@ -88,7 +88,7 @@ async def test_old_attributes_and_methods_are_the_new_ones(fivespot_cluster: Emb
         context = running.manager.context
         with warns("rng"):
             assert context.chance is context.rng is rng
-        controller = context.controller("idle", None)
+        controller = context.controller("idle", lambda key: None)
         with warns("stale_reason"):
             assert controller.stale(60) == controller.stale_reason(60)
 

@@ -33,7 +33,7 @@ async def test_the_examples_of_the_page_are_providers() -> None:
     assert queue.definition()["spec"]["names"]["kind"] == "BusyQueue"
     length = 150.0
 
-    async def length_of(name: str) -> float:
+    async def length_of(session: object, name: str) -> float:
         return length
 
     spaces["length_of"] = length_of
