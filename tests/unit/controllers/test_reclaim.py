@@ -77,3 +77,10 @@ def test_now_ends_a_running_grace_and_keeps_the_drain():
     s = later(snapshot(DOWN, machine=ready_machine(), shortest_grace=30 * MINUTE), 1)
     assert judged(replace(s, head=asked()))[0].wake == minute(30)
     assert [type(step) for step in judged(replace(s, head=asked(now=True)))[0].steps] == [DeleteMachine]
+
+
+@pytest.mark.contract("B14.3")
+def test_a_reclaim_that_ended_during_an_outage_is_reported_once_the_schedule_is_read():
+    s = later(snapshot(UP, head=asked(until=minute(2)), machine=ready_machine()), 3, BLIND)
+    assert judged(s)[0].quiet
+    assert not judged(replace(s, unreadable_for=30.0))[0].quiet

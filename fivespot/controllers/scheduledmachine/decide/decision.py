@@ -115,7 +115,9 @@ def _hold_when_unreadable(s: Snapshot, plan: Plan) -> Plan:
     if not lasting:
         due = s.now + timedelta(seconds=s.timings.unreadable_limit - s.unreadable_for)
         plan = waking(plan, due)
-    if plan.verdict.known or not plan.want.by_schedule or plan.steps:
+    # B14.3: a reclaim that ended during an outage is no activation if the schedule turns out to have closed.
+    wanted_anew = plan.want is Want.ACTIVE and s.stored.scheduled_reason not in ("", Want.ACTIVE)
+    if (plan.verdict.known and not wanted_anew) or not plan.want.by_schedule or plan.steps:
         return plan
     if not lasting:
         return replace(plan, quiet=True, why_waiting=s.world.resolution.why)
