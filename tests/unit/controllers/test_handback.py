@@ -160,6 +160,13 @@ def test_drain_and_volumes_are_ended_when_the_reserve_begins(now, stage, patched
     assert drains(judged(replace(s, stopped="stopped"))[0]) == []
 
 
+@pytest.mark.contract("B11.6")
+@pytest.mark.parametrize("seconds", [0, 60])
+def test_a_stop_does_not_resume_a_drain_that_was_cut_short(seconds):
+    s = later(later(lent(UP), 0, DOWN), 2, machine=draining(0, seconds))
+    assert judged(replace(s, stopped="stopped"))[0].steps == ()
+
+
 @pytest.mark.contract("B11.3", "B11.4")
 def test_the_shortest_drain_outlasts_the_deadline():
     s = later(later(lent(UP), 0, DOWN), 0.5, machine=draining(0, 60))

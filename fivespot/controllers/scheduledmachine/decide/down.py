@@ -231,8 +231,8 @@ def _delete(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: Machine
 
     What could not be set before the deletion is set during it: Cluster API rereads it at each step of the drain.
     """
-    ends = cut_off(s, verdict, machine) if s.spec.handback is not None and not s.stopped else None
-    if s.emergency and not s.stopped:
+    ends = cut_off(s, verdict, machine) if s.spec.handback is not None else None
+    if s.emergency:
         # F13: a drain that was under way has had its time.
         limit = (read_instant(machine.head.deletion_timestamp) or s.now) + EMERGENCY_DRAIN
         ends = min(ends or limit, limit)

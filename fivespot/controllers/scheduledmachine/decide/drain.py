@@ -39,6 +39,9 @@ def drain_patch(s: Snapshot, want: Want, machine: MachineView, ends: datetime | 
     if killed and machine.deleting:
         # A drain that was excluded is not resumed half way.
         return ()
+    if ends is not None and s.stopped:
+        # B11.6: the stop prevents a cut-off, and undoes none.
+        return ()
     given = _given(s, machine)
     wanted = s.spec.drain_seconds if ends is None else _within_deadline(s, machine, ends, given)
     if wanted == given and not killed:
