@@ -110,6 +110,7 @@ def test_everything_applies_strictly_and_again_without_a_change(installed: Contr
         assert len(listed) == 14
         return {f"{item['kind']}/{item['metadata']['name']}": item["metadata"]["resourceVersion"] for item in listed}
 
+    installed.kubectl("get", "-k", str(MANIFESTS))
     before = versions()
     installed.kubectl("apply", "--server-side", "--validate=strict", "-k", str(MANIFESTS))
     assert versions() == before

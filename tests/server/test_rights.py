@@ -96,7 +96,8 @@ def test_the_roles_without_wildcards_are_enough(own_control_plane: Start) -> Non
     written = subprocess.run(command, env=os.environ, check=True, capture_output=True, text=True).stdout
     documents = list(yaml.safe_load_all(written))
     readers = [f"5spot-{name}schedule-controller" for name in ("manual", "composite", "mirrored")]
-    assert [document["metadata"]["name"] for document in documents] == [MACHINE_ROLE, *readers]
+    capacity = "5spot-scheduledcapacity-controller"
+    assert [document["metadata"]["name"] for document in documents] == [MACHINE_ROLE, capacity, *readers]
     assert "'*'" not in written
     file = plane.folder / "roles.yaml"
     file.write_text(written)

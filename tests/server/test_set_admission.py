@@ -42,6 +42,7 @@ def refusal(call, *arguments, **options):
 def plane(module_control_plane):
     plane = module_control_plane(crds=read_crds(MANIFESTS / "crds"))
     install(plane)
+    plane.api.get("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicy", names.ADMISSION_POLICY)
     with account(plane, SYSTEM_NAMESPACE, FLEET_ACCOUNT) as fleet:
         unmarked = machine("probe", "default")
         eventually(lambda: "Policy" in refusal(fleet.create, unmarked, dry_run=True), what="the policies are in force")

@@ -91,8 +91,8 @@ class _Rules:
         going = Spans((life.deleted, life.gone) for life in self.lives) & self.handing_back
         overtaken = Spans((at, self.announced(min(at + ROUNDING, end)) or at) for at, end in going)
         resting = away | overtaken | (stale if lead >= loan.deadline else Spans())
-        unready = Spans((begin, end) for begin, end, said in self.said if not said.ready)
-        self.wanted = ~(self.unwanted | self.handing_back | resting | unready)
+        self.unready = Spans((begin, end) for begin, end, said in self.said if not said.ready)
+        self.wanted = ~(self.unwanted | self.handing_back | resting | self.unready)
         self.may_be_wanted = ~(self.unwanted | self.closing(lead - ROUNDING) | away)
 
     def closes(self):
@@ -131,7 +131,8 @@ class _Rules:
 
     def noticed(self, spans):
         """The time in which status may still show what was true in some spans."""
-        watching = self.attended.lasted(PROMPT)
+        # A provider that is not Ready tells a new leader nothing.
+        watching = (self.attended - self.unready).lasted(PROMPT)
         return Spans((begin, watching.first(end + PROMPT)) for begin, end in spans)
 
     def deletions(self):

@@ -10,12 +10,13 @@ import pytest
 from controlplane import ApiError, KubectlFailed
 from fivespot.runtime import FivespotError
 from real_only import LONG, REAL_ONLY, REAL_TIME
+from release.programs import ReleaseError
 from support.embedded import RealOnly
 
 __all__ = ["Selection", "has_programs", "on_embedded"]
 
 _SERVER_FIXTURES: Final = {"control_plane", "session_control_plane", "module_control_plane", "own_control_plane"}
-_MISSING: Final = (RealOnly, ApiError, FivespotError, KubectlFailed, pytest.fail.Exception)
+_MISSING: Final = (RealOnly, ApiError, FivespotError, KubectlFailed, ReleaseError, pytest.fail.Exception)
 """The errors expected of a test that needs a feature which the embedded server lacks."""
 
 

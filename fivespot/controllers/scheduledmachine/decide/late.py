@@ -173,7 +173,7 @@ def _at_risk(s: Snapshot, plan: Plan, handback: Handback, close: datetime, start
     elif plan.reason == Reason.GRACE_PERIOD_ACTIVE and s.shortest_grace > timedelta():
         cause = "the manager's --shortest-grace comes first"
     else:
-        cause = f"its drain may take {'the whole nodeDrainTimeout' if whole else 'spec.handback.minDrain'}"
+        cause = f"too little time is left for {'nodeDrainTimeout' if whole else 'minDrain'} and the reserve"
     message = f"the machine may not be gone by {rfc3339(handback.gone_by(close))}: {cause}"
     return Condition(LATE, "False", HANDBACK_AT_RISK, message)
 
