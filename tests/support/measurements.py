@@ -52,6 +52,21 @@ def resident_bytes(pid: int) -> int:
     return int(found[1]) * 1024
 
 
+def tasks(process: ManagerProcess) -> Counter[str]:
+    """Count the manager's tasks by name.
+
+    Left out are unnamed ones, which serve requests such as this one, and workers, which start on demand and stay.
+    """
+    names = (each["name"] for each in process.debug("tasks"))
+    return Counter(name for name in names if not re.fullmatch(r"Task-\d+|.* worker \d+", name))
+
+
+def lasting_tasks(process: ManagerProcess) -> Counter[str]:
+    """Count the tasks of a manager at rest, without those that end when their request is answered."""
+    passing = ("event writer", "definition ")
+    return Counter(name for name in tasks(process).elements() if not name.startswith(passing))
+
+
 def writes(plane: ControlPlane, since: int, namespace: str, *, user: str = MANAGER_USER) -> list[dict[str, Any]]:
     """Return the manager's writes in a namespace after a mark of the audit log, Events excepted."""
     found = select(plane.audit(since=since), user=user, verbs=WRITES, namespace=namespace)

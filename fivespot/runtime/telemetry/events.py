@@ -161,7 +161,7 @@ class EventRecorder:
                 if due is None:
                     await self._wake.wait()
                 elif due <= now:
-                    writer = writers.create_task(self._write_due(self._correlator.take(now)), name="events")
+                    writer = writers.create_task(self._write_due(self._correlator.take(now)), name="event writer")
                     writing.add(writer)
                     writer.add_done_callback(ended)
                 else:

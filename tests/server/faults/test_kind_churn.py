@@ -17,7 +17,7 @@ from harness import ManagerProcess
 from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.machines import MACHINE, machine
-from support.measurements import resident_bytes
+from support.measurements import lasting_tasks, resident_bytes, tasks
 from support.scenario import MACHINES
 
 EACH = 3
@@ -34,11 +34,6 @@ Json = dict[str, Any]
 
 def informers(process: ManagerProcess) -> list[tuple[str, str | None, str]]:
     return sorted((each["resource"], each["namespace"], each["projection"]) for each in process.debug("informers"))
-
-
-def tasks(process: ManagerProcess) -> Counter[str]:
-    # Unnamed ones belong to the request for this list and to others that just arrive.
-    return Counter(each["name"] for each in process.debug("tasks") if not each["name"].startswith("Task-"))
 
 
 def phases(api: Api, namespace: str, phase: str, count: int, reason: str | None = None) -> bool:
@@ -138,7 +133,7 @@ def test_kinds_that_come_change_and_go_leave_informers_tasks_and_memory_as_they_
         )
         eventually(lambda: len(api.list(*MACHINES, stays)) == machines // 2, 60, poll=0.5)
         standing = {each["metadata"]["name"]: each["metadata"]["uid"] for each in api.list(*MACHINES, stays)}
-        informers_before, tasks_before = informers(process), tasks(process)
+        informers_before, tasks_before = informers(process), lasting_tasks(process)
         memory = [resident_bytes(process.pid)]
         for _ in range(2):
             began = time.monotonic()

@@ -20,6 +20,7 @@ from harness import MANAGER_USER, ManagerProcess, install
 from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.machines import MACHINE, machine
+from support.measurements import lasting_tasks, tasks
 from support.scenario import CHILDREN, MACHINES
 
 pytestmark = pytest.mark.first
@@ -113,10 +114,6 @@ def descriptors(process: ManagerProcess) -> int:
     return len(list(Path(f"/proc/{process.pid}/fd").iterdir()))
 
 
-def tasks(process: ManagerProcess) -> Counter[str]:
-    return Counter(each["name"] for each in process.debug("tasks") if not each["name"].startswith("Task-"))
-
-
 def reads(process: ManagerProcess) -> bool:
     found = process.debug("informers")
     failing = {each["resource"]: each["last_error"] for each in found if each["failing_for"] is not None}
@@ -193,7 +190,7 @@ def test_servers_killed_again_and_again_under_churn_lose_nothing_and_leave_nothi
             settled(plane.api, namespace, each, active[namespace])
         kept = uids(plane.api, stays_on)
         pid, mark = process.pid, plane.audit_log.mark()
-        tasks_before, descriptors_before = tasks(process), descriptors(process)
+        tasks_before, descriptors_before = lasting_tasks(process), descriptors(process)
 
         churn = Churn(provider, {name: active[name] for name in changing}, seed=7)
         churn.start()
