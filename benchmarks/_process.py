@@ -8,13 +8,19 @@ from pathlib import Path
 
 from harness.wait import eventually
 
-__all__ = ["PATIENCE", "MeasuredProcess"]
+__all__ = ["PATIENCE", "MeasuredProcess", "cpu_seconds"]
 
 PATIENCE = 900.0
 """Seconds for which a benchmark waits for anything."""
 _IDLE_WINDOW = 0.4
 _IDLE_CPU = 0.004
 """CPU seconds within the window below which a process is idle: renewing a Lease takes less."""
+
+
+def cpu_seconds(pid: int) -> float:
+    """Return the CPU seconds of all threads of a process since its start."""
+    # The process's CPU clock, as clock_getcpuclockid(3) computes it on Linux; /proc counts in steps of 10 ms.
+    return time.clock_gettime(~pid << 3 | 2)
 
 
 class MeasuredProcess:
@@ -32,8 +38,7 @@ class MeasuredProcess:
     @property
     def cpu(self) -> float:
         """CPU seconds of all threads since the start."""
-        # The process's CPU clock, as clock_getcpuclockid(3) computes it on Linux; /proc counts in steps of 10 ms.
-        return time.clock_gettime(~self._process.pid << 3 | 2)
+        return cpu_seconds(self._process.pid)
 
     def memory(self, field: str = "VmRSS") -> float:
         """Return a field of ``/proc/PID/status`` in MiB."""

@@ -30,7 +30,7 @@ from harness.wait import eventually
 
 from ._cluster import SCHEDULED_MACHINE, add_namespace, installed, scheduled_machine
 from ._manager import Account, Build, MeasuredManager, add_build_options, builds, pod, running
-from ._process import PATIENCE
+from ._process import PATIENCE, cpu_seconds
 from ._report import Row, parser, positive, progress, report
 
 _NAMESPACES = [f"bench-{number}" for number in range(10)]
@@ -130,16 +130,20 @@ class Machines:
         return min(seconds, key=seconds.__getitem__)
 
     def _flip_all(self, manager: MeasuredManager, *, active: bool) -> Figures:
-        mark, before = self._plane.audit_log.mark(), manager.cpu
+        mark, before, served = self._plane.audit_log.mark(), manager.cpu, self._plane_cpu()
         self._announce(active, time.time() + _DAY if active and self._deadline else None)
         after = manager.settle("Active", self._count) if active else manager.settle("Inactive", self._count + 1)
+        found = {"CPU s per 1000": (after - before) * 1000 / self._count}
+        found["control plane CPU s per 1000"] = (self._plane_cpu() - served) * 1000 / self._count
         requests = self._requests(mark)
         verdict = min(map(_received, select(self._plane.audit(since=mark), verbs="patch", resource="bencheds")))
-        found = {"CPU s per 1000": (after - before) * 1000 / self._count}
         found["last Machine s"] = max(map(_answered, select(requests, verbs=WRITES, resource="machines"))) - verdict
         found["whole flip s"] = max(map(_answered, requests)) - verdict
         found |= self._per_machine(requests)
         return {f"{'on' if active else 'off'}: {name}": value for name, value in found.items()}
+
+    def _plane_cpu(self) -> float:
+        return sum(map(cpu_seconds, self._plane.pids.values()))
 
     def _hand_back(self, manager: MeasuredManager) -> Figures:
         """Move the close so near that the drains are due in a moment, and close once the machines are gone."""
