@@ -1,0 +1,134 @@
+"""The status of a ScheduledMachine. Docstrings of fields are the texts that `kubectl explain` shows."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from pydantic import Field
+
+from fivespot.api.history import StatusHistory
+from fivespot.api.types import ApiModel, Conditions, Timestamp
+
+
+class ObjectReference(ApiModel):
+    """An object that belongs to the machine."""
+
+    api_version: str | None = None
+    """Group and version that the object was written in."""
+    kind: str | None = None
+    """Kind of the object."""
+    name: str | None = None
+    """Name of the object."""
+    namespace: str | None = None
+    """Namespace of the object."""
+    uid: str | None = None
+    """Uid of the object."""
+
+
+class NodeReference(ApiModel):
+    """The Node in the workload cluster."""
+
+    api_version: str | None = None
+    """Version of the Node."""
+    kind: str | None = None
+    """Always Node."""
+    name: str | None = None
+    """Name of the Node."""
+    uid: str | None = None
+    """Uid of the Node, where Cluster API tells it."""
+
+
+class ScheduleIdentity(ApiModel):
+    """The kind and name of the schedule that a verdict belongs to."""
+
+    kind: str | None = None
+    """Kind of the schedule."""
+    name: str | None = None
+    """Name of the schedule."""
+
+
+class SpotScheduleStatus(ApiModel):
+    """The last verdict of the schedule, which is held while the schedule gives none."""
+
+    resolved: bool | None = None
+    """Whether the schedule can be read and is ready."""
+    active: bool | None = None
+    """The last verdict of the schedule, which is held while it is not resolved. Absent if there never was one."""
+    reason: str | None = None
+    """Resolved, or the reason why it is not."""
+    message: str | None = None
+    """Details for people."""
+    provider_generation: int | None = None
+    """The schedule's own status.observedGeneration."""
+    last_transition_time: Timestamp | None = None
+    """The schedule's own status.lastTransitionTime."""
+    reference: ScheduleIdentity | None = None
+    """The schedule that gave the verdict; a changed reference does not inherit it."""
+    reference_changed_time: Timestamp | None = None
+    """Time at which spec.schedule changed to this schedule, while it has not given a verdict yet."""
+
+
+class Replacements(ApiModel):
+    """The number of replacements that no schedule asked for, which delays the next one."""
+
+    count: int | None = None
+    """Replacements since the machine was last ready for 10 minutes."""
+    last_time: Timestamp | None = None
+    """Time at which the last one was begun."""
+    uid: str | None = None
+    """Uid of the Machine that was counted last, so that each is counted once."""
+
+
+class ScheduledMachineStatus(ApiModel):
+    """The observed state of the machine, and the reason for it."""
+
+    phase: str | None = None
+    """Pending, Active, ShuttingDown, Inactive, Disabled, Terminated, EmergencyRemove or Error."""
+    message: str | None = None
+    """The phase in a sentence."""
+    conditions: Conditions | None = None
+    """Ready: settled as wanted. MachineReady: the machine's node is ready. SpotScheduleResolved: the schedule can be
+    read. Scheduled: whether a machine is wanted, and who decided. Launchable: the next opening would work. Late:
+    it is not ready, or not gone, in time."""
+    in_schedule: bool | None = None
+    """The schedule's verdict, before enabled and killSwitch are considered."""
+    ready: bool | None = None
+    """Whether the machine's node is ready."""
+    provider_id: Annotated[str | None, Field(alias="providerID")] = None
+    """The machine's identity at its infrastructure provider."""
+    node_ref: NodeReference | None = None
+    """The machine's Node."""
+    machine_ref: ObjectReference | None = None
+    """The Cluster API Machine."""
+    bootstrap_ref: ObjectReference | None = None
+    """The bootstrap object."""
+    infrastructure_ref: ObjectReference | None = None
+    """The infrastructure object."""
+    observed_generation: int | None = None
+    """The metadata.generation that this status was computed for."""
+    last_scheduled_time: Timestamp | None = None
+    """Time at which the current or last Machine was created."""
+    next_cleanup: Timestamp | None = None
+    """Time at which the grace period ends and the machine is drained."""
+    shortest_grace_seconds: int | None = None
+    """The manager's --shortest-grace, which applies where gracefulShutdownTimeout is shorter. Absent without one."""
+    shutdown_requested_time: Timestamp | None = None
+    """Time from which the machine has not been wanted; the grace period counts from it."""
+    start_requested_time: Timestamp | None = None
+    """Time from which the machine has been wanted and not ready; readyTimeout counts from it."""
+    handback_close: Timestamp | None = None
+    """The close of the schedule, announced or past, from which spec.handback.deadline counts."""
+    handback_start: Timestamp | None = None
+    """Time at which the drain for that close begins, or began. Absent while a hold without an end is in its way."""
+    handback_deadline: Timestamp | None = None
+    """Time by which the machine must be gone."""
+    spot_schedule: SpotScheduleStatus | None = None
+    """The schedule's verdict."""
+    replacements: Replacements | None = None
+    """Replacements that the schedule did not ask for."""
+    launch_check_hash: str | None = None
+    """Hash of the inputs of the dry runs that condition Launchable reports; they are repeated when it changes."""
+    history: StatusHistory | None = None
+    """The last periods and monthly totals, which fivespot report prints."""
+    kata_hash: str | None = None
+    """Hash of the Kata configuration that the next machine gets."""
