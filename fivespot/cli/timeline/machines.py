@@ -15,7 +15,7 @@ from fivespot.cli.console import count
 from fivespot.cli.timeline.formats import length, moment
 from fivespot.contract.reclaim import Reclaim, reclaim_in_force
 from fivespot.controllers.scheduledmachine import Pause, read_pause, read_shortest_grace, read_spec
-from fivespot.forecast.forecast import Forecast, Period
+from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.lending import Lending, ShutdownTerms, lendings
 from fivespot.forecast.schedules import Schedule
 from fivespot.providers.references import section
@@ -59,15 +59,32 @@ class MachineTimeline:
         """What keeps the machines from following their schedule."""
         return self.situation.off or str(self.situation.away or "")
 
+    @property
+    def label(self) -> str:
+        """The machines, by their names or their set."""
+        more = f" and {len(self.names) - _NAMED} more" if len(self.names) > _NAMED else ""
+        owner = self.situation.set_name
+        kind = f"{names.SET_KIND} {owner}, {count(len(self.names), 'host')}:" if owner else names.KIND
+        return f"{kind} {', '.join(self.names[:_NAMED])}{more}"
+
+    def spans(self, period: Period) -> tuple[list[Interval], list[Interval]]:
+        """Return the times up to each drain, and those from then until gone; without a deadline, to its timeout."""
+        lent, going = [], []
+        for each in self.lendings:
+            if each.too_short:
+                continue
+            down = each.shutdown
+            lent.append(Interval(each.start or period.start, down.drain if down else period.end, None))
+            if down is not None:
+                going.append(Interval(down.drain, down.gone or down.drain + self.situation.terms.drain, None))
+        return [each for each in lent if each.start < each.end], going
+
     def to_json(self) -> dict[str, Any]:
         return {"names": list(self.names), "note": self.note, "windows": [_window_json(each) for each in self.lendings]}
 
     def lines(self, zone: Zone) -> Iterator[str]:
         """Yield the text, with styles for a terminal."""
-        more = f" and {len(self.names) - _NAMED} more" if len(self.names) > _NAMED else ""
-        owner = self.situation.set_name
-        kind = f"{names.SET_KIND} {owner}, {count(len(self.names), 'host')}:" if owner else names.KIND
-        title = click.style(f"{kind} {', '.join(self.names[:_NAMED])}{more}", bold=True)
+        title = click.style(self.label, bold=True)
         if (handback := self.situation.terms.handback) is not None:
             title += f": gone {f'{length(handback.deadline)} after' if handback.deadline else 'at'} the close"
         yield title

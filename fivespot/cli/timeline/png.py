@@ -10,9 +10,11 @@ from matplotlib.axes import Axes
 from matplotlib.collections import PolyCollection
 from matplotlib.patches import Patch
 
-from fivespot.cli.picture import ACTIVE, FAINT, INK, WARNING, WIDTH, picture
+from fivespot.cli.picture import ACTIVE, FAINT, INK, WARNING, WIDTH, label, picture
 from fivespot.cli.timeline.days import Day, days_of, total
 from fivespot.cli.timeline.formats import length, moment, offset, share
+from fivespot.cli.timeline.machines import MachineTimeline
+from fivespot.cli.timeline.period import local
 from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, OverriddenTimes
 from fivespot.runtime import ConfigError
@@ -34,12 +36,17 @@ _OUTSIDE: Final = "#ffffff"
 _UNKNOWN: Final = "#f3cfc9"
 _OVERRIDE_ON: Final = "#6f42a8"
 _OVERRIDE_OFF: Final = "#d5c5ea"
+_LENT: Final = "#bcd7f2"
+_GOING: Final = "#173f73"
 
 _HATCH: Final = {True: "/////", False: "...."}
 """Colours of the time that a clock set forward skips, and of the time that one set back repeats."""
 
 _FILLED: Final = 0.86
 """The share of its row that a bar fills."""
+_WHOLE: Final = (-_FILLED / 2, _FILLED / 2)
+_LANES: Final = 4
+"""The most groups of machines that can be told apart in the lower part of a row."""
 
 _Corners = list[tuple[float, float]]
 
@@ -52,6 +59,7 @@ def draw(
     *,
     core: Forecast | None = None,
     overridden: OverriddenTimes = NOT_OVERRIDDEN,
+    machines: Sequence[MachineTimeline] = (),
 ) -> bytes:
     """Draw the picture as PNG. The same timeline, period and zone give the same bytes (with one release of
     matplotlib).
@@ -66,26 +74,34 @@ def draw(
     if len(days) > MOST_DAYS:
         raise ConfigError(f"--png: {len(days)} days are too many for one picture, at most {MOST_DAYS}: shorten --to")
     spent, whole = total((i.start, i.end) for i in intervals), covered.end - period.start
-    height = size(len(days))[1]
+    captions = [f"Lane {number}: {each.label}" for number, each in enumerate(machines[:_LANES], 1)]
+    captions += [f"{len(machines) - _LANES} more are not drawn; the text lists all"] * (len(machines) > _LANES)
+    extra = 0.19 * len(captions)
+    height, margins = size(len(days))[1] + extra, (*_MARGINS[:3], _MARGINS[3] + extra)
 
     def paint(axes: Axes) -> None:
         _rows(axes, days, inner)
         marked = {}
-        for label, colour, spans in (
+        for name, colour, spans in (
             ("on by override", _OVERRIDE_ON, overridden.on),
             ("off by override", _OVERRIDE_OFF, overridden.off),
             ("no calendar", _UNKNOWN, unknown),
         ):
             if spans:
                 _fill(axes, _active_corners(days_of(zone, period, spans)), colour)
-                marked[label] = colour
+                marked[name] = colour
+        if machines:
+            _lanes(axes, machines[:_LANES], period, zone)
+            marked |= {"machine lent": _LENT, "drain until gone": _GOING}
+            lines = "\n".join(label(each, 140) for each in captions)
+            axes.figure.text(margins[0] / WIDTH, 0.12 / height, lines, fontsize=8.5, color=INK, linespacing=1.5)
         _frame(axes, days)
         _sums(axes, days)
-        _legend(axes, days, _MARGINS[3], height, margins=inner is not None, marked=marked)
+        _legend(axes, days, margins[3], height, margins=inner is not None, marked=marked)
 
     times = "never active" if not intervals else f"active {length(spent)} of {length(whole)} ({share(spent, whole)})"
     subtitle = f"{moment(zone, period.start)} to {moment(zone, period.end)}, {zone.name}   ·   {times}"
-    return picture(title, subtitle, height, _MARGINS, paint)
+    return picture(title, subtitle, height, margins, paint)
 
 
 def size(days: int) -> tuple[float, float]:
@@ -134,9 +150,33 @@ def _rows(axes: Axes, days: Sequence[Day], core: Sequence[Day] | None) -> None:
             )
 
 
-def _active_corners(days: Sequence[Day]) -> list[_Corners]:
+def _lanes(axes: Axes, machines: Sequence[MachineTimeline], period: Period, zone: Zone) -> None:
+    """Draw each group of machines in a lane of the lower part of the rows."""
+    step = (_WHOLE[1] + 0.1) / len(machines)
+    for number, each in enumerate(machines):
+        band = (number * step - 0.1, (number + 1) * step - 0.1)
+        lent, going = each.spans(period)
+        _fill(axes, _active_corners(days_of(zone, period, lent), band), _LENT)
+        days = days_of(zone, period, going)
+        # The outline keeps a hand-back of a minute visible.
+        axes.add_collection(PolyCollection(_active_corners(days, band), color=_GOING, linewidths=0.5), autolim=False)
+        for row, day in enumerate(days if len(machines) == 1 and _by_day(len(days)) else ()):
+            begun = [span for span in going if local(zone, span.start).date() == day.date and day.active]
+            if len(begun) == 1:
+                times, last = (f"{local(zone, at):%H:%M}" for at in (begun[0].start, begun[0].end)), day.spans[-1]
+                x, side = (
+                    (last.opens / _HOUR - 0.1, "right")
+                    if last.opens > 2 * _HOUR
+                    else (last.closes / _HOUR + 0.1, "left")
+                )
+                axes.text(
+                    x, row + sum(band) / 2 + 0.03, "-".join(times), fontsize=7, color=_GOING, ha=side, va="center"
+                )
+
+
+def _active_corners(days: Sequence[Day], band: tuple[float, float] = _WHOLE) -> list[_Corners]:
     return [
-        _corners(row, piece.reading(start), piece.reading(end))
+        _corners(row, piece.reading(start), piece.reading(end), band)
         for row, day in enumerate(days)
         for piece, start, end in day.active
     ]
@@ -146,8 +186,8 @@ def _fill(axes: Axes, corners: list[_Corners], colour: str) -> None:
     axes.add_collection(PolyCollection(corners, facecolors=colour, edgecolors="none", linewidths=0), autolim=False)
 
 
-def _corners(row: int, start: float, end: float) -> _Corners:
-    left, right, above, below = start / _HOUR, end / _HOUR, row - _FILLED / 2, row + _FILLED / 2
+def _corners(row: int, start: float, end: float, band: tuple[float, float] = _WHOLE) -> _Corners:
+    left, right, above, below = start / _HOUR, end / _HOUR, row + band[0], row + band[1]
     return [(left, above), (right, above), (right, below), (left, below)]
 
 
@@ -205,13 +245,13 @@ def _legend(
     shown = [Patch(facecolor=ACTIVE, label="active"), Patch(facecolor=_EMPTY, label="not active")]
     if margins:
         shown.insert(1, Patch(facecolor=_MARGIN, label="active: lead and lag time"))
-    shown += [Patch(facecolor=colour, label=label) for label, colour in marked.items()]
+    shown += [Patch(facecolor=colour, label=name) for name, colour in marked.items()]
     for forward, what in ((True, "left out"), (False, "shown twice")):
         changes = [change for day in days for change in day.clock_changes if change.forward is forward]
         if changes:
             before, after = (offset(seconds) for seconds in changes[0].offsets)
-            label = f"{what} by the clock ({before} to {after})"
-            shown.append(Patch(facecolor=_OUTSIDE, edgecolor=WARNING, hatch=_HATCH[forward], label=label))
+            name = f"{what} by the clock ({before} to {after})"
+            shown.append(Patch(facecolor=_OUTSIDE, edgecolor=WARNING, hatch=_HATCH[forward], label=name))
     axes.legend(
         handles=shown,
         loc="upper left",

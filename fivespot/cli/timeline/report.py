@@ -106,8 +106,8 @@ class TimelineReport:
         except ImportError as error:
             raise ConfigError("--png: matplotlib is not installed; pip install matplotlib") from error
 
-        title = self._schedule.title
-        return draw(title, self._forecast, self._period, self._zone, core=self._core, overridden=self._overridden)
+        shown = self._schedule.title, self._forecast, self._period, self._zone
+        return draw(*shown, core=self._core, overridden=self._overridden, machines=self._machines)
 
     def ics(self, now: datetime) -> bytes:
         from fivespot.cli.timeline.ics import export  # noqa: PLC0415 - icalendar takes 6 MiB

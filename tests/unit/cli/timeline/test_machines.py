@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import json
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 from typing import Any
 
 import pytest
 from click.testing import CliRunner
+from PIL import Image
 
 from fivespot.cli.main import cli
+from fivespot.cli.picture import DPI
 from fivespot.contract.handback import Handback
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
 from fivespot.forecast.lending import ShutdownTerms
@@ -53,6 +56,20 @@ def rows(body: dict[str, Any], *windows: tuple[str, str]) -> list[tuple[str | No
 )
 def test_the_drain_begins_early_enough_for_the_deadline(handback: dict[str, str], expected: tuple[str, ...]) -> None:
     assert rows(member(handback=handback), NIGHT) == [expected]
+
+
+@pytest.mark.parametrize(("deadline", "hours"), [("0s", (6 + 38 / 60, 7)), ("2h", (7 + 10 / 60, 9))])
+def test_the_picture_shows_the_time_from_the_drain_until_gone(
+    deadline: str, hours: tuple[float, float], tmp_path: Path
+) -> None:
+    timeline([member(handback={"deadline": deadline})], NIGHT, flags=f"--png {tmp_path}/day.png")
+    with Image.open(tmp_path / "day.png") as image:
+        pixels = image.convert("RGB")
+    # A line across the lane of the only day, below the digits.
+    line = [pixels.getpixel((x, int(1.82 * DPI))) for x in range(pixels.width)]
+    row = [x for x, colour in enumerate(line) if colour != (255, 255, 255)]
+    dark = [x for x, colour in enumerate(line) if colour == (0x17, 0x3F, 0x73)]
+    assert [24 * (x - row[0]) / (row[-1] - row[0]) for x in (dark[0], dark[-1])] == pytest.approx(hours, abs=0.05)
 
 
 def test_a_window_that_is_too_short_is_not_used() -> None:
