@@ -13,12 +13,14 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from .rows import Removed, Row
+from .rows import MachineRow, Removed, Row, ScheduleRow
 
 __all__ = ["TOMBSTONES", "Feed", "FeedEntry", "Scope"]
 
 TOMBSTONES: Final = 1000
 """Deletions that are remembered. A reader that has missed more starts over."""
+_SEEN: Final = 32
+"""Beginnings and ends of errors, lateness, holds and overrides that are remembered of a row."""
 
 
 class Scope(NamedTuple):
@@ -52,9 +54,14 @@ class Feed:
         self._entries: dict[str, FeedEntry] = {}
         self._tombstones: OrderedDict[str, None] = OrderedDict()
 
-    def put(self, scope: Scope, row: Row) -> None:
-        """Add or replace a row. An equal row changes nothing."""
+    def put(self, scope: Scope, row: Row, now: int = 0) -> None:
+        """Add or replace a row, and note when something unusual begins or ends. An equal row changes nothing."""
         old = self._entries.get(row.id)
+        if isinstance(row, MachineRow | ScheduleRow):
+            seen = old.row.seen if old is not None and isinstance(old.row, MachineRow | ScheduleRow) else ()
+            if row.unusual != (seen[-1][1] if seen else ""):
+                seen = (*(each for each in seen if each[0] < now), (now, row.unusual))[-_SEEN:]
+            row = msgspec.structs.replace(row, seen=seen)
         if old is not None and (old.scope, old.row) == (scope, row):
             return
         self.scopes[scope] += 1

@@ -86,6 +86,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param reclaim: by whom, until when and why it is reclaimed; ``reclaim_end`` is None if that has no end.
     :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
+    :param seen: what no status keeps, as far as this process saw it; the feed sets it.
     """
 
     namespace: str
@@ -117,6 +118,11 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     entered: int | None = None
     held_since: int | None = None
     past: msgspec.Raw = NO_PAST
+    seen: tuple[tuple[int, str], ...] = ()
+
+    @property
+    def unusual(self) -> str:
+        return "error" if self.state == "error" else "late" if self.late else "held" if self.held else ""
 
 
 class ScheduleRow(_Row, frozen=True, tag="schedule"):
@@ -130,6 +136,11 @@ class ScheduleRow(_Row, frozen=True, tag="schedule"):
     message: str
     since: int | None = None
     next: int | None = None
+    seen: tuple[tuple[int, str], ...] = ()
+
+    @property
+    def unusual(self) -> str:
+        return "" if self.state in ("active", "inactive") else self.state
 
 
 class Mark(msgspec.Struct, frozen=True, gc=False):

@@ -75,7 +75,7 @@ class Sources:
         if change.type is ChangeType.DELETED:
             self._feed.remove(str(change.key))
         else:
-            self._feed.put(Scope(change.head.namespace, MACHINES), machine_row(change.object))
+            self._feed.put(Scope(change.head.namespace, MACHINES), machine_row(change.object), self._now())
 
     def _machines_synced(self) -> None:
         self.synced = True
@@ -87,7 +87,7 @@ class Sources:
         scope = Scope(change.head.namespace, share(resource.qualified))
         row = schedule_row(resource.kind, change.object)
         if resource.kind != names.GRANT_KIND:
-            self._feed.put(scope, row)
+            self._feed.put(scope, row, self._now())
         self._forecaster.put(scope, row, change.object)
 
     def _remove_schedule(self, row_id: str) -> None:

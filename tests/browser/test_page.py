@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import subprocess
 import sys
@@ -16,6 +17,7 @@ from browser.site import Site, open_site
 from fivespot.api import names
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
 from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
+from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi.core import MACHINES
 from support.ui_fleet import (
     HOURS,
@@ -58,6 +60,24 @@ def test_a_machine_comes_up_live_and_the_page_outlasts_a_restart(visit: Visit) -
         expect(page.locator("#connection")).to_have_text("Live")
         row(page, "web").click()
         expect(page.get_by_role("dialog")).to_contain_text("The grace period ends")
+
+
+def test_a_hold_and_an_override_that_are_over_stay_in_the_history(visit: Visit) -> None:
+    override = {"name": "build", "active": True, "until": rfc3339(NOW + timedelta(hours=1))}
+    hold = {names.ANNOTATION_PAUSED: json.dumps({"until": rfc3339(NOW + timedelta(hours=2))})}
+    with open_site(NOW) as site:
+        site.call(site.system.add_cluster, "default")
+        site.call(
+            site.client.create, MANUAL, body(MANUAL, "default/switch", {"enabled": False, "overrides": [override]})
+        )
+        site.call(site.client.create, SCHEDULED_MACHINES, machine("default/web", MANUAL, "switch"))
+        site.skip_to(NOW + timedelta(minutes=30))
+        site.call(edit, site.client, SCHEDULED_MACHINES, "default/web", {"metadata": {"annotations": hold}})
+        site.skip_to(NOW + timedelta(hours=3))
+        for name, state in (("web", "Held for"), ("switch", "Override: on for")):
+            page = visit(site.address())
+            row(page, name).click()
+            expect(page.get_by_role("dialog")).to_contain_text(state)
 
 
 def test_hostile_texts_stay_text(visit: Visit) -> None:

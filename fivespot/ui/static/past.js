@@ -8,7 +8,24 @@ const derived = new WeakMap();
 /** The states of a machine or schedule up to now, oldest first. */
 export function recorded(row, now) {
   const found = row.type === "machine" ? machinePast(row, now) : schedulePast(row, now);
-  return found.map((each) => ({ ...each, end: Math.min(each.end, now) })).filter(({ start, end }) => end > start);
+  const all = seen(row).reduce((under, over) => [...under.flatMap((each) => around(each, over)), over], found);
+  return all
+    .map((each) => ({ ...each, end: Math.min(each.end, now) }))
+    .filter(({ start, end }) => end > start)
+    .sort((a, b) => a.start - b.start);
+}
+
+/** What the server has seen and no status keeps. Status tells what still lasts, except since when an override does. */
+function seen({ seen = [] }) {
+  return seen
+    .map(([start, state], index) => span(start, seen[index + 1]?.[0] ?? Infinity, state))
+    .filter(({ end, state }) => state && (end < Infinity || state.startsWith("forced")));
+}
+
+/** The parts of a span that another leaves. A hold leaves all, since it is drawn over the state that it keeps. */
+function around(each, { start, end, state }) {
+  if (state === "held" || each.end <= start || each.start >= end) return [each];
+  return [{ ...each, end: start }, { ...each, start: end }].filter((part) => part.end > part.start);
 }
 
 /** Replace what follows the beginning of the present state by that state. */

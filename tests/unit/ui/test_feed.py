@@ -48,6 +48,21 @@ def test_an_emergency_is_drawn_as_a_drain_and_a_reclaim() -> None:
     assert "java" in row.reclaim
 
 
+def test_errors_lateness_and_holds_that_are_over_are_remembered_within_a_bound() -> None:
+    lost = {"phase": "Active", "conditions": [{"type": "Late", "status": "True", "reason": "NodeLost"}]}
+    held = {"phase": "Active", "conditions": [{"type": "Paused", "status": "True"}]}
+    statuses = [{"phase": "Pending"}, {"phase": "Error"}, {"phase": "Error", "message": "again"}, lost, held, {}]
+    feed = Feed()
+
+    def seen_after(first: int) -> list[list[Any]]:
+        for now, status in enumerate(statuses, first):
+            feed.put(SCOPE, machine_row(stored(status=status)), now)
+        return list(json.loads(msgspec.json.encode(feed.after(0)[0].row))["seen"])
+
+    assert seen_after(0) == [[1, "error"], [3, "late"], [4, "held"], [5, ""]]
+    assert max(len(seen_after(first)) for first in range(10, 200, 10)) == 32
+
+
 def test_a_reader_gets_each_changed_row_once() -> None:
     feed = Feed()
     for name in "abc":
