@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import PROVIDER_UNREADABLE, Unreadable, Unresolved, clean
+from fivespot.contract.late import late_reason
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import (
     WORKLOAD_CONDITIONS,
@@ -177,7 +178,7 @@ def _settled(j: Evaluated, ready: Said) -> Settled:
     unsure = isinstance(s.world.resolution, Unreadable) and plan.want.by_schedule and not s.head.deleting
     if j.unanswered or plan.quiet or unsure:
         return Settled.CANNOT_TELL
-    if s.head.deleting:
+    if s.head.deleting or late_reason(j.status):
         return Settled.NOT_AS_WANTED
     return Settled.AS_WANTED if ready.status == "True" else Settled.NOT_AS_WANTED
 

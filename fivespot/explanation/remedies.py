@@ -201,6 +201,9 @@ def _machine(j: Evaluated) -> Iterator[Remedy]:
 
 def _lateness(j: Evaluated) -> Iterator[Remedy]:
     s, reason = j.snapshot, late_reason(j.snapshot.stored.raw)
+    if j.plan.want is Want.ACTIVE and late_reason(j.status) == HANDBACK_OVERDUE:
+        reclaim = f"fivespot reclaim {s.head.namespace}/{s.head.name} --now --for 12h"
+        yield Remedy("to take the machine back without its schedule", reclaim)
     if s.machine is None or j.plan.settled or j.plan.paused or j.plan.stopped:
         return
     if reason in (NOT_READY_IN_TIME, NODE_LOST) and not s.machine.deleting and not j.plan.want.down:

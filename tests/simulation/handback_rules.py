@@ -80,6 +80,12 @@ class _Rules:
         self.blocked = plan.stopped | (loan.held - loan.reclaimed)
         self.paused = plan.stopped | loan.held
         stale = Spans((max(begin, said.announced or inf), end) for begin, end, said in self.said)
+        # B12.4: the deadline of a close that was announced and is not reported has passed.
+        self.unreported = Spans(
+            (max(begin, said.announced + loan.deadline), end)
+            for begin, end, said in self.said
+            if said.announced is not None and said.ready
+        )
         self.awaited = stale - (stale & attended).lasted(_DUE + ROUNDING)
         self.free = attended - self.blocked - self.awaited
         self.lead = lead = loan.reserve + loan.drain + self.shortest
@@ -220,8 +226,9 @@ class _Rules:
         loan = self.loan
         ready = Spans(span for life in self.lives for span in Spans.where(life.ready))
         has_worked = Spans((ready.first(life.created), life.gone) for life in self.lives)
-        overdue = self.closing(0) & self.exists
-        may_be_overdue = self.may_close(0) & self.exists.lately(ROUNDING)
+        silent = self.unreported - self.awaited - loan.reclaimed
+        overdue = self.closing(0) & self.exists | silent & self.running
+        may_be_overdue = (self.may_close(0) | self.unreported) & self.exists.lately(ROUNDING)
         may_be_overdue |= Spans(span for life in self.lives for span in self.passed(life, 0))
         may_be_overdue |= self.paused & (loan.disabled | loan.reclaimed) & self.running
         starting = self.running - has_worked

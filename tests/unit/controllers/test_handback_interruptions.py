@@ -8,6 +8,7 @@ import pytest
 
 from fivespot.contract import Display, Resolved, Unresolved
 from fivespot.controllers.scheduledmachine import CreateChildren
+from fivespot.controllers.scheduledmachine.decide.late import timeliness
 from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.testing.faults import Fail
@@ -79,3 +80,24 @@ def test_a_schedule_that_stays_silent_at_its_close_is_a_risk():
     assert condition(judged(s)[1], "Late") is None
     plan, status = judged(replace(later(s, 60.5), due_wait=0.0))
     assert (plan.steps, condition(status, "Late")) == ((), ("False", "HandbackAtRisk"))
+
+
+@pytest.mark.contract("B12.4")
+@pytest.mark.parametrize(
+    "disturb",
+    [
+        lambda s: replace(s, due_wait=30.0),
+        lambda s: replace(s, world=replace(s.world, resolution=BLIND)),
+        lambda s: replace(s, world=replace(s.world, resolution=NOT_READY)),
+        lambda s: replace(s, world=replace(s.world, machine=replace(s.machine, ready=False))),
+    ],
+    ids=["new leader", "unreadable", "not ready", "node lost"],
+)
+def test_a_machine_that_a_silent_schedule_keeps_past_its_deadline_is_late(disturb):
+    s = later(later(lent(closing(60), 30), 61), 62)
+    assert timeliness(s, judged(s)[0]).due == minute(90)
+    s = later(s, 90)
+    for step in (s, disturb(later(s, 91))):
+        plan, status = judged(step)
+        assert (plan.steps, condition(status, "Late")) == ((), ("True", "HandbackOverdue"))
+    assert condition(judged(later(s, 93, closing(600)))[1], "Late") is None

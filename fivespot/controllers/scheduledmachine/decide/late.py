@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from fivespot.api import ConditionType, Reason
-from fivespot.contract import due_wait
+from fivespot.contract import Resolved, due_wait
 from fivespot.contract.handback import Handback
 from fivespot.contract.late import (
     HANDBACK_AT_RISK,
@@ -64,8 +64,8 @@ def timeliness(s: Snapshot, plan: Plan) -> Timeliness:
         found = replace(found, close=close, drain_start=start, deadline=handback.gone_by(close))
         if found.condition is None and left:
             found = replace(found, condition=_at_risk(s, plan, handback, close, start))
-    elif handback is not None and wanted and found.condition is None and plan.machine is not None:
-        found = replace(found, condition=_silent_schedule(s))
+    elif handback is not None and wanted and _something_left(s, plan):
+        found = _silent_schedule(s, handback, found)
     return _going(s, plan, found) if left and not wanted else found
 
 
@@ -73,10 +73,7 @@ def _starting(s: Snapshot, plan: Plan) -> Timeliness:
     machine, before = plan.machine, s.stored.raw
     if s.machines_outage or s.world.machine_known is Known.UNKNOWN:
         # Nothing is known of the node, so what was last said of it stands.
-        kept = find_condition(before.get("conditions"), LATE) or {}
-        reason, words = late_reason(before), str(kept.get("message", ""))
-        said = Condition(LATE, "True", reason, words) if reason in (NODE_LOST, NOT_READY_IN_TIME) else None
-        return Timeliness(said, start_requested=s.stored.start_requested)
+        return Timeliness(_still(s, NODE_LOST, NOT_READY_IN_TIME), start_requested=s.stored.start_requested)
     # In Cluster API's v1beta1 a Machine stays ready while it is deleted.
     if (plan.paused or plan.stopped) if machine is None else (machine.ready and not machine.deleting):
         return _ON_TIME
@@ -178,12 +175,27 @@ def _at_risk(s: Snapshot, plan: Plan, handback: Handback, close: datetime, start
     return Condition(LATE, "False", HANDBACK_AT_RISK, message)
 
 
-def _silent_schedule(s: Snapshot) -> Condition | None:
-    """Say that an announced close has not come: nothing hands the machine back while its provider is silent."""
-    if s.due_wait > 0 or due_wait(s.world.resolution, s.now, running=0.0) <= 0:
-        return None
-    message = f"the machine is not handed back: {s.spec.schedule} has not reported the close that it announced"
-    return Condition(LATE, "False", HANDBACK_AT_RISK, message)
+def _silent_schedule(s: Snapshot, handback: Handback, found: Timeliness) -> Timeliness:
+    """Add that an announced close has not come: nothing hands the machine back while its provider is silent."""
+    resolution = s.world.resolution
+    if not isinstance(resolution, Resolved) or s.due_wait > 0:
+        # A new leader must not take back what the last one said, or the history would count it again.
+        said = _still(s, HANDBACK_OVERDUE) if s.stored.scheduled_reason == Want.ACTIVE else None
+        return replace(found, condition=said or found.condition)
+    if resolution.until is None or due_wait(resolution, s.now, running=0.0) <= 0:
+        return found
+    due, cause = handback.gone_by(resolution.until), f"{s.spec.schedule} has not reported the close that it announced"
+    if s.now >= due:
+        message = f"the machine was to be gone by {rfc3339(due)}: {cause}"
+        return replace(found, condition=Condition(LATE, "True", HANDBACK_OVERDUE, message))
+    risk = Condition(LATE, "False", HANDBACK_AT_RISK, f"the machine may not be gone by {rfc3339(due)}: {cause}")
+    return replace(found, condition=found.condition or risk, due=min(due, found.due or due))
+
+
+def _still(s: Snapshot, *reasons: str) -> Condition | None:
+    """Return the stored condition if it is true for one of the reasons."""
+    kept, reason = find_condition(s.stored.raw.get("conditions"), LATE) or {}, late_reason(s.stored.raw)
+    return Condition(LATE, "True", reason, str(kept.get("message", ""))) if reason in reasons else None
 
 
 def _holder(s: Snapshot) -> str:

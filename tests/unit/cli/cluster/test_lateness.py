@@ -12,6 +12,7 @@ from fivespot.cli.cluster.summaries import summarize_machine
 from fivespot.runtime import Key
 from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi.workload import set_node_ready
+from fivespot.testing.faults import Fail, Rule
 from fivespot.ui.rows import machine_row
 from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
 from unit.cli.cluster.terminal import Terminal
@@ -82,6 +83,27 @@ def test_a_hold_is_a_risk_before_the_deadline_and_late_after_it(terminal: Termin
     terminal.run("release web")
     terminal.wait(60)
     assert opinions(terminal, "web") == {"why": None, "doctor": [], "board": False, "ui": ""}
+
+
+@pytest.mark.contract("B12.4")
+def test_a_machine_whose_schedule_falls_silent_is_late_everywhere_and_counted_once(
+    terminal: Terminal, request: pytest.FixtureRequest
+) -> None:
+    faults = terminal.system.cluster.faults
+    request.addfinalizer(faults.clear)
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={**DEADLINE, "handback": {"deadline": "10m"}})
+    close = close_in(terminal, 2)
+    faults.add(Rule(Fail(403), verb="patch", resource=f"{SWITCHES.plural}/status"))
+    terminal.wait((close - now(terminal)).total_seconds() + 599)
+    assert opinions(terminal, "web")["why"] == "HandbackAtRisk"
+    terminal.wait(2)
+    late = {"why": "HandbackOverdue", "doctor": ["HandbackLate"], "board": True, "ui": "HandbackOverdue"}
+    assert opinions(terminal, "web") == late
+    assert any("fivespot reclaim" in each["command"] for each in terminal.json("why web")["remedies"])
+    terminal.run("reclaim web --now --for 12h")
+    terminal.wait(120)
+    total = terminal.json("report --month all")["total"]
+    assert (total["activations"], total["handbacks"], total["lateHandbacks"]) == (1, 1, 1)
 
 
 def test_a_machine_that_is_reclaimed_does_not_go_for_the_close(terminal: Terminal) -> None:
