@@ -7,8 +7,8 @@ from typing import Final
 
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import MACHINE
-from fivespot.cli.cluster.summaries import summarize_machine
-from fivespot.controllers.scheduledmachine import Pause, read_pause
+from fivespot.cli.cluster.summaries import summarize_machine, value_at
+from fivespot.controllers.scheduledmachine import Pause, read_instant, read_pause, read_spec
 from fivespot.runtime import ApiError, Object, TransportError
 from fivespot.runtime.objects import rfc3339
 
@@ -56,7 +56,10 @@ async def _caveat(run: Annotator, obj: Object, pause: Pause) -> str:
         machine = await run.session.find(MACHINE, obj.key, metadata_only=True)
         if machine is not None and machine.head.deleting:
             return "; its Machine is already being deleted, which a hold cannot undo"
-    start = summary.drain_start
-    if start is not None and summary.node and not summary.paused and pause.in_force(start):
+    body = obj.decode(truncate=True)
+    spec, close = read_spec(body), read_instant(value_at(body, "status", "handbackClose"))
+    # Not status.handbackStart, which an earlier hold has moved.
+    start = spec.handback and close and spec.handback.drain_start(close, spec.grace, spec.drain_timeout)
+    if start and summary.node and pause.in_force(start):
         return f"; it may miss its deadline, for which the drain was to begin at {rfc3339(start)}"
     return ""

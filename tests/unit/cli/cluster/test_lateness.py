@@ -76,6 +76,7 @@ def test_a_hold_is_a_risk_before_the_deadline_and_late_after_it(terminal: Termin
     assert "deadline" not in terminal.run("hold web --for 10s --dry-run").output
     assert "deadline" in terminal.run("hold web --for 1h").output
     terminal.wait(5)
+    assert "deadline" in terminal.run("hold web --for 50m").output
     assert opinions(terminal, "web") == {"why": "HandbackAtRisk", "doctor": ["HandbackAtRisk"], "board": True, "ui": ""}
     terminal.wait(240)
     late = {"why": "HeldPastClose", "doctor": ["HandbackLate"], "board": True, "ui": "HeldPastClose"}
