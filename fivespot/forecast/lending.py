@@ -34,13 +34,13 @@ class ShutdownTerms:
     shortest_grace: timedelta = timedelta(0)
     handback: Handback | None = None
 
-    def shutdown(self, close: datetime, *, announced: bool = True) -> Shutdown:
-        """Return what follows from a close, which the schedule may have announced."""
+    def shutdown(self, close: datetime, *, announced: bool = True, held: datetime | None = None) -> Shutdown:
+        """Return what follows from a close, which the schedule may have announced, and a hold until ``held``."""
         handback, grace = self.handback, max(self.grace, self.shortest_grace)
         if handback is None:
-            return Shutdown(close, close + grace, None)
+            return Shutdown(close, max(close + grace, held or close), None)
         unwanted = handback.unwanted_from(close, self.drain, self.shortest_grace) if announced else close
-        drain = max(handback.drain_start(close, grace, self.drain), unwanted + self.shortest_grace)
+        drain = max(handback.drain_start(close, grace, self.drain), unwanted + self.shortest_grace, held or unwanted)
         return Shutdown(unwanted, drain, handback.cut_off(close, drain, self.drain) + handback.reserve)
 
 
@@ -60,14 +60,22 @@ class Lending:
 
 
 def lendings(
-    terms: ShutdownTerms, forecast: Forecast, period: Period, *, not_before: datetime | None = None
+    terms: ShutdownTerms, forecast: Forecast, period: Period, *, not_before: datetime | None = None, up: bool = False
 ) -> list[Lending]:
     """Return what becomes of a machine in each window of a period.
 
     :param not_before: the end of a time in which the machine does not follow its schedule.
+    :param up: it is kept up in that time, rather than down.
     """
     found: list[Lending] = []
-    for lending in _windows(terms, forecast, period, not_before):
+    windows = list(_windows(terms, forecast, period, None if up else not_before))
+    if up and not_before is not None and period.start < not_before:
+        # It goes for the last close that the hold reaches; one before the period is taken to be at its start.
+        reached = [each for each in windows if (each.start or period.start) <= not_before]
+        close = reached[-1].close if reached else period.start
+        kept = Lending(None, close, close and terms.shutdown(close, held=not_before))
+        windows = [kept, *windows[len(reached) :]] if not_before < period.end else []
+    for lending in windows:
         before = found[-1].shutdown if found and not found[-1].too_short else None
         if before is None or lending.start is None or lending.start > before.drain or lending.too_short:
             found.append(lending)

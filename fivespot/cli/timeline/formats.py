@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from fivespot.cli.timeline.days import ClockChange, DaySpan
-from fivespot.cli.timeline.period import local
+from fivespot.cli.timeline.period import at_reading, local
 from fivespot.schedule import Zone
 
 __all__ = ["change_text", "clock", "length", "moment", "offset", "share", "span_text"]
@@ -61,9 +61,10 @@ def change_text(change: ClockChange) -> str:
 
 
 def moment(zone: Zone, instant: datetime) -> str:
-    """``Mon 2027-03-22 08:00``, the time on the zone's wall clock."""
-    shown = local(zone, instant)
-    return f"{shown:%a %Y-%m-%d %H:%M:%S}" if shown.second else f"{shown:%a %Y-%m-%d %H:%M}"
+    """``Mon 2027-03-22 08:00``, the time on the zone's wall clock; one that it shows a second time is marked."""
+    shown = local(zone, instant).replace(microsecond=0)
+    again = " (2nd)" * (at_reading(zone, shown.replace(tzinfo=None)) < shown)
+    return f"{shown:%a %Y-%m-%d %H:%M:%S}{again}" if shown.second else f"{shown:%a %Y-%m-%d %H:%M}{again}"
 
 
 def share(part: timedelta, whole: timedelta) -> str:

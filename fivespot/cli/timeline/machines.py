@@ -35,15 +35,17 @@ _TIMEOUTS: Final = ("spec.handback", "spec.gracefulShutdownTimeout", "spec.nodeD
 class _Situation:
     """All that sets a machine's timeline apart from those of others on its schedule.
 
-    :param away: the reclaim or else the hold in force.
+    :param away: the reclaim or the hold in force that lasts longer.
     :param off: the field that keeps it down.
     :param set_name: the set that it is a member of.
+    :param up: a hold keeps it up.
     """
 
     terms: ShutdownTerms
     away: Reclaim | Pause | None
     off: str
     set_name: str = ""
+    up: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,7 +119,7 @@ def machine_timelines(
             openings = (interval.start for interval in forecast.intervals(period))
             until = next((at for at in openings if at > max(now, period.start)), None)
         never = situation.off or (away is not None and until is None)
-        windows = [] if never else lendings(situation.terms, forecast, period, not_before=until)
+        windows = [] if never else lendings(situation.terms, forecast, period, not_before=until, up=situation.up)
         found.append(MachineTimeline(members, situation, windows))
     return found
 
@@ -144,7 +146,9 @@ def _situation(body: Mapping[str, Any], now: datetime) -> _Situation | None:
     terms = ShutdownTerms(spec.grace, spec.drain_timeout, read_shortest_grace(section(body, "status")), spec.handback)
     off = "down while spec.killSwitch is on" if spec.kill_switch else ""
     off = off or ("" if spec.enabled else "down while spec.enabled is false")
-    return _Situation(terms, reclaim or (pause if pause is not None and pause.in_force(now) else None), off, owner)
+    claims = [each for each in (reclaim, pause) if each is not None and each.in_force(now)]
+    away = max(claims, key=lambda each: (each.until is None, each.until or now), default=None)
+    return _Situation(terms, away, off, owner, up=claims == [pause] and value_at(body, "status", "ready") is True)
 
 
 def _row(lending: Lending, zone: Zone) -> str:
@@ -158,7 +162,7 @@ def _row(lending: Lending, zone: Zone) -> str:
 
 
 def _cells(*cells: str) -> str:
-    return "".join(f"{cell:<{_COLUMN}}" for cell in cells).rstrip()
+    return "".join(f"{cell} ".ljust(_COLUMN) for cell in cells).rstrip()
 
 
 def _window_json(lending: Lending) -> dict[str, Any]:

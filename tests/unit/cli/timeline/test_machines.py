@@ -11,12 +11,15 @@ import pytest
 from click.testing import CliRunner
 from PIL import Image
 
+from fivespot.api.names import ANNOTATION_PAUSED
 from fivespot.cli.main import cli
 from fivespot.cli.picture import DPI
+from fivespot.cli.timeline.formats import moment
 from fivespot.contract.handback import Handback
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
 from fivespot.forecast.lending import ShutdownTerms
 from fivespot.runtime import ConfigError
+from fivespot.schedule import load_zone
 from support.machines import machine, reference, schedule
 
 NIGHT = ("01:00", "07:00")
@@ -99,6 +102,35 @@ def test_a_machine_outlasts_a_gap_within_its_grace_period() -> None:
 )
 def test_a_reclaim_takes_its_time_from_the_windows(until: str, expected: list[tuple[str, ...]]) -> None:
     assert rows(member(annotations={ANNOTATION_RECLAIM: json.dumps({"until": until})}), NIGHT) == expected
+
+
+@pytest.mark.parametrize(
+    ("until", "ready", "first"),
+    [
+        ("03:00", False, ("03:00", "06:38", "07:00")),
+        ("03:00", True, (None, "06:38", "07:00")),
+        ("06:50", False, ("06:50", None, None)),
+        ("06:50", True, (None, "06:50", "07:00")),
+        ("08:00", True, (None, "08:00", "08:03")),
+        ("00:30", True, (None, "00:30", "00:33")),
+    ],
+)
+def test_a_hold_keeps_a_machine_as_it_is(until: str, ready: bool, first: tuple[str | None, ...]) -> None:
+    body = member(annotations={ANNOTATION_PAUSED: json.dumps({"until": f"{DAY}T{until}:00Z"})})
+    found = rows(body | {"status": {"ready": ready}}, NIGHT, ("20:00", "22:00"))
+    assert (found[0], found[-1]) == (first, ("20:00", "21:38", "22:00"))
+
+
+def test_a_hold_that_outlasts_a_reclaim_keeps_the_machine_down() -> None:
+    ends = {ANNOTATION_RECLAIM: "03:00", ANNOTATION_PAUSED: "04:00"}
+    body = member(annotations={name: json.dumps({"until": f"{DAY}T{at}:00Z"}) for name, at in ends.items()})
+    assert rows(body | {"status": {"ready": True}}, NIGHT) == [("04:00", "06:38", "07:00")]
+
+
+def test_a_time_that_the_clock_shows_twice_is_marked_the_second_time() -> None:
+    first = datetime(2027, 10, 31, 0, 28, tzinfo=UTC)
+    shown = [moment(load_zone("Europe/Berlin"), first + timedelta(hours=hours))[15:] for hours in range(3)]
+    assert shown == ["02:28", "02:28 (2nd)", "03:28"]
 
 
 def test_an_emergency_lasts_until_further_notice_or_the_next_opening() -> None:
