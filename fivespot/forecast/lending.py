@@ -73,7 +73,7 @@ def lendings(
         # It goes for the last close that the hold reaches; one before the period is taken to be at its start.
         reached = [each for each in windows if (each.start or period.start) <= not_before]
         close = reached[-1].close if reached else period.start
-        kept = Lending(None, close, close and terms.shutdown(close, held=not_before))
+        kept = Lending(None, close, terms.shutdown(close, held=not_before) if close else None)
         windows = [kept, *windows[len(reached) :]] if not_before < period.end else []
     for lending in windows:
         before = found[-1].shutdown if found and not found[-1].too_short else None

@@ -9,7 +9,6 @@ from functools import partial
 from itertools import groupby
 from typing import Any, Final
 
-from fivespot.api import duration_seconds
 from fivespot.api.names import GRANT_KIND, ProviderReason
 from fivespot.forecast.forecast import DecisionFailed, Forecast, Period, TooManyChanges
 from fivespot.forecast.margins import margins, without_margins
@@ -123,7 +122,6 @@ def outlook(
         overrides=overrides,
         marks=sorted(marks, key=lambda mark: mark.start),
         zone=text(zone),
-        lead=duration_seconds(spec.get("leadTime") or "0s"),
     )
 
 

@@ -159,7 +159,6 @@ class RowOutlook(_Row, frozen=True, tag="outlook"):
     :param beyond: the reason why no more is known.
     :param margins: the parts of ``windows`` that are lead or lag time.
     :param overrides: the times in which an override decides, with its verdict.
-    :param lead: ``leadTime`` in seconds.
     """
 
     end: int
@@ -169,7 +168,6 @@ class RowOutlook(_Row, frozen=True, tag="outlook"):
     overrides: Sequence[tuple[int, int, bool]] = ()
     marks: Sequence[Mark] = ()
     zone: str = ""
-    lead: int = 0
 
 
 Row: TypeAlias = MachineRow | ScheduleRow | RowOutlook | Removed

@@ -146,7 +146,7 @@ export function paintTrack(canvas, scale, height, { segments, marks, named }) {
   pen.box("text", x(scale.now) - 0.75, 0, 1.5, height);
 }
 
-function paintSegment(pen, { look, planned, held }, area, corners) {
+function paintSegment(pen, { look, planned }, area, corners) {
   const [x, y, width] = area;
   if (look === "down" || look === "inactive") return pen.box("down", x, y + BAR / 2 - 1, width, 2);
   if (look === "held" || look === "unresolved") return pen.hatch("held", ...area, 1.6);
@@ -155,7 +155,7 @@ function paintSegment(pen, { look, planned, held }, area, corners) {
     pen.box("surface", ...area, corners);
     pen.hatch(colour, ...area, 1);
   } else {
-    pen.box(planned || held ? `${colour}-soft` : colour, ...area, corners);
+    pen.box(planned ? `${colour}-soft` : colour, ...area, corners);
   }
   if (look !== "unknown") pen.outline(colour, ...area, corners);
 }

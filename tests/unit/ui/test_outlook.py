@@ -32,7 +32,7 @@ def at(day: int, hour: int, minute: int = 0) -> int:
 
 def test_an_exchange_has_its_zone_named_holidays_and_lead_time() -> None:
     found = outlook_of((MARKET.kind, {"exchange": "XNYS", "leadTime": "30m"}))
-    assert (found.zone, found.lead) == ("America/New_York", 1800)
+    assert found.zone == "America/New_York"
     assert (found.windows[1], found.margins[0]) == ((at(27, 14), at(27, 18)), (at(27, 14), at(27, 14, 30)))
     assert (found.marks[0].start, found.marks[0].label.split()[0]) == (at(26, 5), "Thanksgiving")
 
