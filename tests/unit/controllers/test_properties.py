@@ -86,8 +86,10 @@ def test_children_are_never_deleted_beside_a_machine_and_creation_stands_alone(s
     plan = decide(s)
     if s.machine is not None and s.world.capi.installed is not Known.NO:
         assert not steps(plan, DeleteChildren)
-        assert not steps(plan, CreateChildren)
-    if steps(plan, CreateChildren):
+        if steps(plan, CreateChildren):
+            # B1.1: a creation that ended after the Machine is completed.
+            assert plan.steps == (CreateChildren((Slot.INFRASTRUCTURE,), rehearse=False, machine=s.machine),)
+    elif steps(plan, CreateChildren):
         assert len(plan.steps) == 1
         (step,) = steps(plan, CreateChildren)
         event(f"creates {len(step.slots)}")
@@ -122,7 +124,8 @@ def test_a_failure_to_read_creates_nothing_and_begins_no_deletion(s: Snapshot) -
     begun = s.stored.shutdown_requested is not None
     if steps(plan, DeleteMachine) and not begun:
         assert s.machine is not None
-        assert s.machine.remediate
+        # Neither a remediation nor the replacement for lost taints (B2.7) is the schedule's doing.
+        assert s.machine.remediate or (s.spec.taints_on_machine and not s.machine.taints)
     if steps(plan, DeleteChildren):
         assert begun
     if not begun and plan.want is Want.INACTIVE and s.machine is not None and not s.machine.deleting:
