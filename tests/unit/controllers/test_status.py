@@ -348,3 +348,12 @@ def test_an_edit_of_the_schedule_hurries_a_write_only_once_its_provider_has_seen
 ) -> None:
     s = snapshot(Resolved(True, Display(generation=2, observed_generation=observed)))
     assert schedule_edited(s, {"spotSchedule": {"providerGeneration": 1}}) is edited
+
+
+@pytest.mark.contract("B1.6", "B4.6")
+def test_a_hold_does_not_forget_that_the_infrastructure_object_was_deleted() -> None:
+    s = snapshot(machine=machine())
+    s = after(s, decide(s), world=replace(s.world, children=(child(Slot.BOOTSTRAP),)))
+    held = replace(s, head=replace(s.head, annotations={"cluster.x-k8s.io/paused": ""}))
+    assert decide(s).replacement == "Lost"
+    assert decide(after(held, decide(held), head=s.head)).steps == decide(s).steps
