@@ -15,7 +15,7 @@ from fivespot.cli.console import count
 from fivespot.cli.timeline.formats import length, moment
 from fivespot.contract.reclaim import Reclaim, reclaim_in_force
 from fivespot.controllers.scheduledmachine import Pause, read_pause, read_shortest_grace, read_spec
-from fivespot.forecast.forecast import Forecast, Period
+from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.lending import Lending, ShutdownTerms, lendings
 from fivespot.forecast.schedules import Schedule
 from fivespot.providers.references import section
@@ -35,15 +35,17 @@ _TIMEOUTS: Final = ("spec.handback", "spec.gracefulShutdownTimeout", "spec.nodeD
 class _Situation:
     """All that sets a machine's timeline apart from those of others on its schedule.
 
-    :param away: the reclaim or else the hold in force.
+    :param away: the reclaim or the hold in force that lasts longer.
     :param off: the field that keeps it down.
     :param set_name: the set that it is a member of.
+    :param up: a hold keeps it up.
     """
 
     terms: ShutdownTerms
     away: Reclaim | Pause | None
     off: str
     set_name: str = ""
+    up: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,15 +61,32 @@ class MachineTimeline:
         """What keeps the machines from following their schedule."""
         return self.situation.off or str(self.situation.away or "")
 
+    @property
+    def label(self) -> str:
+        """The machines, by their names or their set."""
+        more = f" and {len(self.names) - _NAMED} more" if len(self.names) > _NAMED else ""
+        owner = self.situation.set_name
+        kind = f"{names.SET_KIND} {owner}, {count(len(self.names), 'host')}:" if owner else names.KIND
+        return f"{kind} {', '.join(self.names[:_NAMED])}{more}"
+
+    def spans(self, period: Period) -> tuple[list[Interval], list[Interval]]:
+        """Return the times up to each drain, and those from then until gone; without a deadline, to its timeout."""
+        lent, going = [], []
+        for each in self.lendings:
+            if each.too_short:
+                continue
+            down = each.shutdown
+            lent.append(Interval(each.start or period.start, down.drain if down else period.end, None))
+            if down is not None:
+                going.append(Interval(down.drain, down.gone or down.drain + self.situation.terms.drain, None))
+        return [each for each in lent if each.start < each.end], going
+
     def to_json(self) -> dict[str, Any]:
         return {"names": list(self.names), "note": self.note, "windows": [_window_json(each) for each in self.lendings]}
 
     def lines(self, zone: Zone) -> Iterator[str]:
         """Yield the text, with styles for a terminal."""
-        more = f" and {len(self.names) - _NAMED} more" if len(self.names) > _NAMED else ""
-        owner = self.situation.set_name
-        kind = f"{names.SET_KIND} {owner}, {count(len(self.names), 'host')}:" if owner else names.KIND
-        title = click.style(f"{kind} {', '.join(self.names[:_NAMED])}{more}", bold=True)
+        title = click.style(self.label, bold=True)
         if (handback := self.situation.terms.handback) is not None:
             title += f": gone {f'{length(handback.deadline)} after' if handback.deadline else 'at'} the close"
         yield title
@@ -100,7 +119,7 @@ def machine_timelines(
             openings = (interval.start for interval in forecast.intervals(period))
             until = next((at for at in openings if at > max(now, period.start)), None)
         never = situation.off or (away is not None and until is None)
-        windows = [] if never else lendings(situation.terms, forecast, period, not_before=until)
+        windows = [] if never else lendings(situation.terms, forecast, period, not_before=until, up=situation.up)
         found.append(MachineTimeline(members, situation, windows))
     return found
 
@@ -127,7 +146,9 @@ def _situation(body: Mapping[str, Any], now: datetime) -> _Situation | None:
     terms = ShutdownTerms(spec.grace, spec.drain_timeout, read_shortest_grace(section(body, "status")), spec.handback)
     off = "down while spec.killSwitch is on" if spec.kill_switch else ""
     off = off or ("" if spec.enabled else "down while spec.enabled is false")
-    return _Situation(terms, reclaim or (pause if pause is not None and pause.in_force(now) else None), off, owner)
+    claims = [each for each in (reclaim, pause) if each is not None and each.in_force(now)]
+    away = max(claims, key=lambda each: (each.until is None, each.until or now), default=None)
+    return _Situation(terms, away, off, owner, up=claims == [pause] and value_at(body, "status", "ready") is True)
 
 
 def _row(lending: Lending, zone: Zone) -> str:
@@ -141,7 +162,7 @@ def _row(lending: Lending, zone: Zone) -> str:
 
 
 def _cells(*cells: str) -> str:
-    return "".join(f"{cell:<{_COLUMN}}" for cell in cells).rstrip()
+    return "".join(f"{cell} ".ljust(_COLUMN) for cell in cells).rstrip()
 
 
 def _window_json(lending: Lending) -> dict[str, Any]:

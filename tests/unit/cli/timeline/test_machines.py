@@ -4,16 +4,22 @@ from __future__ import annotations
 
 import json
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 from typing import Any
 
 import pytest
 from click.testing import CliRunner
+from PIL import Image
 
+from fivespot.api.names import ANNOTATION_PAUSED
 from fivespot.cli.main import cli
+from fivespot.cli.picture import DPI
+from fivespot.cli.timeline.formats import moment
 from fivespot.contract.handback import Handback
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
 from fivespot.forecast.lending import ShutdownTerms
 from fivespot.runtime import ConfigError
+from fivespot.schedule import load_zone
 from support.machines import machine, reference, schedule
 
 NIGHT = ("01:00", "07:00")
@@ -55,6 +61,20 @@ def test_the_drain_begins_early_enough_for_the_deadline(handback: dict[str, str]
     assert rows(member(handback=handback), NIGHT) == [expected]
 
 
+@pytest.mark.parametrize(("deadline", "hours"), [("0s", (6 + 38 / 60, 7)), ("2h", (7 + 10 / 60, 9))])
+def test_the_picture_shows_the_time_from_the_drain_until_gone(
+    deadline: str, hours: tuple[float, float], tmp_path: Path
+) -> None:
+    timeline([member(handback={"deadline": deadline})], NIGHT, flags=f"--png {tmp_path}/day.png")
+    with Image.open(tmp_path / "day.png") as image:
+        pixels = image.convert("RGB")
+    # A line across the lane of the only day, below the digits.
+    line = [pixels.getpixel((x, int(1.82 * DPI))) for x in range(pixels.width)]
+    row = [x for x, colour in enumerate(line) if colour != (255, 255, 255)]
+    dark = [x for x, colour in enumerate(line) if colour == (0x17, 0x3F, 0x73)]
+    assert [24 * (x - row[0]) / (row[-1] - row[0]) for x in (dark[0], dark[-1])] == pytest.approx(hours, abs=0.05)
+
+
 def test_a_window_that_is_too_short_is_not_used() -> None:
     windows = ("01:00", "01:22"), ("02:00", "02:23")
     assert rows(member(), *windows) == [("01:00", None, None), ("02:00", "02:01", "02:23")]
@@ -82,6 +102,35 @@ def test_a_machine_outlasts_a_gap_within_its_grace_period() -> None:
 )
 def test_a_reclaim_takes_its_time_from_the_windows(until: str, expected: list[tuple[str, ...]]) -> None:
     assert rows(member(annotations={ANNOTATION_RECLAIM: json.dumps({"until": until})}), NIGHT) == expected
+
+
+@pytest.mark.parametrize(
+    ("until", "ready", "first"),
+    [
+        ("03:00", False, ("03:00", "06:38", "07:00")),
+        ("03:00", True, (None, "06:38", "07:00")),
+        ("06:50", False, ("06:50", None, None)),
+        ("06:50", True, (None, "06:50", "07:00")),
+        ("08:00", True, (None, "08:00", "08:03")),
+        ("00:30", True, (None, "00:30", "00:33")),
+    ],
+)
+def test_a_hold_keeps_a_machine_as_it_is(until: str, ready: bool, first: tuple[str | None, ...]) -> None:
+    body = member(annotations={ANNOTATION_PAUSED: json.dumps({"until": f"{DAY}T{until}:00Z"})})
+    found = rows(body | {"status": {"ready": ready}}, NIGHT, ("20:00", "22:00"))
+    assert (found[0], found[-1]) == (first, ("20:00", "21:38", "22:00"))
+
+
+def test_a_hold_that_outlasts_a_reclaim_keeps_the_machine_down() -> None:
+    ends = {ANNOTATION_RECLAIM: "03:00", ANNOTATION_PAUSED: "04:00"}
+    body = member(annotations={name: json.dumps({"until": f"{DAY}T{at}:00Z"}) for name, at in ends.items()})
+    assert rows(body | {"status": {"ready": True}}, NIGHT) == [("04:00", "06:38", "07:00")]
+
+
+def test_a_time_that_the_clock_shows_twice_is_marked_the_second_time() -> None:
+    first = datetime(2027, 10, 31, 0, 28, tzinfo=UTC)
+    shown = [moment(load_zone("Europe/Berlin"), first + timedelta(hours=hours))[15:] for hours in range(3)]
+    assert shown == ["02:28", "02:28 (2nd)", "03:28"]
 
 
 def test_an_emergency_lasts_until_further_notice_or_the_next_opening() -> None:
