@@ -76,7 +76,7 @@ reasons:
   MachineNotReady: The Machine is not ready, and Cluster API gives no reason.
   MachineUnreadable: The manager cannot read Machines, so it does not know whether the machine is ready.
   NameTaken: Somebody else's object has the name of one of the three.
-  NamespaceLimitReached: The namespace has as many machines as an administrator allows.
+  NamespaceLimitReached: The namespace has as many machines as an administrator allows. For a member of a set, also as many activations an hour.
   NoMachine: There is no Machine.
   NodeLost: The machine's node was ready, and is not any more.
   NotReadyInTime: The machine has been wanted for longer than `spec.readyTimeout`, and is not ready.

@@ -22,8 +22,6 @@ from .hosts import digest, stops_of, without_stops
 __all__ = ["Applied", "Member", "Note", "Stage", "read_member", "stopped_by_set"]
 
 _MESSAGE_BYTES: Final = 400
-_OWN_LIMIT: Final = "--max-activations-per-hour"
-"""In the message of ActivationRateLimited, it tells the limit of one machine from that of the namespace."""
 _DOWN: Final = (Phase.DISABLED, Phase.TERMINATED, Phase.INACTIVE)
 
 
@@ -181,8 +179,7 @@ def _stage(status: Mapping[str, Any], conditions: Mapping[str, Any], reason: str
         return Stage.IDLE if resolved and scheduled.get("reason") == Reason.SCHEDULE_INACTIVE else Stage.ASIDE
     if status.get("machineRef"):
         return Stage.ASIDE
-    message = conditions.get(ConditionType.RECONCILING, {}).get("message") or ""
-    if reason == Reason.MACHINE_CREATION_FAILED or (reason == Reason.ACTIVATION_RATE_LIMITED and _OWN_LIMIT in message):
+    if reason in (Reason.MACHINE_CREATION_FAILED, Reason.ACTIVATION_RATE_LIMITED):
         return Stage.FAILING
     # Behind the gate it asks for a turn once nothing else holds it back. With a turn it may meet a limit that holds
     # for all hosts, which is consulted last; it keeps the turn then, or would ask for it again at once.

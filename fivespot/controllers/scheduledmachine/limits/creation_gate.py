@@ -50,10 +50,10 @@ class CreationGate:
         if self._limits.any:
             self._limiter.begin_term(self._created_lately())
 
-    def hold(self, key: Key, now: datetime, monotonic: float) -> CreationHold | None:
+    def hold(self, key: Key, now: datetime, monotonic: float, *, in_set: bool) -> CreationHold | None:
         """Return the reason why the machine cannot be created yet, or reserve a slot and return None."""
         exceeded = self._limiter.exceeded(key, monotonic, partial(self._machines, key.namespace))
-        return None if exceeded is None else _hold(key, exceeded, now)
+        return None if exceeded is None else _hold(key, exceeded, now, in_set=in_set)
 
     def used(self, key: Key) -> None:
         """Note that the machine was created."""
@@ -92,7 +92,7 @@ def _of_a_scheduled_machine(head: Head) -> bool:
     return owner is not None and owner.kind == names.KIND and owner.api_version.startswith(f"{names.GROUP}/")
 
 
-def _hold(key: Key, exceeded: Exceeded, now: datetime) -> CreationHold:
+def _hold(key: Key, exceeded: Exceeded, now: datetime, *, in_set: bool) -> CreationHold:
     allowed = exceeded.allowed
     if exceeded.wait is None:
         message = (
@@ -109,4 +109,6 @@ def _hold(key: Key, exceeded: Exceeded, now: datetime) -> CreationHold:
     message = (
         f"the machine is created at {rfc3339(until)}: the manager allows {what} {allowed} activations an hour ({flag})"
     )
-    return CreationHold(Reason.ACTIVATION_RATE_LIMITED, message, until)
+    # D5: a set passes a turn on only where another host could use it, which it tells by the reason.
+    shared = in_set and exceeded.limit == "per_namespace"
+    return CreationHold(Reason.NAMESPACE_LIMIT_REACHED if shared else Reason.ACTIVATION_RATE_LIMITED, message, until)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
+from fivespot.api import names
 from fivespot.runtime import Clock, Key, Resource, TransportError
 from fivespot.runtime.errors import ServerError, ServerTimeoutError
 from fivespot.runtime.objects import replace
@@ -77,7 +78,7 @@ class MachineLimits:
         if not any(isinstance(step, CreateChildren) and step.machine is None for step in plan.steps):
             self._activations.release(key)
         elif hold is None:
-            hold = self._activations.hold(key, s.now, s.monotonic)
+            hold = self._activations.hold(key, s.now, s.monotonic, in_set=names.LABEL_SET in s.head.labels)
         if hold is not None:
             return decide(replace(s, creation_hold=hold))
         if not is_limited(s, plan.want) or not any(isinstance(step, DeleteMachine) for step in plan.steps):
