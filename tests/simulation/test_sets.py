@@ -127,6 +127,15 @@ async def test_deleting_the_set_gives_the_same_grace_and_applies_no_later_edit(l
 
 
 @pytest.mark.contract("D3")
+async def test_a_set_whose_members_are_invalid_can_be_deleted(lab):
+    await lab.create(hosts("a"), template=template(bootstrapSpec=template()["spec"]["infrastructureSpec"]))
+    assert lab.trouble == {"a": "ReferencesInvalid"}
+    await lab.delete()
+    await asyncio.sleep(60)
+    assert (lab.checker.objects(SETS), lab.members) == ([], {})
+
+
+@pytest.mark.contract("D3")
 async def test_hosts_that_are_kept_go_on_without_the_set(lab):
     await lab.create(hosts("ab"), whenRemoved="Keep", maxStarting=1)
     running = dict(lab.machines)
@@ -314,6 +323,24 @@ async def test_a_host_that_has_used_up_its_own_activations_gives_up_its_turn(fiv
         assert list(lab.machines) == ["b"]
         await asyncio.sleep(3600)
         assert (sorted(lab.machines), lab.most_starting) == (["a", "b"], 1)
+
+
+@pytest.mark.contract("B8.4", "D5")
+async def test_a_host_keeps_its_turn_while_the_activations_of_the_namespace_are_used_up(fivespot_cluster):
+    async with running_lab(fivespot_cluster, activations=ActivationLimits(per_namespace=1)) as lab:
+        await lab.create(hosts("abc"), maxStarting=1)
+        await add_machine(lab.system, "alone", "nights", kind="ManualSchedule", enabled=True)
+        await asyncio.sleep(10)
+        before = lab.members
+        reasons = [
+            find_condition(before[name]["status"]["conditions"], "Ready")["reason"] for name in ("b", "c", "alone")
+        ]
+        assert reasons == ["NamespaceLimitReached", "WaitingForTurn", "ActivationRateLimited"]
+        await asyncio.sleep(600)
+        assert lab.members == before
+        await lab.change("alone", enabled=False)
+        await asyncio.sleep(3000)
+        assert lab.created == ["a", "b"]
 
 
 @pytest.mark.contract("D5")

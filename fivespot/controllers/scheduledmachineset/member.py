@@ -130,6 +130,9 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
     # Ready has the schedule's trouble for its reason while there is any.
     reason = conditions.get(ConditionType.RECONCILING, {}).get("reason")
     gated = names.ANNOTATION_AWAIT_TURN in head.annotations
+    # B1.17: an unwanted machine reports an invalid spec only once nothing is left of it, in place of that phase.
+    invalid = conditions.get(ConditionType.STALLED, {}).get("reason") == Reason.REFERENCES_INVALID
+    at_rest = status.get("phase") in _DOWN or (invalid and not wanted)
     return Member(
         obj=obj,
         applied=_applied(head),
@@ -144,7 +147,7 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
         waiting=reason == Reason.WAITING_FOR_TURN,
         settled=current and says(ConditionType.READY) and not head.deleting,
         in_grace=current and reason == Reason.GRACE_PERIOD_ACTIVE,
-        down=current and status.get("phase") in _DOWN and not status.get("machineRef"),
+        down=current and at_rest and not status.get("machineRef"),
         late=says(ConditionType.LATE),
         outdated=says(ConditionType.UP_TO_DATE, "False"),
         launchable=not says(ConditionType.LAUNCHABLE, "False"),
