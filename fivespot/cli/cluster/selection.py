@@ -11,12 +11,16 @@ from typing import Final, NamedTuple, Self
 
 import click
 
+from fivespot.api.names import LABEL_SET, SET_KIND
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
+from fivespot.cli.console import warn
 from fivespot.runtime import ApiError, ConfigError, Key, Object, Selector
 from fivespot.runtime.objects.selection import EVERYTHING, DoesNotExist, Exists, In, NotIn, Requirement
 
+from .fleet import FLEET_KINDS, read_fleet_object
 from .session import Session
 from .summaries import ScheduleId, summarize_machine
-from .targets import read_target
+from .targets import NamedObject, read_target
 
 __all__ = ["Chosen", "Selection", "parse_selector", "selection_options"]
 
@@ -70,7 +74,7 @@ class Chosen(NamedTuple):
 class Selection:
     """One way of choosing machines; without names and node, all that match the selector.
 
-    :param names: machines, and schedules, which stand for their machines.
+    :param names: machines, and schedules and sets, which stand for their machines.
     """
 
     names: tuple[str, ...] = ()
@@ -125,18 +129,44 @@ class Selection:
 async def _named(session: Session, targets: Sequence[str]) -> list[Chosen]:
     found: dict[Key, Chosen] = {}
     for text in targets:
-        target, obj = await read_target(session, text)
+        target, obj = await read_target(session, text, also=FLEET_KINDS.values())
         if target.is_machine:
             found[obj.key] = Chosen(obj, in_bulk=False)
             continue
-        schedule = ScheduleId(target.key.namespace, target.resource.kind, target.key.name)
-        session.snapshot.prefer_lists(schedule.namespace)
-        machines = [m for m in await session.machines(schedule.namespace) if summarize_machine(m).schedule == schedule]
-        if not machines:
-            raise ConfigError(f"no ScheduledMachine refers to {schedule.label}")
-        for machine in machines:
+        for machine in await _machines_of(session, target):
             found.setdefault(machine.key, Chosen(machine, in_bulk=True))
     return list(found.values())
+
+
+async def _machines_of(session: Session, group: NamedObject) -> list[Object]:
+    """Return the machines that the name of a set or a schedule stands for."""
+    (namespace, name), kind = group.key, group.resource.kind
+    if group.resource == SCHEDULED_CAPACITIES:
+        raise ConfigError(f"{kind} {group.key} {_not_for_capacities(group.key)}")
+    session.snapshot.prefer_lists(namespace)
+    machines = await session.machines(namespace)
+    if kind == SET_KIND:
+        machines = [machine for machine in machines if machine.head.labels.get(LABEL_SET) == name]
+    else:
+        schedule = ScheduleId(namespace, kind, name)
+        machines = [machine for machine in machines if summarize_machine(machine).schedule == schedule]
+        with suppress(ApiError):
+            for each in await session.objects(SCHEDULED_CAPACITIES, namespace):
+                if read_fleet_object(SCHEDULED_CAPACITIES, each).summary.schedule == schedule:
+                    warn(
+                        f"{SCHEDULED_CAPACITIES.kind} {each.key} has this schedule, and {_not_for_capacities(each.key)}"
+                    )
+    if not machines:
+        raise ConfigError(f"no ScheduledMachine refers to {kind}/{name}")
+    return machines
+
+
+def _not_for_capacities(key: Key) -> str:
+    stop = """--type merge -p '{"spec":{"enabled":false}}'"""
+    return (
+        "cannot be held or reclaimed. To keep it up or down for a time, change its schedule with fivespot override; "
+        f"to take it back: kubectl -n {key.namespace} patch scap {key.name} {stop}"
+    )
 
 
 async def _on_node(session: Session, namespace: str | None, node: str) -> Object:

@@ -7,12 +7,13 @@ import re
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
-from fivespot.api import names
 from fivespot.runtime import ApiError, ConfigError, ForbiddenError, Key, NotFoundError, Object, Resource, Selector
 from fivespot.runtime.errors import NotServedError
 
+from .fleet import FLEET_KINDS, read_fleet_object
 from .kinds import SCHEDULED_MACHINE, DiscoveredKind, find_kind, named_kind
 from .session import NOT_INSTALLED, Session
 
@@ -23,7 +24,7 @@ _PART: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,252}")
 
 @dataclass(frozen=True, slots=True)
 class NamedObject:
-    """A ScheduledMachine or a schedule."""
+    """A ScheduledMachine, a schedule, a set or a capacity."""
 
     resource: Resource
     key: Key
@@ -63,13 +64,28 @@ async def read_target(
     :param also: kinds that the command takes beside machines and schedules.
     :raises ConfigError: it cannot be read; where it does not exist, the message says what may have been meant.
     """
-    kinds = [*await session.schedule_kinds(), *also]
-    target = parse_target(text, kinds, default=session.namespace, flag=session.namespace_flag)
+    schedules = await session.schedule_kinds()
+    kinds = [*schedules, *FLEET_KINDS.values()]
+    parse = partial(parse_target, text, default=session.namespace, flag=session.namespace_flag)
+    target = parse(kinds)
+    if target.resource in FLEET_KINDS:
+        # Since before these kinds existed, sms/web has been a machine in a namespace called sms.
+        with suppress(ApiError, ConfigError):
+            machine = parse(schedules)
+            return machine, await session.snapshot.get(machine.resource, machine.key)
+    obj = await _read(session, target, kinds)
+    if target.resource in FLEET_KINDS and FLEET_KINDS[target.resource] not in also:
+        schedule = read_fleet_object(target.resource, obj).summary.schedule
+        raise ConfigError(f"this command takes no {target.resource.kind}; name the schedule of {text}: {schedule}")
+    return target, obj
+
+
+async def _read(session: Session, target: NamedObject, kinds: Sequence[DiscoveredKind]) -> Object:
     resource, key = target.resource, target.key
     try:
-        return target, await session.snapshot.get(resource, key)
+        return await session.snapshot.get(resource, key)
     except NotFoundError as error:
-        hint = await _as_a_set(session, target) or await _suggestion(session, target)
+        hint = await _suggestion(session, target)
         if not hint and target.is_machine and key.namespace != session.namespace:
             hint = _nearest_kind(key.namespace, key.name, kinds)
         hint = hint or f"to list the existing ones: kubectl -n {key.namespace} get {resource.plural}"
@@ -83,25 +99,15 @@ async def read_target(
         ) from error
 
 
-async def _as_a_set(session: Session, target: NamedObject) -> str:
-    """Say how to name the hosts of a set that was named as a machine: ``lab``, or ``sms/lab`` where that is no kind."""
-    namespace, name = target.key
-    namespace = session.namespace if namespace == "sms" else namespace
-    if target.is_machine and len(name) <= names.MAX_NAME_LENGTH:
-        with suppress(ApiError):
-            members = Selector.labels({names.LABEL_SET: name})
-            if await session.snapshot.list(target.resource, namespace, selector=members, metadata_only=True):
-                hosts = f"-l {names.LABEL_SET}={name}"
-                return f"that is a {names.SET_KIND}: why and tree take sms/{name}, and {hosts} selects its hosts"
-    return ""
-
-
 async def _suggestion(session: Session, target: NamedObject) -> str:
     """Look for the name under another kind, then in another namespace, then for a similar name."""
     namespace, name = target.key
     for schedule in await session.schedule_names(namespace):
         if schedule.endswith(f"/{name}"):
             return f"did you mean the schedule {schedule}?"
+    for resource, kind in FLEET_KINDS.items():
+        if name in await session.names(resource, namespace):
+            return f"did you mean the {resource.kind} {kind.names[0]}/{name}?"
     with suppress(ApiError):
         same_name = Selector(fields=f"metadata.name={name}")
         if found := await session.snapshot.list(target.resource, selector=same_name, metadata_only=True):

@@ -61,6 +61,14 @@ def test_why_explains_a_capacity_and_its_exit_code_says_whether_it_is_as_wanted(
     assert "older ScheduledCapacity web" in answer.stdout.splitlines()[0]
 
 
+@pytest.mark.parametrize("command", ["hold", "reclaim"])
+def test_a_hold_or_a_reclaim_says_that_it_does_not_reach_a_capacity(lent, command):
+    assert "patch scap web" in lent.refusal(f"{command} scap/web --for 1h")
+    assert "scap/rival" in lent.refusal(f"{command} rival --for 1h")
+    answer = lent.run(f"{command} ms/hours --for 1h")
+    assert (answer.exit_code, "patch scap web" in answer.stderr) == (0, True)
+
+
 def test_tree_shows_capacities_with_their_targets_below_their_schedule(lent):
     [root] = lent.json("tree")
     found = {(each["kind"], each["name"]): each for each in root["children"]}

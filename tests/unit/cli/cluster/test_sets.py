@@ -1,6 +1,7 @@
 """A set in why, tree, doctor, report and on the board."""
 
 from contextlib import AsyncExitStack
+from dataclasses import replace
 
 import pytest
 
@@ -8,8 +9,8 @@ from fivespot.api import names, scheduledmachineset
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.session import Session
+from fivespot.contract.reclaim import read_reclaim
 from fivespot.controllers.scheduledmachineset import SETS, build
-from fivespot.runtime import ConfigError
 from simulation.fleet import SCHEDULED_MACHINES
 from simulation.lab import hosts, template
 
@@ -76,11 +77,21 @@ def test_why_points_to_the_set_where_that_decides(fleet, terminal):
     assert commands[0] == f"kubectl -n {terminal.namespace} edit sms lab"
 
 
-@pytest.mark.parametrize("command", ["why lab", "reclaim sms/lab --for 1h"])
-def test_a_set_that_is_named_as_a_machine_is_answered_with_its_selector(fleet, terminal, command):
-    create(terminal, hosts("a"), wait=10)
-    with pytest.raises(ConfigError, match=f"-l {names.LABEL_SET}=lab"):
-        terminal.run(command)
+def test_the_name_of_a_set_stands_for_its_members(fleet, terminal):
+    create(terminal, hosts("ab"), wait=10)
+    for command in ("hold sms/lab --for 1h", f"reclaim scheduledmachineset/lab -n {terminal.namespace} --for 1h"):
+        assert [each["machine"] for each in terminal.json(command)] == [f"{terminal.namespace}/{n}" for n in "ab"]
+    assert read_reclaim(terminal.machine("a")["metadata"]["annotations"]).limited
+    assert "sms/lab" in terminal.refusal("why lab")
+    assert "ManualSchedule/hours" in terminal.refusal("timeline sms/lab")
+
+
+def test_a_machine_in_a_namespace_called_sms_is_still_found(fleet, terminal):
+    terminal.do(terminal.system.cluster.namespace("sms"))
+    replace(terminal, namespace="sms").add_machine("gateway")
+    terminal.wait(5)
+    assert terminal.json("why sms/gateway")["machine"] == "sms/gateway"
+    assert [each["machine"] for each in terminal.json("hold sms/gateway --for 1h")] == ["sms/gateway"]
 
 
 def test_doctor_finds_a_member_whose_set_is_gone(fleet, terminal):
