@@ -29,14 +29,21 @@ _NAME_TITLES: Final = ("hostname", "host", "servername", "server")
 _DELIMITERS: Final = ",;\t|"
 _TITLE_ROWS: Final = 50
 _INTEGER: Final = re.compile(r"-?(0|[1-9][0-9]{0,14})")
-_FORMATTED: Final = re.compile(r"\+?([0-9]+|[0-9]{1,3}(?:[., '\u2019\xa0\u202f][0-9]{3})+?)(?:[.,]0{1,2})?")
-"""A whole number with a sign, separators of thousands, or zeros as decimals."""
+_FORMATTED: Final = re.compile(
+    r"(?![-+]?[0-9]+[.,]000$)([-+]?(?:[0-9]+|[1-9][0-9]{0,2}(?:[., '\u2019\xa0\u202f][0-9]{3})+?))(?:[.,]0{1,2})?"
+)
+"""A whole number with a sign, separators of thousands, or zeros as decimals. 22.000 could be either."""
 _NUMERIC: Final = re.compile(r"[-+]?[0-9]{1,15}([., '\u2019\xa0\u202f][0-9]+){0,2}([eE][-+][0-9]+)?")
 _KEPT_AS_TEXT: Final = re.compile(r'^="(.*)"$|^\'(?=[0-9])')
 """How exporters keep a spreadsheet from reading a number."""
 _BLANK: Final = " \t\xa0\u200b\x1a"
 _MISSPELT: Final = re.compile(r"(?i:bootstrap|infrastructure)(\..*\s|(\..*)?\.[A-Z])")
-_TRUTH: Final = {"true": True, "false": False}
+_TRUTH: Final = {
+    **dict.fromkeys(("true", "wahr", "vrai", "verdadero", "verdadeiro", "vero", "waar"), True),
+    **dict.fromkeys(("false", "falsch", "faux", "falso", "onwaar"), False),
+}
+"""A spreadsheet saves these in its own language."""
+_ANSWERS: Final = {**_TRUTH, "yes": True, "no": False, "1": True, "0": False}
 _SPREADSHEET_ERROR: Final = re.compile(r"#(N/A|NV|[A-Z/0]+[!?])")
 _TOTALS: Final = ("total", "totals", "grand total", "subtotal", "sum", "summe", "gesamt")
 
@@ -87,16 +94,18 @@ def read_inventory(raw: bytes, mapping: Mapping[str, str], warn: Callable[[str],
     rows = list(_data(below, header, name, warn))
     if not rows:
         raise ConfigError(f"has no host below the header in line {first}")
-    hosts: list[dict[str, Any]] = [{} for _ in rows]
+    bare = [(line, cells[name.index]) for line, cells in rows if sum(map(bool, cells)) == 1]
+    for line, cell in bare if 2 * len(bare) < len(rows) else ():
+        warn(f"line {line}: has only a name, and becomes host {cell}; if it is a heading, put # before it")
+    hosts: dict[int, dict[str, Any]] = {line: {} for line, _ in rows}
     for column in columns:
-        for host, value in zip(hosts, _values(column, rows), strict=True):
-            if value is not None:
-                place = host
-                for step in column.path[:-1]:
-                    place = place.setdefault(step, {})
-                place[column.path[-1]] = value
-    _check(hosts, [line for line, _ in rows])
-    return hosts
+        for line, value in _values(column, rows):
+            place = hosts[line]
+            for step in column.path[:-1]:
+                place = place.setdefault(step, {})
+            place[column.path[-1]] = value
+    _check(hosts)
+    return list(hosts.values())
 
 
 def _plain(title: str) -> str:
@@ -140,6 +149,8 @@ def _columns(header: Sequence[str], given: Mapping[str, str]) -> list[_Column]:
             columns.append(_Column(index, title, ("labels", rest), "text"))
         else:
             columns.append(_Column(index, title, (part.lower(), *rest.split(".")), type_.lower()))
+    mapped = {column.path for column in columns if _plain(column.title) in given}
+    columns = [column for column in columns if column.path not in mapped or _plain(column.title) in given]
     if all(column.path != ("name",) for column in columns):
         titles = [_plain(title) for title in header]
         others = [titles.index(title) for title in _NAME_TITLES if title in titles and title not in given]
@@ -172,29 +183,28 @@ def _data(rows: Sequence[_Row], header: list[str], name: _Column, warn: Callable
         yield line, whole
 
 
-def _values(column: _Column, rows: Sequence[_Row]) -> Iterator[Any]:
-    """Yield the value of each row; None for an empty cell, which leaves the template's."""
-    type_ = column.type or _guess(column, rows)
-    for line, cells in rows:
-        cell = cells[column.index]
+def _values(column: _Column, rows: Sequence[_Row]) -> Iterator[tuple[int, Any]]:
+    """Yield the line and the value of each cell but the empty ones, which leave the template's."""
+    cells = [(line, row[column.index]) for line, row in rows if row[column.index]]
+    type_ = column.type or _guess(column, cells)
+    for line, cell in cells:
         where = f'line {line}, column "{column.title}": "{cell[:64]}"'
         if _SPREADSHEET_ERROR.fullmatch(cell) or (cell.count("\n") and column.type not in ("text", "json")):
             raise ConfigError(f"{where} is the error of a formula, or has a line break; correct the cell or its quotes")
         try:
-            yield _convert(cell, type_) if cell else None
+            yield line, _convert(cell, type_)
         except (KeyError, ValueError, RecursionError):
-            expected = {"int": "a whole number", "bool": "true or false", "json": "JSON"}[type_]
+            expected = {"int": "a whole number in plain digits", "bool": "true or false", "json": "JSON"}[type_]
             raise ConfigError(f"{where} is not {expected}") from None
 
 
-def _guess(column: _Column, rows: Sequence[_Row]) -> str:
+def _guess(column: _Column, cells: Sequence[tuple[int, str]]) -> str:
     """Return the one type of a whole column."""
-    cells = [(line, row[column.index]) for line, row in rows if row[column.index]]
     plain = [bool(_INTEGER.fullmatch(cell)) or cell.lower() in _TRUTH for _, cell in cells]
     if all(plain):
         return "bool" if any(cell.lower() in _TRUTH for _, cell in cells) else "int"
     if any(plain) or all(_NUMERIC.fullmatch(cell) and cell.count(".") < 2 for _, cell in cells):
-        line, cell = cells[plain.index(False)]
+        line, cell = cells[plain.index(0 < 2 * sum(plain) < len(plain))]  # The first of the rarer sort.
         flag = f'--column "{column.title}={".".join(column.path)}'
         raise ConfigError(
             f'line {line}, column "{column.title}": "{cell[:64]}" leaves the type of the column open; correct it, or '
@@ -205,16 +215,16 @@ def _guess(column: _Column, rows: Sequence[_Row]) -> str:
 
 def _convert(cell: str, type_: str) -> Any:
     if type_ == "int":
-        return int(re.sub("[^0-9]", "", match[1]) if (match := _FORMATTED.fullmatch(cell)) else cell)
+        return int(re.sub("[^-0-9]", "", match[1]) if (match := _FORMATTED.fullmatch(cell)) else cell)
     if type_ == "bool":
-        return _TRUTH[cell.lower()]
+        return _ANSWERS[cell.lower()]
     return json.loads(cell) if type_ == "json" else cell
 
 
-def _check(hosts: Sequence[Mapping[str, Any]], lines: Sequence[int]) -> None:
+def _check(hosts: Mapping[int, Mapping[str, Any]]) -> None:
     """Refuse what the API server or the controller would."""
     seen: dict[str, int] = {}
-    for host, line in zip(hosts, lines, strict=True):
+    for line, host in hosts.items():
         name = host["name"]
         if seen.setdefault(name, line) != line:
             raise ConfigError(f"line {line}: {name} is in line {seen[name]} already; list each host once")

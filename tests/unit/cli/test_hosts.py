@@ -57,6 +57,28 @@ def test_columns_with_other_titles_are_mapped_or_left_out_with_a_warning():
     assert ("Notes" in result.stderr, "Asset" in result.stderr) == (True, False)
 
 
+def test_a_mapped_column_replaces_the_one_that_has_its_field_for_a_title():
+    assert read("Name,Hostname\nAlice,lab-1\n", "-c", "Hostname=name") == [{"name": "lab-1"}]
+
+
+@pytest.mark.parametrize(
+    ("type_", "yes", "no"), [("", "WAHR", "FALSCH"), ("", "VRAI", "FAUX"), (":bool", "Yes", "no"), (":bool", "1", "0")]
+)
+def test_truth_is_read_as_spreadsheets_and_people_write_it(type_, yes, no):
+    hosts = read(f"name;infrastructure.useSudo{type_}\na;{yes}\nb;{no}\n")
+    assert json.dumps([host["infrastructure"]["useSudo"] for host in hosts]) == "[true, false]"
+
+
+def test_a_null_is_kept_because_it_removes_a_field_of_the_template():
+    assert read("name,bootstrap.args:json\na,null\n") == [{"name": "a", "bootstrap": {"args": None}}]
+
+
+def test_a_row_that_may_be_a_heading_is_named():
+    given = "name,priority,notes\na,1,\nSpares,,\nb,2,\nc,,old\n"
+    assert [line for line in "2345" if f"line {line}" in run("hosts", "-", "-c", "notes=", given=given).stderr] == ["3"]
+    assert run("hosts", "-", given="name,priority\na,\nb,\nc,1\n").stderr == ""
+
+
 @pytest.mark.parametrize(
     ("given", "named"),
     [
@@ -69,6 +91,9 @@ def test_columns_with_other_titles_are_mapped_or_left_out_with_a_warning():
         ("name,labels.5spot.finos.org/set\na,x\n", "reserved"),
         ("name,bootstrap.version\na,1.30\n", ":text"),
         ("name,infrastructure.port\na,22\nb,n/a\n", "line 3"),
+        ("name,infrastructure.address\na,10.0.0.1\nb,192168100102\nc,10.0.0.3\n", "line 3"),
+        ("name,infrastructure.port:int\na,22.000\n", "line 2"),
+        ("name,priority\na,0.100\n", "line 2"),
         ("name,infrastructure.address\na,#REF!\n", "formula"),
         ("NAME,INFRASTRUCTURE.ADDRESS\na,b\n", "INFRASTRUCTURE.ADDRESS"),
         ("name,infrastructure.a,infrastructure.a.b\na,b,c\n", "the same field"),
