@@ -226,6 +226,7 @@ async def test_an_existing_machine_is_adopted_only_when_asked_and_keeps_running(
     [status] = [each["status"] for each in lab.checker.objects(SETS) if each["metadata"]["name"] == "lab"]
     assert [(note["name"], note["reason"]) for note in status["trouble"]] == [(n, "MemberNameTaken") for n in "abcd"]
     assert (status["ready"], status["notLaunchable"], lab.set_of("a")) == (1, 4, None)
+    assert status["message"] == "1 of 1 ready, 4 not launchable"
     await lab.edit(adopt=True, wait=300)
     assert [lab.set_of(name) for name in "abcd"] == ["lab", "lab", None, "other"]
     assert lab.members["a"]["spec"]["gracefulShutdownTimeout"] == f"{GRACE}s"

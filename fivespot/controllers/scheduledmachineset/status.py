@@ -41,7 +41,7 @@ def build_status(s: Snapshot, plan: Plan, stored: Mapping[str, Any], generation:
     notes: dict[str, Note] = {}
     for name, note in (*((step.name, obstacle.note) for step, obstacle in failed), *troubled, *_remarks(listed, kept)):
         notes.setdefault(name, note)
-    message = _message(counts)
+    message = _message(counts, unwanted=len(listed) - counts["wanted"])
     stalled = next((obstacle.note for _, obstacle in failed if obstacle.lasting), None)
     if stalled is not None:
         ready = Condition(ConditionType.READY, "False", stalled.reason, stalled.message)
@@ -92,7 +92,7 @@ def _remarks(listed: list[tuple[Host, Member]], kept: list[Member]) -> Iterator[
         yield member.name, Note(Reason.MEMBER_KEPT, message)
 
 
-def _message(counts: Mapping[str, int]) -> str:
+def _message(counts: Mapping[str, int], *, unwanted: int) -> str:
     words = {
         "late": "late",
         "notLaunchable": "not launchable",
@@ -102,5 +102,5 @@ def _message(counts: Mapping[str, int]) -> str:
     }
     wanted, hosts = counts["wanted"], counts["hosts"]
     parts = [f"{counts['ready']} of {wanted} ready" if wanted else f"0 of {hosts} wanted"]
-    parts += [f"{hosts - wanted} not wanted"] if 0 < wanted < hosts else []
+    parts += [f"{unwanted} not wanted"] if wanted and unwanted else []
     return ", ".join(parts + [f"{counts[field]} {text}" for field, text in words.items() if counts[field]])
