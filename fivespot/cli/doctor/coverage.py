@@ -45,8 +45,8 @@ def _compare(first: DeployedManager, second: DeployedManager, result: CheckResul
     kinds = sorted({*first.controllers} & {*second.controllers})
     both = " and ".join(f"{each.account.namespace}/{each.deployment}" for each in (first, second))
     if first.lease and first.lease_key == second.lease_key:
-        if {*first.namespaces} != {*second.namespaces}:
-            problem = f"Deployments {both} serve different namespaces and share Lease {first.lease_key}"
+        if {*first.namespaces} != {*second.namespaces} or {*first.controllers} != {*second.controllers}:
+            problem = f"Deployments {both} serve different namespaces or kinds and share Lease {first.lease_key}"
             result.error("LeaseShared", problem, "Only its holder works. Give each a --lease-name of its own.")
         return
     lists = [{*each.namespaces} for each in (first, second) if each.namespaces]

@@ -120,6 +120,7 @@ def manager(name, *namespaces, **more):
         ([manager("one", "a", "b"), manager("two", "b")], ["NamespaceServedTwice"]),
         ([manager("one"), manager("two", "b")], ["NamespaceServedTwice"]),
         ([manager("one", "a"), manager("two", "b", lease="one")], ["LeaseShared"]),
+        ([manager("one"), manager("fleet", controllers=("scheduledcapacity",), lease="one")], ["LeaseShared"]),
         ([manager("one", "a"), manager("two", "b", controllers=("manualschedule",))], ["NamespaceUnserved"]),
     ],
 )
