@@ -126,7 +126,8 @@ def _scaled_by(body: Mapping[str, Any], annotations: Mapping[str, str], *, range
     if annotations.get(_MANAGED_BY, "false") != "false":
         return f"an external autoscaler sets the replicas (annotation {_MANAGED_BY})"
     if not ranges and annotations.get(_MAX_SIZE, "0") != "0":
-        return "cluster-autoscaler sets the replicas; use capacity.activeRange and capacity.inactiveRange"
+        remedy = f"use capacity.activeRange and capacity.inactiveRange, or remove its annotation {_MAX_SIZE}"
+        return f"cluster-autoscaler sets the replicas; {remedy}"
     return ""
 
 
