@@ -41,7 +41,7 @@ def hosts(file: str, columns: tuple[str, ...], into: str | None, output: str) ->
     standard input. A column's title is its field: name (or host, hostname, server), priority, labels.KEY,
     bootstrap.FIELD or infrastructure.FIELD, such as infrastructure.sshKeyRef.name. An empty cell leaves the template's
     value. A column of whole numbers, or of true and false, gets that type; a field may end in :text, :int, :bool or
-    :json instead.
+    :json instead. Rows that begin with # are left out.
 
     Prints spec.hosts, which is also a merge patch. No cluster is contacted.
 
