@@ -35,8 +35,9 @@ def refusal(write, *arguments, **options):
 def plane(module_control_plane):
     kinds = [pool_crd(POOLS), pool_crd(VM_POOLS, scale=False), provider_crd("Tide")]
     plane = module_control_plane(crds=[*read_crds(MANIFESTS / "crds"), *kinds], audit=False)
+    # In the order of the file, in which the policy that `fleet` waits for comes last.
+    plane.kubectl("apply", "--server-side", "-f", str(MANIFESTS / "admission" / "capacity-policies.yaml"))
     install(plane)
-    plane.kubectl("apply", "--server-side", "-f", str(MANIFESTS / "admission"))
     return plane
 
 

@@ -43,9 +43,13 @@ def plane(module_control_plane):
     plane = module_control_plane(crds=read_crds(MANIFESTS / "crds"))
     install(plane)
     plane.api.get("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicy", names.ADMISSION_POLICY)
-    with account(plane, SYSTEM_NAMESPACE, FLEET_ACCOUNT) as fleet:
-        unmarked = machine("probe", "default")
-        eventually(lambda: "Policy" in refusal(fleet.create, unmarked, dry_run=True), what="the policies are in force")
+    plane.api.create(a_set("default"))
+    path = f"/apis/{SET[0]}/namespaces/default/scheduledmachinesets/lab"
+    orphaning = {"propagationPolicy": "Orphan", "dryRun": "All"}
+    # The policy that refuses this is bound last.
+    eventually(
+        lambda: "whenRemoved" in refusal(plane.api.request, "DELETE", path, query=orphaning), what="the policies"
+    )
     return plane
 
 
