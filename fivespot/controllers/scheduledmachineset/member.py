@@ -22,8 +22,6 @@ from .hosts import digest, stops_of, without_stops
 __all__ = ["Applied", "Member", "Note", "Stage", "read_member", "stopped_by_set"]
 
 _MESSAGE_BYTES: Final = 400
-_OWN_LIMIT: Final = "--max-activations-per-hour"
-"""In the message of ActivationRateLimited, it tells the limit of one machine from that of the namespace."""
 _DOWN: Final = (Phase.DISABLED, Phase.TERMINATED, Phase.INACTIVE)
 
 
@@ -132,6 +130,9 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
     # Ready has the schedule's trouble for its reason while there is any.
     reason = conditions.get(ConditionType.RECONCILING, {}).get("reason")
     gated = names.ANNOTATION_AWAIT_TURN in head.annotations
+    # B1.17: an unwanted machine reports an invalid spec only once nothing is left of it, in place of that phase.
+    invalid = conditions.get(ConditionType.STALLED, {}).get("reason") == Reason.REFERENCES_INVALID
+    at_rest = status.get("phase") in _DOWN or (invalid and not wanted)
     return Member(
         obj=obj,
         applied=_applied(head),
@@ -146,7 +147,7 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
         waiting=reason == Reason.WAITING_FOR_TURN,
         settled=current and says(ConditionType.READY) and not head.deleting,
         in_grace=current and reason == Reason.GRACE_PERIOD_ACTIVE,
-        down=current and status.get("phase") in _DOWN and not status.get("machineRef"),
+        down=current and at_rest and not status.get("machineRef"),
         late=says(ConditionType.LATE),
         outdated=says(ConditionType.UP_TO_DATE, "False"),
         launchable=not says(ConditionType.LAUNCHABLE, "False"),
@@ -181,8 +182,7 @@ def _stage(status: Mapping[str, Any], conditions: Mapping[str, Any], reason: str
         return Stage.IDLE if resolved and scheduled.get("reason") == Reason.SCHEDULE_INACTIVE else Stage.ASIDE
     if status.get("machineRef"):
         return Stage.ASIDE
-    message = conditions.get(ConditionType.RECONCILING, {}).get("message") or ""
-    if reason == Reason.MACHINE_CREATION_FAILED or (reason == Reason.ACTIVATION_RATE_LIMITED and _OWN_LIMIT in message):
+    if reason in (Reason.MACHINE_CREATION_FAILED, Reason.ACTIVATION_RATE_LIMITED):
         return Stage.FAILING
     # Behind the gate it asks for a turn once nothing else holds it back. With a turn it may meet a limit that holds
     # for all hosts, which is consulted last; it keeps the turn then, or would ask for it again at once.
