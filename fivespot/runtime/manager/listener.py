@@ -51,7 +51,8 @@ class Listener:
         head of a request.
     :param speed: seconds on the loop's clock per real second. Peers live in real time, so time limits are scaled by it.
     :param metrics: gets the duration of each request.
-    :param request_bytes: the size limit of a request, with its body.
+    :param request_bytes: the size limit of a request, with its body. Those above the default may together have twice
+        as much, until their responses are sent; the one that exceeds it is dropped.
     """
 
     def __init__(
@@ -117,8 +118,7 @@ class Listener:
                 self._warn("a connection cannot be accepted", error=str(error))
                 await asyncio.sleep(0.1 * self._speed)
                 continue
-            connection = _Connection(self._runner.server, accepted, self._speed, self._warn)
-            connection.request_bytes = self._request_bytes
+            connection = _Connection(self._runner.server, accepted, self._speed, self._warn, self._has_room)
             self._connections.add(connection)
             self._evictable[connection] = None
             self._tasks.create_task(self._serve(connection))
@@ -135,6 +135,16 @@ class Listener:
             await connection.serve(self._tls() if self._tls is not None else None)
         finally:
             self._forget(connection)
+
+    def _has_room(self, size: int) -> bool:
+        """Whether a request above the default limit may be that large. Small ones are never refused."""
+        if size > self._request_bytes:
+            self._warn("a request is too large", bytes=self._request_bytes)
+            return False
+        if sum(each.unanswered for each in self._connections) > 2 * self._request_bytes:
+            self._warn("too many large requests at once", bytes=2 * self._request_bytes)
+            return False
+        return True
 
     def _forget(self, connection: _Connection) -> None:
         self._connections.discard(connection)
@@ -172,9 +182,14 @@ class Listener:
 class _Connection(web.RequestHandler):
     """aiohttp's protocol, with a deadline for whatever it waits for from the peer."""
 
-    request_bytes = REQUEST_BYTES
-
-    def __init__(self, server: web.Server, accepted: socket.socket, speed: float, warn: Callable[..., None]) -> None:
+    def __init__(
+        self,
+        server: web.Server,
+        accepted: socket.socket,
+        speed: float,
+        warn: Callable[..., None],
+        has_room: Callable[[int], bool],
+    ) -> None:
         super().__init__(
             server,
             loop=asyncio.get_running_loop(),
@@ -186,10 +201,11 @@ class _Connection(web.RequestHandler):
         self._socket = accepted
         self._speed = speed
         self._warn = warn
+        self._has_room = has_room
         self._wire: asyncio.Transport | None = None
         self._ended = asyncio.Event()
         self._deadline: asyncio.TimerHandle | None = None
-        self._unanswered = 0
+        self.unanswered = 0
         self._between_requests = False
         self._in_head = False
         self._in_handler = False
@@ -225,11 +241,11 @@ class _Connection(web.RequestHandler):
         self._limit(SEND_SECONDS)
 
     def await_request(self) -> None:
-        self._between_requests = True
+        self._between_requests, self.unanswered = True, 0
         self._limit(IDLE_SECONDS)
 
     def _await_head(self) -> None:
-        self._between_requests, self._in_head, self._unanswered = False, True, 0
+        self._between_requests, self._in_head = False, True
         self._limit(HEAD_SECONDS)
 
     def _limit(self, seconds: float | None) -> None:
@@ -258,9 +274,9 @@ class _Connection(web.RequestHandler):
             # The peer was in time. A loop that is short of CPU time may need longer to reach the handler.
             self._in_head = False
             self._limit(SEND_SECONDS)
-        self._unanswered += len(data)
-        if self._unanswered > self.request_bytes:
-            self._warn("a request is too large", bytes=self.request_bytes)
+        self.unanswered += len(data)
+        if self.unanswered > REQUEST_BYTES and not self._has_room(self.unanswered):
+            self.unanswered = 0
             self.drop()
         else:
             super().data_received(data)

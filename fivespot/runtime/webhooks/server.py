@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from typing import Final
 
 import structlog
@@ -53,9 +53,11 @@ async def serve(
         except TimeoutError:
             raise web.HTTPRequestTimeout from None
         try:
-            return web.Response(body=await review(request.path, body), content_type="application/json")
+            answer = await review(request.path, body)
         except (ValueError, RecursionError):
             raise web.HTTPBadRequest(text="the body is not a review of version v1\n") from None
+        sent = answer if len(answer) <= REQUEST_BYTES else _in_parts(answer)
+        return web.Response(body=sent, content_type="application/json")
 
     certificate = ServingCertificate(cert_dir, flags=("webhooks", "cert_dir of the webhooks"), name="fivespot-webhooks")
     certificate.load()
@@ -75,6 +77,12 @@ async def serve(
         while True:
             await asyncio.sleep(_RELOAD)
             certificate.refresh()
+
+
+async def _in_parts(answer: bytes) -> AsyncIterator[bytes]:
+    """Keep a large answer out of the transport's buffer, where it would no longer count against the port's limit."""
+    for start in range(0, len(answer), REQUEST_BYTES):
+        yield answer[start : start + REQUEST_BYTES]
 
 
 async def _read(request: web.Request, limit: int) -> bytes:

@@ -288,3 +288,27 @@ async def test_a_stream_is_cancelled_with_its_peer(peer: str) -> None:
         await asyncio.wait_for(ended.wait(), 30)
         writer.close()
     assert megabytes < 100
+
+
+async def test_large_requests_share_a_limit_and_leave_room_for_small_ones(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.undo()
+    arrived, release = asyncio.Queue[None](), asyncio.Event()
+
+    async def hold(request: web.Request) -> web.Response:
+        await request.read()
+        arrived.put_nowait(None)
+        await release.wait()
+        return web.Response()
+
+    large = b"POST / HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 900000\r\n\r\n" + b"x" * 900_000
+    routes = [web.post("/", hold), web.get("/healthz", answer)]
+    async with Listener(routes, what="webhook", request_bytes=1_000_000) as server:
+        port, held = server.listen("127.0.0.1", 0), []
+        for _ in range(2):
+            held.append(asyncio.create_task(said(port, large, seconds=60)))
+            await arrived.get()
+        assert await said(port, large, seconds=60) == b""
+        assert b"200 OK" in await probe(port)
+        release.set()
+        assert all(b"200 OK" in each for each in await asyncio.gather(*held))
+        assert b"200 OK" in await said(port, large, seconds=60)
