@@ -10,7 +10,7 @@ from typing import Final
 from .cluster import Cluster, Object
 from .decode import convert_object
 from .generic_kinds import ADMISSION_GROUP
-from .json_codec import decode_json, encode_json
+from .json_codec import decode_json, encode_json, json_equal
 from .json_patch import apply_operations
 from .kinds import Served, ServedKind
 from .label_selectors import selector_matches
@@ -43,24 +43,35 @@ class Admission:
     warnings: list[str]
 
     def mutate(self, new: Object) -> Object:
-        """Return the object as the mutating webhooks leave it.
+        """Return the object as the mutating webhooks leave it: itself, unless they change it.
 
         :raises StatusError: one refuses, or cannot be called.
         """
-        for key, hook in self._hooks(MUTATING):
-            asked = self._ask(key, hook, new)
-            if asked is not None and asked[0].get("patch"):
-                response, version = asked
-                try:
-                    patch = decode_json(base64.b64decode(response["patch"]))
-                    patched = apply_operations(decode_json(encode_json(self._shown(new, version))), patch)
-                except ValueError as error:
-                    raise internal(
-                        f'received undecodable patch in webhook response of "{hook["name"]}": {error}'
-                    ) from None
-                patched = self.cluster.convert(self.kind, patched, version, self.served)
-                new = convert_object(patched, self.kind, self.served, "Ignore").body
+        hooks = list(self._hooks(MUTATING))
+        if hooks:
+            self.kind.strategy.default(new)
+        seen: dict[object, Object] = {}
+        for again in (False, True):
+            for key, hook in hooks:
+                if again and (hook.get("reinvocationPolicy") != "IfNeeded" or seen.get(key, new) is new):
+                    continue
+                if (asked := self._ask((*key, again), hook, new)) is not None:
+                    new = seen[key] = self._patched(new, *asked)
         return new
+
+    def _patched(self, new: Object, response: Object, version: Served) -> Object:
+        """Apply the patch of a response; if that changes nothing, return the object itself."""
+        if not response.get("patch"):
+            return new
+        try:
+            patch = decode_json(base64.b64decode(response["patch"]))
+            patched = apply_operations(decode_json(encode_json(self._shown(new, version))), patch)
+            patched = self.cluster.convert(self.kind, patched, version, self.served)
+            made = convert_object(patched, self.kind, self.served, "Ignore").body
+        except ValueError as error:
+            raise internal(str(error)) from None
+        self.kind.strategy.default(made)
+        return new if json_equal(made, new) else made
 
     def validate(self, new: Object | None, phase: str = VALIDATING) -> None:
         """Ask the validating webhooks, or those of another phase; ``new`` is None for a deletion.

@@ -24,20 +24,14 @@ class Deleter:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
 
-    def delete(
-        self, kind: ServedKind, served: Served, namespace: str, name: str, options: DeleteOptions
-    ) -> tuple[Object, bool]:
-        """Delete an object; returns its last state and whether it was removed.
+    def deletable(self, kind: ServedKind, namespace: str, name: str, options: DeleteOptions) -> Entry:
+        """Find the object of a deletion, and check the preconditions.
 
         :raises StatusError: 403, 404, 409.
         """
         if _is_namespace(kind) and name in _PROTECTED:
             raise forbidden(kind.group, kind.plural, name, "this namespace may not be deleted")
         entry = self._cluster.get(kind, namespace, name)
-        self._check(kind, entry, options)
-        return self.mark(kind, served, entry, options.propagation, dry_run=options.dry_run)
-
-    def _check(self, kind: ServedKind, entry: Entry, options: DeleteOptions) -> None:
         if options.uid is not None and options.uid != entry.uid:
             why = (
                 f"the UID in the precondition ({options.uid}) does not match the UID in record ({entry.uid}). "
@@ -50,6 +44,7 @@ class Deleter:
                 f"record ({entry.version}). The object might have been modified"
             )
             raise conflict(kind.group, kind.kind, entry.name, why)
+        return entry
 
     def mark(
         self, kind: ServedKind, served: Served, entry: Entry, propagation: str, *, dry_run: bool = False

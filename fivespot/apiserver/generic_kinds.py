@@ -8,6 +8,7 @@ from typing import Any, Final
 from .builtin_schemas import schema_of
 from .builtin_strategies import StatusStrategy
 from .columns import AGE, NAME
+from .field_errors import forbidden_field, invalid_value, required_value, unsupported_value
 from .kinds import Object, Served, ServedKind, Strategy
 from .status import FieldCause
 
@@ -37,6 +38,12 @@ storage.k8s.io/v1 StorageClass storageclasses sc cluster
 """A kind a line: version, name, plural, short name, and traits."""
 _TEMPLATES: Final = {"DaemonSet": "spec.template", "Job": "spec.template", "CronJob": "spec.jobTemplate.spec.template"}
 """Where kinds have a Pod template, whose lists patches merge by key."""
+_CHOICES: Final = {
+    "failurePolicy": ("Fail", "Ignore"),
+    "matchPolicy": ("Equivalent", "Exact"),
+    "reinvocationPolicy": ("IfNeeded", "Never"),
+    "sideEffects": ("None", "NoneOnDryRun"),
+}
 _ANYTHING: Final = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
 
 
@@ -59,12 +66,18 @@ class _WebhookConfiguration(Strategy):
                 for name in ("name", "clientConfig", "sideEffects", "admissionReviewVersions")
                 if not hook.get(name)
             ]
+            at = f"webhooks[{number}]"
+            causes += [required_value(f"{at}.{name}") for name in missing]
             causes += [
-                FieldCause(f"webhooks[{number}].{name}", "FieldValueRequired", "Required value") for name in missing
+                unsupported_value(f"{at}.{name}", hook[name], choices)
+                for name, choices in _CHOICES.items()
+                if hook.get(name) not in (None, *choices)
             ]
-            if hook.get("matchConditions") or hook.get("reinvocationPolicy") == "IfNeeded":
-                why = "Forbidden: the embedded API server has no matchConditions and no reinvocation"
-                causes.append(FieldCause(f"webhooks[{number}]", "FieldValueForbidden", why))
+            if (seconds := hook.get("timeoutSeconds")) not in (None, *range(1, 31)):
+                why = "the timeout value must be between 1 and 30 seconds"
+                causes.append(invalid_value(f"{at}.timeoutSeconds", seconds, why))
+            if hook.get("matchConditions"):
+                causes.append(forbidden_field(f"{at}.matchConditions", "the embedded API server has none"))
         return causes
 
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from .admission import MUTATING, Admission
 from .apply import apply_configuration
@@ -37,6 +38,7 @@ from .status import (
     not_implemented,
     nothing_served,
 )
+from .store import Entry
 from .subresources import Subresources
 from .typed import misfit
 from .views import ObjectView
@@ -44,6 +46,8 @@ from .watch import watch_objects
 from .write import Writer
 
 __all__ = ["Resources"]
+
+_CONTROL: Final = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 
 
 class Resources:
@@ -93,7 +97,7 @@ class Resources:
     @staticmethod
     def _warned(served: Served, response: ApiResponse) -> ApiResponse:
         if served.warning:
-            response.headers.append(_warning(served.warning))
+            response.headers += _warnings([served.warning])
         return response
 
     # -- dispatch ------------------------------------------------------------------------------------------------
@@ -156,35 +160,27 @@ class Resources:
         options = write_options(request, "CreateOptions")
         decoded = read_object(request, kind, served, options.validation)
         owner = self._owner(kind, served, options)
-        with _with_warnings(decoded.warnings):
+        options.warnings.extend(decoded.warnings)
+        with _with_warnings(options.warnings):
             body = self._writer.create(kind, served, target.namespace, decoded.body, options, owner)
-        return self._written(
-            201, request, kind, served, body, [*decoded.warnings, *options.warnings], dry_run=options.dry_run
-        )
+        return self._written(201, request, kind, served, body, options)
 
     def _replace(self, request: ApiRequest, kind: ServedKind, served: Served, target: RequestTarget) -> ApiResponse:
         options = write_options(request, "UpdateOptions")
         decoded = read_object(request, kind, served, options.validation)
         owner = self._owner(kind, served, options, target.subresource)
         name = target.name
-        with _with_warnings(decoded.warnings):
+        options.warnings.extend(decoded.warnings)
+        with _with_warnings(options.warnings):
             body, created = self._writer.replace(kind, served, target.namespace, name, decoded.body, options, owner)
-        return self._written(
-            201 if created else 200,
-            request,
-            kind,
-            served,
-            body,
-            [*decoded.warnings, *options.warnings],
-            dry_run=options.dry_run,
-        )
+        return self._written(201 if created else 200, request, kind, served, body, options)
 
     def _patch(self, request: ApiRequest, kind: ServedKind, served: Served, target: RequestTarget) -> ApiResponse:
         media = patch_kind(request.header("content-type"), custom=kind.custom)
         options = write_options(request, "PatchOptions", apply=media == APPLY)
         if media == APPLY:
-            return self._apply(request, kind, served, target, options)
-        warnings: list[str] = []
+            with _with_warnings(options.warnings):
+                return self._apply(request, kind, served, target, options)
         node = with_metadata(served.node)
 
         def change(old: Object) -> Object:
@@ -205,11 +201,11 @@ class Resources:
                 raise _unfit(new, fault.message, custom=kind.custom) from None
             if decoded is None:
                 raise _unfit(new, "json: cannot unmarshal into Go value", custom=kind.custom)
-            warnings.extend(decoded.warnings)
+            options.warnings.extend(decoded.warnings)
             return decoded.body
 
         owner = self._owner(kind, served, options, target.subresource)
-        with _with_warnings(warnings):
+        with _with_warnings(options.warnings):
             body = self._writer.change(
                 kind,
                 served,
@@ -220,7 +216,7 @@ class Resources:
                 owner,
                 shares=self._may_share(kind, served, target) and media != STRATEGIC,
             )
-        return self._written(200, request, kind, served, body, [*warnings, *options.warnings], dry_run=options.dry_run)
+        return self._written(200, request, kind, served, body, options)
 
     def _may_share(self, kind: ServedKind, served: Served, target: RequestTarget) -> bool:
         """Whether a patch may share parts with the stored object, because no default is missing in any of them.
@@ -236,6 +232,7 @@ class Resources:
         if target.subresource:
             self._cluster.get(kind, target.namespace, target.name)  # a missing object comes before a bad body
         config, warnings = decode_configuration(request, kind, served, target, options)
+        options.warnings.extend(warnings)
         owner = Owner(options.manager, "Apply", kind.api_version(served.name), target.subresource)
         now = self._cluster.now()
         ignored = ignored_parts(kind, served, target.subresource)
@@ -259,9 +256,7 @@ class Resources:
             body = self._writer.change(
                 kind, served, target.namespace, target.name, change, options, owner, tracked=False
             )
-            return self._written(
-                200, request, kind, served, body, [*warnings, *options.warnings], dry_run=options.dry_run
-            )
+            return self._written(200, request, kind, served, body, options)
         if config["metadata"].get("uid"):
             given = config["metadata"]["uid"]
             why = f"uid mismatch: the provided object specified uid {given}, and no existing object was found"
@@ -270,28 +265,20 @@ class Resources:
         new = change(nothing)
         new["metadata"].pop("resourceVersion", None)
         made = self._writer.create(kind, served, target.namespace, new, options, None)
-        return self._written(201, request, kind, served, made, [*warnings, *options.warnings], dry_run=options.dry_run)
+        return self._written(201, request, kind, served, made, options)
 
     def _owner(self, kind: ServedKind, served: Served, options: WriteOptions, subresource: str = "") -> Owner:
         return Owner(options.manager, "Update", kind.api_version(served.name), subresource)
 
     def _written(
-        self,
-        code: int,
-        request: ApiRequest,
-        kind: ServedKind,
-        served: Served,
-        body: Object,
-        warnings: Sequence[str],
-        *,
-        dry_run: bool = False,
+        self, code: int, request: ApiRequest, kind: ServedKind, served: Served, body: Object, options: WriteOptions
     ) -> ApiResponse:
-        headers = [_warning(text) for text in warnings]
+        headers = _warnings(options.warnings)
         view = view_of(self._cluster, request, kind, served, single=True)
         metadata = body["metadata"]
         entry = self._cluster.find(kind, metadata.get("namespace", ""), metadata["name"])
         stored = entry is not None and str(entry.version) == metadata.get("resourceVersion")
-        if entry is not None and stored and not dry_run:
+        if entry is not None and stored and not options.dry_run:
             # The stored form is already encoded.
             return json_response(code, view.one(entry), headers)
         if view.form is Form.METADATA:
@@ -302,14 +289,16 @@ class Resources:
 
     def _delete(self, request: ApiRequest, kind: ServedKind, served: Served, target: RequestTarget) -> ApiResponse:
         options = delete_options(request, decode_options(request.body, request.header("content-type")))
-        body, gone = self._delete_one(kind, served, target.namespace, target.name, options)
+        warnings: list[str] = []
+        with _with_warnings(warnings):
+            body, gone = self._delete_one(kind, served, target.namespace, target.name, options, warnings)
         if not gone or kind.strategy.returns_deleted:
-            return json_response(202 if options.cascades and not gone else 200, encode_json(body))
+            return json_response(202 if options.cascades and not gone else 200, encode_json(body), _warnings(warnings))
         details: dict[str, Any] = {"name": target.name, "kind": kind.plural, "uid": body["metadata"]["uid"]}
         if kind.group:
             details["group"] = kind.group
         status = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "details": details}
-        return json_response(200, encode_json(status))
+        return json_response(200, encode_json(status), _warnings(warnings))
 
     async def _delete_collection(
         self, request: ApiRequest, kind: ServedKind, served: Served, target: RequestTarget
@@ -319,20 +308,27 @@ class Resources:
         entries, metadata = await list_page(self._cluster, kind, target.namespace, list_options(request))
         view = ObjectView(self._cluster, kind, served, Form.WHOLE)
         items = [await self._settle(partial(view.item, each)) for each in entries]
-        for entry in entries:
+        warnings: list[str] = []
+
+        def delete(entry: Entry) -> None:
+            # Looked for in each attempt, because it may go while a webhook is asked.
             if self._cluster.find(kind, entry.namespace, entry.name) is not None:
-                await self._settle(partial(self._delete_one, kind, served, entry.namespace, entry.name, options))
-        return json_response(200, list_body(kind, served, Form.WHOLE, metadata, items))
+                self._delete_one(kind, served, entry.namespace, entry.name, options, warnings)
+
+        with _with_warnings(warnings):
+            for entry in entries:
+                await self._settle(partial(delete, entry))
+        return json_response(200, list_body(kind, served, Form.WHOLE, metadata, items), _warnings(warnings))
 
     def _delete_one(
-        self, kind: ServedKind, served: Served, namespace: str, name: str, options: DeleteOptions
+        self, kind: ServedKind, served: Served, namespace: str, name: str, options: DeleteOptions, warnings: list[str]
     ) -> tuple[Object, bool]:
-        if (entry := self._cluster.find(kind, namespace, name)) is not None:
-            old = self._cluster.decode(entry, kind, served)
-            admission = Admission(self._cluster, kind, served, old, "", options.dry_run, [])
-            admission.validate(None, MUTATING)
-            admission.validate(None)
-        return self._deleter.delete(kind, served, namespace, name, options)
+        entry = self._deleter.deletable(kind, namespace, name, options)
+        old = self._cluster.decode(entry, kind, served)
+        admission = Admission(self._cluster, kind, served, old, "", options.dry_run, warnings)
+        admission.validate(None, MUTATING)
+        admission.validate(None)
+        return self._deleter.mark(kind, served, entry, options.propagation, dry_run=options.dry_run)
 
 
 @contextmanager
@@ -341,13 +337,14 @@ def _with_warnings(warnings: Sequence[str]) -> Iterator[None]:
     try:
         yield
     except StatusError as fault:
-        fault.headers = [*fault.headers, *map(_warning, warnings)]
+        fault.headers = [*fault.headers, *_warnings(warnings)]
         raise
 
 
-def _warning(text: str) -> tuple[str, str]:
-    quoted = text.replace("\\", "\\\\").replace('"', '\\"')
-    return "Warning", f'299 - "{quoted}"'
+def _warnings(texts: Sequence[str]) -> list[tuple[str, str]]:
+    """Build the headers: each text once, and none with a control character."""
+    usable = (text for text in dict.fromkeys(texts) if text and not _CONTROL.search(text))
+    return [("Warning", '299 - "{}"'.format(text.replace("\\", "\\\\").replace('"', '\\"'))) for text in usable]
 
 
 def _unfit(new: Any, why: str, *, custom: bool) -> StatusError:

@@ -176,7 +176,8 @@ class Subresources:
         if pod.get("status", {}).get("phase") not in _SETTLED and not entry.deleting:
             self._check_budgets(pod, dry_run=options.dry_run or wanted.dry_run)
         if not options.dry_run:
-            self._deleter.delete(kind, served, target.namespace, target.name, wanted)
+            entry = self._deleter.deletable(kind, target.namespace, target.name, wanted)
+            self._deleter.mark(kind, served, entry, wanted.propagation, dry_run=wanted.dry_run)
         return json_response(201, encode_json(_DONE))
 
     def _check_budgets(self, pod: Object, *, dry_run: bool) -> None:

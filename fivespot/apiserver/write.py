@@ -12,7 +12,16 @@ from .delete import is_held
 from .go_types import normalize
 from .json_codec import json_equal
 from .kinds import Served, ServedKind, content_of
-from .managed_fields import Owner, ignored_parts, renew, schemas_of, track_update, version_misfit
+from .managed_fields import (
+    Owner,
+    ignored_parts,
+    read_managers,
+    renew,
+    schemas_of,
+    track_update,
+    version_misfit,
+    without_managed_fields,
+)
 from .metadata import (
     CHECKED,
     EMPTY,
@@ -67,7 +76,7 @@ class Writer:
         """
         self._place(kind, namespace, body["metadata"])
         admission = Admission(self._cluster, kind, served, None, "", options.dry_run, options.warnings)
-        body = admission.mutate(body)
+        sent, body = body, admission.mutate(body)
         metadata, once = body["metadata"], self._cluster.webhooks.once
         emptied = _take_emptied(kind, served, metadata, "")
         self._place(kind, namespace, metadata)
@@ -81,13 +90,14 @@ class Writer:
         if _is_version(metadata.pop("resourceVersion", "")) and not options.dry_run:
             raise internal("resourceVersion should not be set on objects to be created")
         set_creation_fields(metadata, once("uid", self._cluster.ids.uid), self._cluster.now())
-        tracked = owner is not None and _fits(kind, served, body, {})
+        tracked = owner is not None and _fits(kind, served, sent, {})
         if kind.custom and served.status:
             body.pop("status", None)
         kind.strategy.default(body)
         if owner is not None and tracked:
             ignored = ignored_parts(kind, served, "")
-            track_update(_zero(kind, served), body, schemas_of(kind), owner, self._cluster.now(), ignored)
+            track_update(_zero(kind, served), sent, schemas_of(kind), owner, self._cluster.now(), ignored)
+            _take_owners(body, sent)
         # Fields that the server sets have no owner.
         kind.strategy.prepare_create(body)
         if kind.generated:
@@ -102,7 +112,7 @@ class Writer:
         # The default of a status that was dropped is not stored, but every read shows it, and so does the response.
         status = served.node.properties.get("status") if kind.custom and served.status else None
         defaulted = status is not None and status.default is not None
-        self._cluster.put(kind, served, body, regular=tracked and not defaulted, emptied=emptied)
+        self._cluster.put(kind, served, body, regular=tracked and body is sent and not defaulted, emptied=emptied)
         return self._cluster.as_stored(kind, served, body) if defaulted else body
 
     def _place(self, kind: ServedKind, namespace: str, metadata: Object) -> None:
@@ -211,11 +221,10 @@ class Writer:
         shares: bool = False,
     ) -> Object:
         old = self._cluster.decode(entry, kind, served)
-        new = change(old if shares else self._cluster.decode(entry, kind, served))
+        sent = change(old if shares else self._cluster.decode(entry, kind, served))
         admission = Admission(self._cluster, kind, served, old, owner.subresource, options.dry_run, options.warnings)
-        if (mutated := admission.mutate(new)) is not new:
-            self._check_address(kind, entry.namespace, entry.name, mutated["metadata"])
-            new = mutated
+        if (new := admission.mutate(sent)) is not sent:
+            self._check_address(kind, entry.namespace, entry.name, new["metadata"])
         metadata = new["metadata"]
         emptied = _take_emptied(kind, served, metadata, owner.subresource)
         self._check_version(kind, entry, metadata.get("resourceVersion") or "")
@@ -225,13 +234,18 @@ class Writer:
             metadata["managedFields"] = old["metadata"]["managedFields"]
         ignored = ignored_parts(kind, served, owner.subresource)
         if not kind.custom:
-            self._prepare_update(kind, served, new, old, owner.subresource)
+            for state in (new,) if new is sent else (new, sent):
+                self._prepare_update(kind, served, state, old, owner.subresource)
         verbatim = entry.epoch == kind.epoch and served.name == kind.storage
-        regular = tracked and _fits(kind, served, new, old) and (verbatim or _fits(kind, served, old, {}))
-        if regular and (kind.conversion or not version_misfit(old, new, served, kind.versions)):
-            track_update(old, new, schemas_of(kind), owner, self._cluster.now(), ignored)
+        regular = tracked and _fits(kind, served, sent, old) and (verbatim or _fits(kind, served, old, {}))
+        if regular and (kind.conversion or not version_misfit(old, sent, served, kind.versions)):
+            track_update(old, sent, schemas_of(kind), owner, self._cluster.now(), ignored)
+            _take_owners(new, sent)
         if kind.custom:
             self._prepare_update(kind, served, new, old, owner.subresource)
+        if new is not sent and not _differ(_timeless(new), _timeless(old)):
+            # A webhook has undone the write.
+            _take_owners(new, old)
         unchanged = json_equal(new, old) if verbatim else self._cluster.holds(entry, kind, served, new)
         if kind.custom or not unchanged:
             self._validate(kind, served, new, old, owner.subresource)
@@ -249,7 +263,7 @@ class Writer:
             # The response is the requested object at the previous version; it is never stored.
             self._cluster.remove(kind, entry.key)
             return new
-        self._cluster.put(kind, served, new, regular=regular, emptied=emptied)
+        self._cluster.put(kind, served, new, regular=regular and new is sent, emptied=emptied)
         return new
 
     @staticmethod
@@ -306,6 +320,19 @@ def _fits(kind: ServedKind, served: Served, new: Object, checked: Object) -> boo
     """
     changed = {name: part for name, part in content_of(new).items() if part is not checked.get(name)}
     return not (kind.custom and misfit(changed, served.node))
+
+
+def _take_owners(new: Object, source: Object) -> None:
+    """Copy ``managedFields``. They follow what the client sent, so what a webhook sets has no owner."""
+    if "managedFields" in source["metadata"]:
+        new["metadata"]["managedFields"] = source["metadata"]["managedFields"]
+    else:
+        new["metadata"].pop("managedFields", None)
+
+
+def _timeless(body: Object) -> Object:
+    owners = {each: manager.fields for each, manager in read_managers(body["metadata"]).items()}
+    return {"object": without_managed_fields(body), "owners": owners}
 
 
 def _take_emptied(kind: ServedKind, served: Served, metadata: Object, subresource: str) -> Emptied:
@@ -371,16 +398,11 @@ def _custom_update(served: Served, new: Object, old: Object, subresource: str) -
             new["status"] = old["status"]
         return
     kept = {name: value for name, value in old.items() if name not in {"metadata", "status"}}
-    records = new["metadata"].get("managedFields")
-    metadata = {**old["metadata"]}
-    if records is not None:
-        metadata["managedFields"] = records
-    else:
-        metadata.pop("managedFields", None)
+    kept["metadata"] = {**old["metadata"]}
+    _take_owners(kept, new)
     for name in [name for name in new if name != "status"]:
         del new[name]
     new.update(kept)
-    new["metadata"] = metadata
 
 
 def check_uid(kind: ServedKind, namespace: str, name: str, given: str | None, actual: str) -> None:

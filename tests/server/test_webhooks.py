@@ -9,13 +9,14 @@ from functools import partial
 
 import aiohttp
 import pytest
-from kubernetes_asyncio.client import V1ConfigMap
+import structlog
+from kubernetes_asyncio.client import V1ConfigMap, V1Secret, V1Service
 
-from fivespot.runtime import ApiError, ForbiddenError, Key, Resource, connect, merge_patch
+from fivespot.runtime import ApiError, ConflictError, ForbiddenError, InvalidError, Key, Resource, connect, merge_patch
 from fivespot.runtime.crd import CrdVersion, crd
 from fivespot.runtime.errors import ServerError
 from fivespot.runtime.models import CustomResource, Model
-from fivespot.runtime.resources import CONFIG_MAPS
+from fivespot.runtime.resources import CONFIG_MAPS, SECRETS, SERVICES, VALIDATING_WEBHOOK_CONFIGURATIONS
 from fivespot.runtime.webhooks import Webhooks, server
 from support.operators import issue_certificate, serving, until
 
@@ -35,10 +36,9 @@ def here(namespace):
 def installed(control_plane, api, tmp_path):
     @asynccontextmanager
     async def install(webhooks, definition=None):
+        (folder := tmp_path / webhooks.name).mkdir()
         async with AsyncExitStack() as stack:
-            url, authority = await stack.enter_async_context(
-                serving(control_plane.admin_kubeconfig, webhooks, tmp_path)
-            )
+            url, authority = await stack.enter_async_context(serving(control_plane.admin_kubeconfig, webhooks, folder))
             manifests = webhooks.configurations(url, ca_bundle=authority)
             if definition is not None:
                 manifests.append(definition(conversion=webhooks.conversion(url, ca_bundle=authority)))
@@ -76,11 +76,11 @@ async def test_each_write_is_mutated_and_then_validated(client, namespace, here,
 
     body = {"metadata": {"generateName": "a-"}, "data": {"size": "1", "draft": "x"}}
 
-    async def in_force():
+    async def both_in_force():
         return (await client.create(CONFIG_MAPS, body, namespace=namespace, dry_run=True)).head.labels and seen
 
     async with installed(webhooks):
-        assert (await until(in_force))[-1][-1] is True
+        assert (await until(both_in_force))[-1][-1] is True
         seen.clear()
         made = await client.create(CONFIG_MAPS, body, namespace=namespace)
         assert (made.head.labels, made.decode()["data"]) == ({"example.com/a-b": "CREATE"}, {"size": "1"})
@@ -100,6 +100,130 @@ async def test_each_write_is_mutated_and_then_validated(client, namespace, here,
             await client.patch(CONFIG_MAPS, made.key, merge_patch({"data": {"size": None, "other": ""}}))
         assert await client.delete(CONFIG_MAPS, made.key, uid=made.head.uid) is None
         await client.create(CONFIG_MAPS, {"metadata": {"name": "elsewhere"}}, namespace="default", dry_run=True)
+
+
+async def in_force(client, namespace, resource, body) -> None:
+    """Wait until a mutating webhook labels new objects."""
+
+    async def labelled():
+        new = {"metadata": {"name": "probe"}, **body}
+        return (await client.create(resource, new, namespace=namespace, dry_run=True)).head.labels
+
+    await until(labelled)
+
+
+async def test_a_mutating_function_sees_the_defaults_of_built_in_kinds(client, namespace, here, installed) -> None:
+    webhooks = Webhooks("defaults.example.com")
+
+    @webhooks.mutate(SECRETS, V1Secret, configuration=here)
+    def of_secret(secret, request) -> None:
+        secret.metadata.labels = {"seen": f"{secret.type}.{'.'.join(secret.data or ())}"}
+
+    @webhooks.mutate(SERVICES, V1Service, configuration=here)
+    def of_service(service, request) -> None:
+        service.metadata.labels = {"seen": f"{service.spec.type}.{service.spec.ports[0].target_port}"}
+
+    key = Key(namespace, "a")
+    async with installed(webhooks):
+        await in_force(client, namespace, SECRETS, {"stringData": {"a": "1"}})
+        assert (await client.apply(SECRETS, key, {"stringData": {"a": "1"}})).head.labels == {"seen": "Opaque.a"}
+        changed = await client.patch(SECRETS, key, merge_patch({"stringData": {"b": "2"}}))
+        assert changed.head.labels == {"seen": "Opaque.a.b"}
+        service = await client.apply(SERVICES, key, {"spec": {"ports": [{"port": 80}]}}, dry_run=True)
+        assert service.head.labels == {"seen": "ClusterIP.80"}
+
+
+async def test_what_a_webhook_sets_has_no_owner_and_what_it_undoes_is_no_change(
+    client, namespace, here, installed
+) -> None:
+    webhooks = Webhooks("owners.example.com")
+
+    @webhooks.mutate(CONFIG_MAPS, V1ConfigMap, configuration=here)
+    def fill(config, request) -> None:
+        config.metadata.labels = {"filled": "yes"}
+        config.data = {request.operation: "default", **config.data, "name": config.data["name"].upper()}
+
+    key = Key(namespace, "a")
+    async with installed(webhooks):
+        await in_force(client, namespace, CONFIG_MAPS, {"data": {"name": "x"}})
+        await client.create(CONFIG_MAPS, {"metadata": {"name": "a"}, "data": {"name": "ann"}}, namespace=namespace)
+        await client.patch(CONFIG_MAPS, key, merge_patch({"data": {"name": "bob"}}))
+        stored = await client.apply(CONFIG_MAPS, key, {"data": {"CREATE": "1", "UPDATE": "2"}}, field_manager="other")
+        assert stored.decode()["data"] == {"name": "BOB", "CREATE": "1", "UPDATE": "2"}
+        with pytest.raises(ConflictError):
+            await client.apply(CONFIG_MAPS, key, {"data": {"name": "eve"}}, field_manager="third")
+
+        # Times have whole seconds, so the next write has to be much later to show a difference.
+        records = [{**each, "time": "2020-01-01T00:00:00Z"} for each in stored.decode()["metadata"]["managedFields"]]
+        aged = {"metadata": {"managedFields": records, "annotations": {"aged": "yes"}}}
+        stored = await client.patch(CONFIG_MAPS, key, merge_patch(aged), field_manager="clock")
+        again = await client.patch(CONFIG_MAPS, key, merge_patch({"data": {"name": "bob"}}))
+        assert again.head.version == stored.head.version
+
+
+async def test_a_function_that_asks_for_it_is_called_again_after_a_later_change(
+    client, namespace, here, installed
+) -> None:
+    first, second = Webhooks("a.example.com"), Webhooks("b.example.com")
+
+    @first.mutate(CONFIG_MAPS, V1ConfigMap, configuration={**here, "reinvocationPolicy": "IfNeeded"})
+    def count(config, request) -> None:
+        config.data["calls"] += "+"
+
+    @second.mutate(CONFIG_MAPS, V1ConfigMap, configuration=here)
+    def label(config, request) -> None:
+        config.metadata.labels = {"a": "b"}
+
+    async with installed(first), installed(second):
+        await in_force(client, namespace, CONFIG_MAPS, {"data": {"calls": ""}})
+        for name, labels, calls in (("changed", {}, "++"), ("unchanged", {"a": "b"}, "+")):
+            body = {"metadata": {"labels": labels}, "data": {"calls": ""}}
+            assert (await client.apply(CONFIG_MAPS, Key(namespace, name), body)).decode()["data"] == {"calls": calls}
+
+
+async def test_warnings_arrive_with_refusals_and_deletions(client, namespace, here, installed) -> None:
+    webhooks = Webhooks("warnings.example.com")
+
+    @webhooks.validate(CONFIG_MAPS, V1ConfigMap, operations=["CREATE", "UPDATE", "DELETE"], configuration=here)
+    def check(config, request) -> None:
+        if not request.dry_run:
+            request.warnings.append(f"{request.operation}\n{config.data['verdict']}")
+        if config.data["verdict"] == "no":
+            raise ValueError("no")
+
+    async def refused(write):
+        try:
+            await write
+        except ForbiddenError:
+            return True
+        return False
+
+    key, no = Key(namespace, "a"), {"data": {"verdict": "no"}}
+    async with installed(webhooks):
+        await until(lambda: refused(client.apply(CONFIG_MAPS, key, no, dry_run=True)))
+        with structlog.testing.capture_logs() as logged:
+            assert await refused(client.apply(CONFIG_MAPS, key, no))
+            made = await client.apply(CONFIG_MAPS, key, {"data": {"verdict": "yes"}})
+            assert await refused(client.patch(CONFIG_MAPS, key, merge_patch(no)))
+            with pytest.raises(ConflictError):
+                await client.delete(CONFIG_MAPS, key, uid="another")
+            await client.patch(CONFIG_MAPS, key, merge_patch({"data": {"verdict": "go"}}))
+            await client.delete(CONFIG_MAPS, key, uid=made.head.uid)
+    warned = [record["warning"] for record in logged if "warning" in record]
+    assert warned == ["CREATE no", "CREATE yes", "UPDATE no", "UPDATE go", "DELETE go"]
+
+
+@pytest.mark.parametrize(
+    "mistake",
+    [{"failurePolicy": "ignore"}, {"matchPolicy": "Any"}, {"sideEffects": "Some"}, {"timeoutSeconds": 31}],
+    ids=str,
+)
+async def test_a_mistake_in_a_configuration_is_refused(client, mistake) -> None:
+    webhooks = Webhooks("mistaken.example.com")
+    webhooks.validate(CONFIG_MAPS, V1ConfigMap, configuration=mistake)(lambda config, request: None)
+    (configuration,) = webhooks.configurations(Key("default", "webhooks"))
+    with pytest.raises(InvalidError, match=rf"webhooks\[0\].{next(iter(mistake))}"):
+        await client.create(VALIDATING_WEBHOOK_CONFIGURATIONS, configuration, dry_run=True)
 
 
 class Inches(Model):
@@ -146,6 +270,9 @@ async def test_a_cluster_scoped_kind_is_converted_for_every_verb(client, namespa
         await watch.close()
         await client.apply(v2, key, {"spec": {"feet": 4, "inches": "0"}}, force=True)
         assert [each.decode()["spec"] for each in await client.list(v2)] == [{"feet": 4, "inches": "0"}]
+
+        await client.patch(v1, key, merge_patch({"metadata": {"annotations": {"large": "x" * 200_000}}}))
+        assert len((await client.get(v2, key)).head.annotations["large"]) == 200_000
 
         await client.patch(v1, key, merge_patch({"spec": {"inches": -1}}))
         with pytest.raises(ApiError, match=r"conversion webhook for .* failed: a: no plank is that short"):

@@ -102,7 +102,8 @@ class AdmissionHook:
         except Exception as error:
             response |= {"allowed": False, "status": refusal(error, self.path)}
         if request.warnings:
-            response["warnings"] = [str(text) for text in request.warnings]
+            # The API server drops a warning that has a line break.
+            response["warnings"] = [" ".join(str(text).split()) for text in request.warnings]
         return encode_json({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": response})
 
     async def _admit(self, asked: _Request, request: AdmissionRequest[Any]) -> list[dict[str, Any]]:
