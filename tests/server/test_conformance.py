@@ -31,7 +31,7 @@ from fivespot.testing.conformance import (
 )
 from harness import ManagerProcess
 from support import make_namespace
-from support.faulty_providers import WRONG
+from support.faulty_providers import WRONG, not_named
 from support.sample_provider import FollowingToy, Running, Toy, following_subject, toy_subject
 
 pytestmark = pytest.mark.first
@@ -41,7 +41,10 @@ TIMING = Timing(settle=12.0, steady=4.0)
 """Longer than a verdict takes on a busy machine."""
 
 IMPATIENT = Timing(settle=10.0, steady=4.0)
-"""A shorter timeout for providers that never respond; still enough for thirty running at once."""
+"""A shorter timeout for providers that never respond; still enough for a dozen running at once."""
+
+SHARES = 4
+"""Of the wrong providers. Those of one share run at once on one loop, and delay each other's verdicts."""
 
 ALWAYS_ALONG = ("flip", "verdict", "boundary")
 """Rules that produce the activity which the history-based rules examine."""
@@ -52,9 +55,11 @@ def toys(control_plane: ControlPlane) -> Iterator[None]:
     yield from installed(control_plane, Toy, FollowingToy)
 
 
-@pytest.fixture
-def wrong_toys(control_plane: ControlPlane) -> Iterator[None]:
-    yield from installed(control_plane, *WRONG)
+@pytest.fixture(params=range(SHARES))
+def wrong_toys(control_plane: ControlPlane, request: pytest.FixtureRequest) -> Iterator[list[type[Toy]]]:
+    share = WRONG[request.param :: SHARES]
+    for _ in installed(control_plane, *share):
+        yield share
 
 
 def installed(control_plane: ControlPlane, *kinds: type[Toy]) -> Iterator[None]:
@@ -93,30 +98,19 @@ def test_the_wrong_providers_cover_every_rule() -> None:
 @pytest.mark.long
 @pytest.mark.slow
 @pytest.mark.timeout(240)
-async def test_each_wrong_provider_is_caught_by_name(control_plane: ControlPlane, toys: None, wrong_toys: None) -> None:
+async def test_each_wrong_provider_is_caught_by_name(control_plane: ControlPlane, wrong_toys: list[type[Toy]]) -> None:
     async with connected(control_plane.admin_kubeconfig) as connection, asyncio.TaskGroup() as group:
         running = Running(control_plane.admin_kubeconfig, group)
 
         async def judge(toy: type[Toy]) -> ConformanceReport:
             await running.start(toy)
             subject = toy_subject(toy, restart=partial(running.restart, toy))
-            return await check(connection, subject, only=[*toy.rules, *ALWAYS_ALONG], timing=IMPATIENT)
+            report = await check(connection, subject, only=[*toy.rules, *ALWAYS_ALONG], timing=IMPATIENT)
+            await running.stop(toy)
+            return report
 
-        reports = await asyncio.gather(*map(judge, WRONG))
-        await running.stop_all()
-    missed = []
-    for toy, report in zip(WRONG, reports, strict=True):
-        for rule in toy.rules:
-            found = report[rule]
-            expected = RuleOutcome.FAILED if found.rule.required else RuleOutcome.WARNING
-            if (
-                found.outcome is not expected
-                or f"rule {rule} " not in found.message
-                or found.rule.fix not in found.message
-            ):
-                missed.append(f"{toy.__name__}: {found.outcome}: {found.message}")
-        if not any(toy.words in report[rule].seen for rule in toy.rules):
-            missed.append(f"{toy.__name__}: says nothing of {toy.words!r}: {report.to_text()}")
+        reports = await asyncio.gather(*map(judge, wrong_toys))
+    missed = [words for toy, report in zip(wrong_toys, reports, strict=True) for words in not_named(toy, report)]
     assert not missed, "\n".join(missed)
 
 

@@ -21,11 +21,11 @@ from fivespot.runtime import (
     merge_patch,
 )
 from fivespot.runtime.objects import replace, rfc3339
-from fivespot.testing.conformance import Spec
+from fivespot.testing.conformance import ConformanceReport, RuleOutcome, Spec
 
 from .sample_provider import GROUP, Json, Toy
 
-__all__ = ["WRONG"]
+__all__ = ["WRONG", "not_named"]
 
 
 class LooseToy(Toy):
@@ -588,3 +588,16 @@ def _all(base: type[Toy]) -> list[type[Toy]]:
 
 WRONG = sorted(_all(Toy), key=lambda toy: toy.__name__)
 """Every faulty provider."""
+
+
+def not_named(toy: type[Toy], report: ConformanceReport) -> list[str]:
+    """Say where a report fails to give a broken rule with its outcome, its remedy and what was seen."""
+    missed = []
+    for rule in toy.rules:
+        found = report[rule]
+        expected = RuleOutcome.FAILED if found.rule.required else RuleOutcome.WARNING
+        if found.outcome is not expected or f"rule {rule} " not in found.message or found.rule.fix not in found.message:
+            missed.append(f"{toy.__name__}: {found.outcome}: {found.message}")
+    if not any(toy.words in report[rule].seen for rule in toy.rules):
+        missed.append(f"{toy.__name__}: says nothing of {toy.words!r}: {report.to_text()}")
+    return missed

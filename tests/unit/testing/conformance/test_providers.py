@@ -10,7 +10,7 @@ import pytest
 from fivespot.runtime import Result
 from fivespot.testing.conformance import RULES, RuleOutcome, check_provider
 from fivespot.testing.faults import Latency, Rule
-from support.faulty_providers import WRONG
+from support.faulty_providers import WRONG, not_named
 from support.sample_provider import Toy, toy_subject
 
 
@@ -85,6 +85,4 @@ async def test_a_right_provider_keeps_every_rule(fivespot_cluster, toy) -> None:
 @pytest.mark.parametrize("toy", WRONG)
 async def test_a_wrong_provider_is_caught_by_its_rule(fivespot_cluster, toy) -> None:
     report = await judged(fivespot_cluster, toy, only=[*toy.rules, "flip", "verdict", "boundary"])
-    for rule in toy.rules:
-        assert report[rule].outcome in {RuleOutcome.FAILED, RuleOutcome.WARNING}, report.to_text()
-    assert any(toy.words in report[rule].seen for rule in toy.rules), report.to_text()
+    assert not not_named(toy, report)
