@@ -24,6 +24,7 @@ from .endpoints import DebugView, Serving, ServingSettings
 from .gc_policy import CollectorPolicy
 from .health import Connectivity, Health
 from .leader_gate import LeaderGate
+from .lookout import Lookout
 from .remote import RemoteCluster, RemoteClusters
 from .runnable_group import RunnableGroup
 
@@ -36,19 +37,13 @@ __all__ = ["Manager", "ManagerSettings"]
 
 Run = Callable[[], Coroutine[Any, Any, None]]
 
-_FIRST_LOOK = 0.25
-"""Seconds between two readiness checks until the manager is ready for the first time."""
-
-_REMINDER = 60.0
-"""Seconds after which an unchanged reason for not being ready is logged again."""
+_LOG_INTERVAL = 60.0
 
 _FIRST_PASS_POLL = 0.1
 """Seconds between two checks of the first pass of other controllers."""
 
 _FLUSH = 2.0
 """Seconds for which a stop waits for pending events to be written."""
-
-_LAG_BOUNDS = (0.005, 0.025, 0.1, 0.25, 1.0, 5.0)
 
 _log = structlog.get_logger(__name__)
 
@@ -128,14 +123,13 @@ class Manager:
         self._runnables: list[_Runnable] = []
         self._connectivity = connectivity or Connectivity("")
         self._lifetime = RunnableGroup(clock=context.clock, grace=self.settings.grace)
-        self._collector: CollectorPolicy | None = None
         self._begun = False
         self._running = False
         self._stopped = False
         self._election: Election | None = None
         self._gate = gate
         self._clusters: RemoteClusters | None = None
-        self._log_limiter = LogLimiter(_REMINDER)
+        self._log_limiter = LogLimiter(_LOG_INTERVAL)
         self._lease_observers: list[Callable[[Object], None]] = []
         if self.settings.election is not None:
             self._election = Election(
@@ -168,9 +162,7 @@ class Manager:
                 debug=self.debug_views,
                 reviews=AccessReview(context.ungated_client, context.clock),
             )
-        self._loop_lag = context.metrics.histogram(
-            "fivespot_event_loop_lag_seconds", "Delay with which a timer fires on the event loop.", (), _LAG_BOUNDS
-        ).child()
+        self._lookout = Lookout(self.health, context, self.settings.look_interval)
         self._register()
 
     def add(self, factory: ControllerFactory) -> None:
@@ -260,11 +252,11 @@ class Manager:
         if self._begun:
             raise RuntimeError("a manager can run only once")
         self._begun = True
-        lifetime, context = self._lifetime, self.context
+        lifetime, context, collector = self._lifetime, self.context, None
         try:
             if self.settings.tune_collector:
-                self._collector = CollectorPolicy(context.metrics, asyncio.get_running_loop().time)
-                self._collector.start()
+                collector = CollectorPolicy(context.metrics, asyncio.get_running_loop().time)
+                collector.start()
             if self.serving is not None:
                 await lifetime.enter("endpoints", self.serving)
             lifetime.next_stage()
@@ -289,7 +281,7 @@ class Manager:
             if self._election is not None:
                 lifetime.spawn("leader election", self._election.run)
             lifetime.next_stage()
-            lifetime.spawn("readiness", self._follow_readiness)
+            lifetime.spawn("readiness", partial(self._lookout.run, collector))
             await lifetime.watch(stop)
             _log.info("stopping", grace_seconds=self.settings.grace)
         finally:
@@ -298,8 +290,8 @@ class Manager:
             try:
                 await lifetime.close()
             finally:
-                if self._collector is not None:
-                    self._collector.stop()
+                if collector is not None:
+                    collector.stop()
         _log.info("stopped")
 
     def _check_not_stopped(self) -> None:
@@ -390,29 +382,3 @@ class Manager:
 
     async def _flush_events(self, limit: float) -> None:
         await self.context.events.flush(min(limit, _FLUSH))
-
-    async def _follow_readiness(self) -> None:
-        """Log the reasons for not being ready, and when the manager is ready."""
-        clock = self.context.clock
-        started = clock.monotonic()
-        ever, known, logged_at = False, {"starting": ""}, started
-        while True:
-            problems, now = self.health.ready().problems, clock.monotonic()
-            if problems and (problems != known or now - logged_at >= _REMINDER) and now - started > _FIRST_LOOK:
-                _log.warning("not ready", waiting_for=problems)
-                known, logged_at = problems, now
-            elif not problems and known:
-                _log.info("ready", after_seconds=round(now - started, 3))
-                known = {}
-                if not ever and self._collector is not None:
-                    self._collector.settle()
-                ever = True
-            if self._collector is not None:
-                self._collector.trim()
-            await self._measured_sleep(self.settings.look_interval if ever else _FIRST_LOOK)
-
-    async def _measured_sleep(self, seconds: float) -> None:
-        """Sleep, and record how late the loop resumes. A timer of its own would wake an idle process more often."""
-        due = self.context.clock.monotonic() + seconds
-        await asyncio.sleep(seconds)
-        self._loop_lag.observe(max(self.context.clock.monotonic() - due, 0.0))

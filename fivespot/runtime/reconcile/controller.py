@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import AsyncIterable, Awaitable, Callable, Coroutine, Iterable
-from contextvars import Context, copy_context
+from contextvars import copy_context
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -13,10 +13,10 @@ import structlog
 
 from fivespot._deprecated import renamed
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
-from fivespot.runtime.client.client import RunWrites, run_writes
+from fivespot.runtime.client.client import RunWrites
 from fivespot.runtime.clock import Clock, Random
-from fivespot.runtime.errors import FivespotError, QueueShutDownError
-from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key, KindState, Object, Resource, current_writer
+from fivespot.runtime.errors import FivespotError
+from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key, KindState, Object, Resource
 from fivespot.runtime.telemetry import NULL_TRACER, Tracer
 from fivespot.runtime.telemetry.logs import traceback_text
 from fivespot.runtime.workqueue import Backoff, QueueMetrics, WorkQueue
@@ -28,6 +28,7 @@ from .runner import ControllerMetrics, ReconcileRunner
 from .sources import InformerSource, KindSource, Source, SourceInformer, SourceKinds
 from .triggers import Mapper, Predicate, enqueue_self, owner_of
 from .unwatched import wait_for_unwatched
+from .workers import Workers
 
 if TYPE_CHECKING:
     from fivespot.runtime.cache import Informer
@@ -143,9 +144,7 @@ class Controller:
         self._attached = False
         self._running = False
         self._at_start: list[Callable[[], None]] = []
-        self._busy = self._started = 0
-        self._first_pass: set[Key] | None = None
-        self._first_pass_over = False
+        self._workers: Workers | None = None
         self._echoes = Echoes(name)
         self._records = records
         # For each running key, the objects that were deleted during the run.
@@ -297,7 +296,8 @@ class Controller:
 
         Also true while a kind that it requires is not installed, because then there are no objects to run for.
         """
-        return self._first_pass_over or any(source.gate and source.kind_missing for source in self._sources)
+        over = self._workers is not None and self._workers.first_pass_done
+        return over or any(source.gate and source.kind_missing for source in self._sources)
 
     def stale_reason(self, limit: float) -> str:
         """Gating sources that have been unreadable for more than ``limit`` seconds, and why; "" when none."""
@@ -334,15 +334,12 @@ class Controller:
                 self._records.clear()
             for begin in self._at_start:
                 begin()
-            self._first_pass = set(self.queue.ready_keys())
-            self._check_first_pass()
+            self._workers = Workers(self.name, self.workers, self.queue, self._run_key)
             _log.info("controller started", controller=self.name, workers=self.workers, keys=len(self.queue))
             async with asyncio.TaskGroup() as group:
-                self._started = 0
                 beside = [group.create_task(work()) for work in self._beside]
                 try:
-                    # A worker ends only when the queue is closed, which ends all of them.
-                    await asyncio.wait({self._start_worker(group, copy_context())})
+                    await asyncio.wait({self._workers.start(group, copy_context())})
                 finally:
                     # Before the group cancels the workers: a closed queue tells them a stop from a cancellation inside
                     # a run, and no key can be taken from it even by a run that swallows its cancellation.
@@ -351,7 +348,7 @@ class Controller:
                         task.cancel()
         finally:
             self._attached = False
-            self._first_pass, self._first_pass_over = None, False
+            self._workers = None
             self._echoes = Echoes(self.name)
             self._deleted.clear()
             for source in self._sources:
@@ -379,43 +376,6 @@ class Controller:
     def _all_delivered(self) -> bool:
         return all(source.delivered for source in self._sources if source.gate)
 
-    def _start_worker(self, group: asyncio.TaskGroup, context: Context) -> asyncio.Task[None]:
-        self._started += 1
-        name = f"{self.name} worker {self._started}"
-        return group.create_task(self._work(group, context), name=name, context=context.copy())
-
-    async def _work(self, group: asyncio.TaskGroup, context: Context) -> None:
-        task = asyncio.current_task()
-        assert task is not None
-        structlog.contextvars.bind_contextvars(controller=self.name)
-        current_writer.set(self.name)
-        writes = RunWrites()
-        run_writes.set(writes)
-        try:
-            while True:
-                key = await self.queue.get()
-                self._busy += 1
-                try:
-                    # Workers start on demand: one for each waiting key, and one to wait for the next.
-                    while self._started < self.workers and self._started <= self._busy + len(self.queue):
-                        _ = self._start_worker(group, context)
-                    await self._run_key(key, writes)
-                finally:
-                    self._busy -= 1
-                    self.queue.done(key)
-                    self._check_first_pass(key)
-                # Before Python 3.13 a task group that failed in a run may leave a cancellation counted on this task,
-                # and every later task group in it would raise CancelledError instead of its errors.
-                while task.cancelling() and not self.queue.closed:
-                    task.uncancel()
-                # A run that never suspends must not starve the other tasks of the loop.
-                await asyncio.sleep(0)
-        except QueueShutDownError:
-            return
-        finally:
-            # When one worker dies of a BaseException, the others stop too, as in a stop from outside.
-            self.queue.shut_down()
-
     async def _run_key(self, key: Key, writes: RunWrites) -> None:
         writes.clear()
         self._echoes.begin_run(key)
@@ -426,15 +386,6 @@ class Controller:
             self._records.drop(key, uid)
         if self._echoes.end_run(key, writes, failed=self.queue.failures(key) > 0):
             self.enqueue(key)
-
-    def _check_first_pass(self, key: Key | None = None) -> None:
-        if self._first_pass is None:
-            return
-        if key is not None:
-            self._first_pass.discard(key)
-        # Runs of the first pass may enqueue others, of objects that depend on them.
-        if not self._first_pass and not self._busy and not len(self.queue):
-            self._first_pass, self._first_pass_over = None, True
 
     # Internals
 

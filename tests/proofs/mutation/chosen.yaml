@@ -36,5 +36,5 @@
   site: [fivespot.runtime.status_writer, StatusWriter.write, "max(record.paced + seconds, self._clock.monotonic())"]
   replacement: record.paced + seconds
 - effect: on Python 3.11, a failed task group poisons its worker
-  site: [fivespot.runtime.reconcile.controller, Controller._work, task.cancelling() and (not self.queue.closed)]
+  site: [fivespot.runtime.reconcile.workers, Workers._work, task.cancelling() and (not self._queue.closed)]
   replacement: "False"

@@ -1,0 +1,58 @@
+"""A manager's periodic look at itself: readiness for the log, the lag of the loop, and the heap."""
+
+from __future__ import annotations
+
+import asyncio
+
+import structlog
+
+from .context import ManagerContext
+from .gc_policy import CollectorPolicy
+from .health import Health
+
+__all__ = ["Lookout"]
+
+_FIRST_LOOK = 0.25
+"""Seconds between two readiness checks until the manager is ready for the first time."""
+
+_REMINDER = 60.0
+"""Seconds after which an unchanged reason for not being ready is logged again."""
+
+_LAG_BOUNDS = (0.005, 0.025, 0.1, 0.25, 1.0, 5.0)
+
+_log = structlog.get_logger(__name__)
+
+
+class Lookout:
+    """All three share one timer, so that an idle process wakes only once in ``interval`` seconds."""
+
+    def __init__(self, health: Health, context: ManagerContext, interval: float) -> None:
+        self._health = health
+        self._clock = context.clock
+        self._interval = interval
+        self._loop_lag = context.metrics.histogram(
+            "fivespot_event_loop_lag_seconds", "Delay with which a timer fires on the event loop.", (), _LAG_BOUNDS
+        ).child()
+
+    async def run(self, collector: CollectorPolicy | None) -> None:
+        """Log the reasons for not being ready, and when the manager is ready, until cancelled."""
+        clock = self._clock
+        started = clock.monotonic()
+        ever, known, logged_at = False, {"starting": ""}, started
+        while True:
+            problems, now = self._health.ready().problems, clock.monotonic()
+            if problems and (problems != known or now - logged_at >= _REMINDER) and now - started > _FIRST_LOOK:
+                _log.warning("not ready", waiting_for=problems)
+                known, logged_at = problems, now
+            elif not problems and known:
+                _log.info("ready", after_seconds=round(now - started, 3))
+                known = {}
+                if not ever and collector is not None:
+                    collector.settle()
+                ever = True
+            if collector is not None:
+                collector.trim()
+            seconds = self._interval if ever else _FIRST_LOOK
+            due = clock.monotonic() + seconds
+            await asyncio.sleep(seconds)
+            self._loop_lag.observe(max(clock.monotonic() - due, 0.0))
