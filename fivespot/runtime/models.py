@@ -66,11 +66,15 @@ class ObjectMeta(Model, extra="allow"):
     """The metadata of an object. Fields that are not named here are kept, and empty ones are not written."""
 
     name: str = Field(default="", exclude_if=not_)
+    generate_name: str = Field(default="", exclude_if=not_)
     namespace: str = Field(default="", exclude_if=not_)
     uid: str = Field(default="", exclude_if=not_)
+    resource_version: str = Field(default="", exclude_if=not_)
     generation: int = Field(default=0, exclude_if=not_)
     labels: dict[str, str] = Field(default={}, exclude_if=not_)
     annotations: dict[str, str] = Field(default={}, exclude_if=not_)
+    finalizers: list[str] = Field(default=[], exclude_if=not_)
+    owner_references: list[dict[str, Any]] = Field(default=[], exclude_if=not_)
     creation_timestamp: datetime | None = None
     deletion_timestamp: datetime | None = None
 

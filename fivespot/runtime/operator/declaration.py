@@ -78,7 +78,7 @@ def controller_for(
         is removed when it returns, unless it sets ``requeue_after``.
     :param when: selects the objects to act on.
     :param name: of the controller; by default the kind in lower case.
-    :raises ValueError: only one of ``finalizer`` and ``finalize`` is given.
+    :raises ValueError: only one of ``finalizer`` and ``finalize`` is given, or a field of the status has no default.
     """
     if bool(finalizer) != (finalize is not None):
         raise ValueError(f"controller of {resource.kind}: give both the name of a finalizer and finalize, or neither")
@@ -108,7 +108,12 @@ def controller_for(
 
 def _has_status(model: type) -> bool:
     declared = getattr(getattr(model, "model_fields", {}).get("status"), "annotation", None)
-    return any(isinstance(each, type) and issubclass(each, Status) for each in get_args(declared) or (declared,))
+    found = [each for each in get_args(declared) or (declared,) if isinstance(each, type) and issubclass(each, Status)]
+    for status in found:
+        for name, field in status.model_fields.items():
+            if field.is_required():
+                raise ValueError(f"give {status.__name__}.{name} a default: a failed first run writes only Ready")
+    return bool(found)
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,14 +137,14 @@ class _Declared(Generic[T]):
         except ProtocolError as error:
             await self._report_failure(resource, context, "InvalidSpec", error)
             raise TerminalError(f"it is no {self.model.__name__}: {explain(error)}") from None
-        # Only now, because an object that does not fit the model cannot be finalized.
-        if wanted and self.finalizer and self.finalizer not in obj.head.finalizers:
-            try:
-                obj = context.object = await ensure_finalizer(client, resource, obj, self.finalizer)
-            except NotFoundError:
-                return DONE
-            typed = obj.read(self.model)
         try:
+            # Only now, because an object that does not fit the model cannot be finalized.
+            if wanted and self.finalizer and self.finalizer not in obj.head.finalizers:
+                try:
+                    obj = context.object = await ensure_finalizer(client, resource, obj, self.finalizer)
+                except NotFoundError:
+                    return DONE
+                typed = obj.read(self.model)
             if wanted:
                 await self._write(resource, context, await self.reconcile(typed, context))
             else:

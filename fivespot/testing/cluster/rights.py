@@ -46,6 +46,9 @@ class Rights:
         if seen.verb == "watch":
             # An informer falls back to a list where the server does not stream one.
             self._asked.add((seen.group, seen.resource, "list"))
+        elif (seen.resource, seen.verb) == ("events", "create"):
+            # An event that recurs is patched, which a short test never sees.
+            self._asked.add((seen.group, seen.resource, "patch"))
         elif "apply-patch" in request.header("content-type") and "/" not in seen.resource:
             self._asked.add((seen.group, seen.resource, "create"))
             if self._roles is not None and (await handler(ApiRequest("GET", request.path))).status == 404:

@@ -8,9 +8,9 @@ import sys
 
 import pytest
 
-from fivespot.runtime import Condition, Key, Resource, TerminalError, find_condition, merge_patch
+from fivespot.runtime import Condition, Key, Resource, TerminalError, find_condition, merge_patch, owner_reference
 from fivespot.runtime.crd import CrdVersion, crd
-from fivespot.runtime.models import CustomResource, Model, Status
+from fivespot.runtime.models import CustomResource, Model, ObjectMeta, Status
 from fivespot.runtime.operator import controller_for
 from fivespot.runtime.resources import CONFIG_MAPS, JOBS, SECRETS
 from support.operators import example
@@ -183,6 +183,39 @@ async def test_the_finalizer_is_there_from_before_the_first_run_until_finalize_i
         await asyncio.sleep(120)
     assert seen == [("example.com/notes",), "finalize", "finalize", "finalize"]
     assert [obj.head.finalizers for obj in await cluster.client.list(NOTES)] == ([] if deleted else [()])
+
+
+async def test_a_finalizer_that_cannot_be_added_is_reported(cluster) -> None:
+    rules = [
+        {"apiGroups": ["*"], "resources": ["*"], "verbs": ["list", "watch"]},
+        {"apiGroups": ["*"], "resources": ["notes/status"], "verbs": ["patch"]},
+    ]
+    declared = controller_for(NOTES, Note, store, finalizer="example.com/notes", finalize=store)
+    async with cluster.manager(declared, strict=True, roles=[{"kind": "ClusterRole", "rules": rules}]):
+        status, reason, message = ready(await status_after(cluster))
+    assert (status, reason) == ("False", "ReconcileFailed")
+    assert 'cannot patch resource "notes"' in message
+
+
+def test_a_status_in_which_a_failure_could_not_be_reported_is_refused() -> None:
+    class Demanding(Status):
+        address: str
+
+    class Server(CustomResource):
+        status: Demanding | None = None
+
+    with pytest.raises(ValueError, match=r"Demanding\.address"):
+        controller_for(NOTES, Server, store)
+
+
+async def test_the_metadata_has_its_usual_fields_under_python_names(cluster) -> None:
+    owner = owner_reference(NOTES, await cluster.client.get(NOTES, A))
+    given = ObjectMeta(generate_name="b-", finalizers=["example.com/notes"], owner_references=[owner])
+    made = await cluster.client.create(NOTES, Note(metadata=given, spec=Spec()), namespace="default")
+    metadata = made.read(Note).metadata
+    assert metadata.name.startswith("b-")
+    assert (metadata.finalizers, metadata.owner_references) == (given.finalizers, [owner])
+    assert metadata.resource_version == str(made.head.version)
 
 
 @pytest.mark.parametrize(

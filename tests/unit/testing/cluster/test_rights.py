@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fivespot.runtime import ForbiddenError, Key, Resource
+from fivespot.runtime import ForbiddenError, Key, ObjectRef, Resource
 
 MAPS = Resource("", "v1", "configmaps", "ConfigMap")
 
@@ -44,6 +44,15 @@ async def test_the_needed_role_has_what_was_asked_and_what_informers_fall_back_t
         await fivespot_cluster.namespace("of-the-test")
     [rule] = fivespot_cluster.needed_role()["rules"]
     assert rule == {"apiGroups": [""], "resources": ["configmaps"], "verbs": ["list", "watch"]}
+
+
+async def test_the_needed_role_allows_an_event_to_be_repeated(fivespot_cluster) -> None:
+    about = ObjectRef.of(MAPS, await fivespot_cluster.client.apply(MAPS, Key("default", "a"), {}))
+    async with fivespot_cluster.manager() as running:
+        running.manager.context.events.event(about, type="Normal", reason="Seen", message="once")
+        await fivespot_cluster.until(lambda: fivespot_cluster.needed_role()["rules"])
+    [rule] = fivespot_cluster.needed_role()["rules"]
+    assert (rule["resources"], rule["verbs"]) == (["events"], ["create", "patch"])
 
 
 async def test_a_role_without_a_namespace_is_refused(fivespot_cluster) -> None:
