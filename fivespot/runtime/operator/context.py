@@ -125,6 +125,8 @@ class ReconcileContext:
         if "generateName" not in metadata:
             metadata.setdefault("name", self.key.name)
         namespace = metadata.setdefault("namespace", self.key.namespace) if resource.namespaced else ""
+        if resource.namespaced and not namespace:
+            raise ValueError(f"the {resource.kind} of {self.key} has no namespace; give it a metadata.namespace")
         if self.key.namespace not in {"", namespace}:
             raise ValueError(f"{self.key} cannot own a {resource.kind} outside its namespace; use a finalizer")
         owner = owner_reference(self._shared.resource, self.object)

@@ -224,6 +224,7 @@ async def test_the_metadata_has_its_usual_fields_under_python_names(cluster) -> 
         (lambda context: context.get(SECRETS, A), "add it to reads"),
         (lambda context: context.apply(SECRETS, {}), "add it to owns"),
         (lambda context: context.create(SECRETS, {"metadata": {"namespace": "other"}}), "outside its namespace"),
+        (lambda context: context.create(SECRETS, {"metadata": {"namespace": ""}}), "a metadata.namespace"),
     ],
 )
 async def test_a_misuse_names_its_remedy(cluster, use, words) -> None:
