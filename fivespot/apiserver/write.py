@@ -15,7 +15,6 @@ from .kinds import Served, ServedKind, content_of
 from .managed_fields import (
     Owner,
     ignored_parts,
-    read_managers,
     renew,
     schemas_of,
     track_update,
@@ -243,7 +242,7 @@ class Writer:
             _take_owners(new, sent)
         if kind.custom:
             self._prepare_update(kind, served, new, old, owner.subresource)
-        if new is not sent and not _differ(_timeless(new), _timeless(old)):
+        if new is not sent and json_equal(_timeless(new), _timeless(old)):
             # A webhook has undone the write.
             _take_owners(new, old)
         unchanged = json_equal(new, old) if verbatim else self._cluster.holds(entry, kind, served, new)
@@ -331,7 +330,8 @@ def _take_owners(new: Object, source: Object) -> None:
 
 
 def _timeless(body: Object) -> Object:
-    owners = {each: manager.fields for each, manager in read_managers(body["metadata"]).items()}
+    """The object without the times in ``managedFields``. Their order counts, as in kube-apiserver."""
+    owners = [{**each, "time": None} for each in body["metadata"].get("managedFields") or ()]
     return {"object": without_managed_fields(body), "owners": owners}
 
 

@@ -154,9 +154,10 @@ async def test_what_a_webhook_sets_has_no_owner_and_what_it_undoes_is_no_change(
             await client.apply(CONFIG_MAPS, key, {"data": {"name": "eve"}}, field_manager="third")
 
         # Times have whole seconds, so the next write has to be much later to show a difference.
-        records = [{**each, "time": "2020-01-01T00:00:00Z"} for each in stored.decode()["metadata"]["managedFields"]]
-        aged = {"metadata": {"managedFields": records, "annotations": {"aged": "yes"}}}
-        stored = await client.patch(CONFIG_MAPS, key, merge_patch(aged), field_manager="clock")
+        [own] = [each for each in stored.decode()["metadata"]["managedFields"] if each["operation"] == "Update"]
+        aged = {"managedFields": [{**own, "time": "2020-01-01T00:00:00Z"}]}
+        stored = await client.patch(CONFIG_MAPS, key, merge_patch({"metadata": aged}))
+        assert stored.decode()["metadata"]["managedFields"] == aged["managedFields"]
         again = await client.patch(CONFIG_MAPS, key, merge_patch({"data": {"name": "bob"}}))
         assert again.head.version == stored.head.version
 
