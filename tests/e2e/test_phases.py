@@ -56,6 +56,7 @@ def test_a_machine_whose_objects_are_deleted_before_provisioning_is_replaced(env
     scenario = LiveScenario(environment, environment.namespace("unbegun"))
     scenario.create(script={"create": "Never"})
     scenario.until(lambda: _phase(scenario) == "Provisioning", what="the Machine waits for its infrastructure")
+    scenario.until(lambda: scenario.status["infrastructureRef"], what="the creation is complete")
     before = scenario.machine()
     scenario.api.delete(*scenario.infrastructure, scenario.name, scenario.namespace)
     scenario.until(lambda: _uid(scenario) not in {"", before["metadata"]["uid"]}, BRAKE, what="another Machine")

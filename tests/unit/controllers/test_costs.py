@@ -49,7 +49,7 @@ def test_the_references_go_with_the_machine() -> None:
     stored = stored_status({**status(machineRef=machine_ref(), shutdownRequestedTime=at(minutes=1)), **refs})
     _, written = judged(snapshot(DOWN, stored=stored))
     assert not set(REFERENCES) & set(written)
-    alive = snapshot(UP, machine=machine(), children=adopted()[:1], stored=stored)
+    alive = snapshot(UP, machine=ready_machine(), children=adopted()[:1], stored=stored)
     assert set(judged(alive)[1]) & set(REFERENCES) == {"bootstrapRef"}, "a machine that stays may lose one too"
 
 

@@ -351,9 +351,10 @@ def test_an_edit_of_the_schedule_hurries_a_write_only_once_its_provider_has_seen
 
 
 @pytest.mark.contract("B1.6", "B4.6")
-def test_a_hold_does_not_forget_that_the_infrastructure_object_was_deleted() -> None:
+@pytest.mark.parametrize("annotations", [{}, {"cluster.x-k8s.io/paused": ""}], ids=["deletion fails", "held"])
+def test_a_replacement_that_has_to_wait_does_not_forget_the_lost_infrastructure_object(annotations) -> None:
     s = snapshot(machine=machine())
     s = after(s, decide(s), world=replace(s.world, children=(child(Slot.BOOTSTRAP),)))
-    held = replace(s, head=replace(s.head, annotations={"cluster.x-k8s.io/paused": ""}))
+    waiting = replace(s, head=replace(s.head, annotations=annotations))
     assert decide(s).replacement == "Lost"
-    assert decide(after(held, decide(held), head=s.head)).steps == decide(s).steps
+    assert decide(after(waiting, decide(waiting), head=s.head)).steps == decide(s).steps

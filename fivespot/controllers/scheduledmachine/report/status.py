@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from fivespot.api import ConditionType, Phase, Reason, names
+from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import (
     PROVIDER_UNREADABLE,
     Resolved,
@@ -78,13 +78,13 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness | None = None) -> di
         if unreadable:
             status |= {field: s.stored.raw.get(field) for field in ("providerID", "nodeRef")}
     # B5.2: Cluster API deletes the other two while the Machine goes; reporting each would cost two more writes.
-    # B1.6: while a replacement is held back, only the reference tells a lost object from one that was never created.
-    held_back = (plan.paused or plan.stopped) and plan.want is Want.ACTIVE and plan.phase is Phase.SHUTTING_DOWN
-    going = machine is not None and (machine.deleting or held_back)
+    # B1.6: until the Machine has started, only the reference tells a lost object from one that was never created.
+    starting = machine is not None and not machine.provisioned and machine.head.uid == s.stored.machine_uid
+    kept = starting or (machine is not None and machine.deleting)
     for field, child in (("bootstrapRef", plan.bootstrap), ("infrastructureRef", plan.infrastructure)):
         if child is not None:
             status[field] = _reference(s, child)
-        elif going or plan.undecided or (s.world.children_known is Known.UNKNOWN and not plan.nothing_left):
+        elif kept or plan.undecided or (s.world.children_known is Known.UNKNOWN and not plan.nothing_left):
             status[field] = s.stored.raw.get(field)
     for field, instant in (
         ("startRequestedTime", times.start_requested),
