@@ -348,3 +348,10 @@ def test_the_kill_switch_names_only_a_pause_that_stops_cluster_api() -> None:
 
     assert "Cluster prod is paused" in message(cluster=ClusterView(Known.YES, paused=True))
     assert "does not remove" not in message(head=head(annotations={names.ANNOTATION_PAUSED: ""}))
+
+
+@pytest.mark.contract("B1.1")
+@pytest.mark.parametrize("exists", list(Known))
+def test_a_creation_is_completed_only_in_a_cluster_that_exists(exists: Known) -> None:
+    s = snapshot(machine=machine(), children=(child(Slot.BOOTSTRAP),), cluster=ClusterView(exists))
+    assert bool(steps(decide(s), CreateChildren)) is (exists is Known.YES)

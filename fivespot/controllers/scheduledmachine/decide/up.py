@@ -91,6 +91,8 @@ def _present(s: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> Pl
 
 def _complete(s: Snapshot, plan: Plan, machine: MachineView) -> Plan:
     """B1.1: go on with a creation that ended after the Machine."""
+    if s.world.cluster.exists is not Known.YES:
+        return plan
     refused = known_refusal(s, plan.verdict, plan.want)
     if refused is not None:
         return refused
