@@ -40,7 +40,8 @@ REPOSITORY = Path(__file__).resolve().parents[1]
 OWN_CRDS = REPOSITORY / "manifests" / "crds"
 
 # No test is timed: on a fresh checkout the first that draws text makes a table of all characters, which takes seconds.
-settings.register_profile("fivespot", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile("random", deadline=None, suppress_health_check=[HealthCheck.too_slow], derandomize=False)
+settings.register_profile("fivespot", settings.get_profile("random"), derandomize=True)
 settings.load_profile("fivespot")
 
 _FAILED = pytest.StashKey[bool]()
