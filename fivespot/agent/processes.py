@@ -79,8 +79,12 @@ class Processes:
 
         A PID namespace would tell nothing: Pods can do without one, and Flatpak, browsers and Docker have theirs.
         """
+        cgroup, hosts = self._read(f"{pid}/cgroup"), self._read("1/cgroup")
         # A host can itself be a Pod of another cluster.
-        if set(_POD.findall(self._read(f"{pid}/cgroup"))) - set(_POD.findall(self._read("1/cgroup"))):
+        if set(_POD.findall(cgroup)) - set(_POD.findall(hosts)):
+            return False
+        # In a cgroup namespace paths start at our container, kubepods/POD/CONTAINER or deeper, and omit our own Pod.
+        if b"0::/../../.." in hosts and b"0::/../.." not in cgroup:
             return False
         state, parent = self._status(pid)
         # With `cgroupsPerQOS: false` Pods have no cgroups of their own, but they still descend from containerd's shim.

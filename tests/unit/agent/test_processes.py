@@ -1,6 +1,7 @@
 """Finding the owner's processes: real ones in /proc, and a made-up tree for what needs a kubelet."""
 
 import os
+import posixpath
 import shutil
 import subprocess
 import uuid
@@ -81,11 +82,11 @@ def test_a_process_that_takes_the_name_by_a_later_exec_is_found_until_it_has_end
 def proc(tmp_path):
     """A procfs with process 1 and the agent, and a function that adds a process."""
 
-    def add(pid, name, *, parent=1, cgroup="/", line=""):
+    def add(pid, name, *, parent=1, cgroup="0::/", line=""):
         (folder := tmp_path / str(pid)).mkdir(exist_ok=True)
         (folder / "comm").write_text(f"{name}\n")
         (folder / "cmdline").write_text(line or f"{name}\0")
-        (folder / "cgroup").write_text(f"0::{cgroup}\n")
+        (folder / "cgroup").write_text(f"{cgroup}\n")
         (folder / "status").write_text(f"Name:\t{name}\nState:\tS (sleeping)\nPid:\t{pid}\nPPid:\t{parent}\n")
 
     add(1, "systemd", parent=0)
@@ -94,21 +95,55 @@ def proc(tmp_path):
     return add
 
 
-@pytest.mark.contract("F10")
-@pytest.mark.parametrize(
-    ("cgroup", "found"),
-    [
-        (f"/kubepods/burstable/pod{UID}/abc", False),
-        (f"/kubepods.slice/kubepods-pod{UID.replace('-', '_')}.slice/crio-abc.scope", False),
-        (f"/../../pod{UID}/abc", False),
-        (f"/kubepods/pod{UID.replace('-', '')}/static", False),
-        ("/../../../../user.slice/user-1000.slice/app-podcasts.scope", True),
-        ("/machine.slice/libpod-" + "ab" * 32 + ".scope", True),
-    ],
+def by_cgroupfs(uid, qos, container):
+    return "/".join(["", "kubepods", *qos, f"pod{uid}", container])
+
+
+def by_systemd(uid, qos, container):
+    parts = ["kubepods", *qos, f"pod{uid.replace('-', '_')}"]
+    slices = (f"/{'-'.join(parts[: depth + 1])}.slice" for depth in range(len(parts)))
+    return f"{''.join(slices)}/crio-{container}.scope"
+
+
+OWNERS = (
+    "/",
+    "/user.slice/user-1000.slice/app-podcasts.scope",
+    "/system.slice/trading.service",
+    f"/machine.slice/machine-libpod_pod_{'ab' * 32}.slice/libpod-{'cd' * 32}.scope",
 )
-def test_processes_in_the_cgroups_of_pods_do_not_count(proc, tmp_path, cgroup, found):
-    proc(10, "java", cgroup=cgroup)
-    assert bool(find("java", root=tmp_path)) == found
+
+
+@pytest.mark.contract("F10")
+@pytest.mark.parametrize("driver", [by_cgroupfs, by_systemd])
+@pytest.mark.parametrize("own_class", [(), ("burstable",)], ids=["guaranteed", "burstable"])
+@pytest.mark.parametrize("view", ["v1", "v2", "v2, private"])
+def test_processes_in_the_cgroups_of_pods_do_not_count(proc, tmp_path, driver, own_class, view):
+    """On cgroup v2 a container has a cgroup namespace, from which the kernel shows every path relative to its own."""
+    own = str(uuid.UUID(int=1))
+
+    def seen(path):
+        if view == "v1":
+            return f"4:cpu,cpuacct:{path}\n1:name=systemd:{path}\n0::/"
+        if view == "v2, private":
+            path = posixpath.relpath(path, driver(own, own_class, "agent"))
+            return "0::/" + ("" if path == "." else path)
+        return f"0::{path}"
+
+    def counts(path):
+        proc(10, "java", cgroup=seen(path))
+        return bool(find("java", root=tmp_path))
+
+    proc(1, "systemd", parent=0, cgroup=seen("/init.scope"))
+    # The uid of a static Pod is a hash.
+    pods = [driver(uid, qos, "a") for uid in (UID, UID.replace("-", "")) for qos in ((), ("burstable",))]
+    pods += [driver(own, own_class, container) for container in ("agent", "sidecar")]
+    assert list(filter(counts, [*pods, *OWNERS])) == list(OWNERS)
+
+
+def test_an_agent_without_a_pods_cgroup_does_not_take_the_services_beside_it_for_its_pod(proc, tmp_path):
+    proc(1, "systemd", parent=0, cgroup="0::/../../init.scope")
+    proc(10, "java", cgroup="0::/../trading.service")
+    assert find("java", root=tmp_path)
 
 
 @pytest.mark.parametrize(("namespace", "found"), [("k8s.io", False), ("moby", True)])
@@ -121,7 +156,7 @@ def test_without_cgroups_a_pod_is_told_from_the_owners_container_by_its_shim(pro
 
 def test_neither_a_pod_nor_a_process_that_ends_meanwhile_hides_the_owners(proc, tmp_path):
     for pid in (10, 30):
-        proc(pid, "java", cgroup=f"/kubepods/pod{UID}/abc")
+        proc(pid, "java", cgroup=f"0::/kubepods/pod{UID}/abc")
         proc(pid + 1, "java")
         (tmp_path / str(pid + 1) / "status").unlink()
     proc(20, "java")
@@ -130,8 +165,8 @@ def test_neither_a_pod_nor_a_process_that_ends_meanwhile_hides_the_owners(proc, 
 
 
 def test_a_host_may_be_a_pod_of_another_cluster(proc, tmp_path):
-    proc(1, "systemd", parent=0, cgroup=f"/kubepods/pod{UID}/abc/init.scope")
-    proc(10, "java", cgroup=f"/kubepods/pod{UID}/abc/user.slice")
+    proc(1, "systemd", parent=0, cgroup=f"0::/kubepods/pod{UID}/abc/init.scope")
+    proc(10, "java", cgroup=f"0::/kubepods/pod{UID}/abc/user.slice")
     assert find("java", root=tmp_path)
 
 
