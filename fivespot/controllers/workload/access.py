@@ -91,10 +91,6 @@ class WorkloadNode:
     node: Object
     link: Link
 
-    @property
-    def reachable(self) -> bool:
-        return self.link.reachable
-
     def turn(self) -> AbstractAsyncContextManager[Client]:
         """Borrow the client of its cluster; see :meth:`Link.turn`."""
         return self.link.turn()
@@ -174,6 +170,10 @@ class WorkloadAccess:
         if node is None or node_spec(node).provider_id not in ("", machine.provider_id):
             return None
         return WorkloadNode(obj, machine, node, link)
+
+    def reaches(self, key: Key) -> bool:
+        """Whether the Nodes of a ScheduledMachine's cluster can be read, so that one that is not found is not there."""
+        return key in self._link_of and self._link_of[key].reachable
 
     def cluster_paused(self, namespace: str, name: str) -> bool:
         cluster = self._cluster(namespace, name)

@@ -105,7 +105,7 @@ class EmergencyReconciler:
             # Without a connection nothing is known of a Node that exists, as after a start.
             machine = self._access.machine_of(obj)
             known = machine is None or not machine.node or machine.deleting or not commands
-            return await self._report(obj, wishes, None) if known else DONE
+            return await self._report(obj, wishes, None) if known or self._access.reaches(key) else DONE
         before = find_condition(wishes.status.conditions, _ARMED)
         condition, again = armed_condition(commands, found.node.head, before, now)
         arming = plan_arming(commands, found.node.head, spent=in_force or left_over)
@@ -121,7 +121,7 @@ class EmergencyReconciler:
             except NotLeaderError:
                 raise
             except (FivespotError, TimeoutError) as error:
-                condition, again = _failure(error) if commands else None, _RETRY
+                condition, again = None if in_force else _failure(error), _RETRY
         return await self._report(obj, wishes, condition, again)
 
     async def _record(self, obj: Object, emergency: Emergency) -> Object:
@@ -200,7 +200,7 @@ async def _arm(client: Client, found: WorkloadNode, arming: Arming) -> None:
 
 
 def _failure(error: Exception) -> Condition:
-    message = describe(error, f"patch Nodes, or get, create and patch ConfigMaps in {agent.NAMESPACE}")[1]
+    message = describe(error, f"patch Nodes, or get, create, patch and delete ConfigMaps in {agent.NAMESPACE}")[1]
     if isinstance(error, NotFoundError):
         message = f"the workload cluster has no namespace {agent.NAMESPACE}; install the agent there"
     return Condition(_ARMED, "False", "ArmingFailed", message)

@@ -161,6 +161,49 @@ async def test_a_refusal_to_arm_is_reported_and_retried(rig):
 
 
 @pytest.mark.contract("F12")
+async def test_a_list_that_cannot_be_taken_back_is_reported_until_it_is(rig):
+    refused = rig.requests(fault=Fail(403), verb="delete")
+    await rig.add(killIfCommands=["java"])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        await rig.edit(killIfCommands=None)
+        await asyncio.sleep(1)
+        assert await rig.condition(ARMED) == ("False", "ArmingFailed")
+        refused.fault = None
+        await asyncio.sleep(31)
+        assert (await settings_of(rig, await node_name(rig)), await rig.condition(ARMED)) == (None, None)
+
+
+@pytest.mark.contract("F12")
+async def test_a_deleted_node_is_not_armed_until_it_has_registered_again(rig):
+    await rig.add(killIfCommands=["java"])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        async with agent_on(rig) as programs:
+            node = await rig.client.get(NODES, Key("", await node_name(rig)))
+            await rig.client.delete(NODES, node.key, uid=node.head.uid)
+            await asyncio.sleep(1)
+            assert await rig.condition(ARMED) is None
+            await rig.client.create(NODES, {"metadata": {"name": node.head.name}})
+            await asyncio.sleep(5)
+            assert await rig.condition(ARMED) == ("True", "Watching")
+            programs.add("java")
+            assert await state(rig, 90) == ("Inactive", None)
+
+
+@pytest.mark.contract("F12")
+async def test_a_restart_leaves_the_condition_as_it_is(rig):
+    await rig.add(killIfCommands=["java"])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        async with agent_on(rig):
+            before = await rig.find(SCHEDULED_MACHINES)
+    async with rig.manager():
+        await asyncio.sleep(60)
+    assert await rig.find(SCHEDULED_MACHINES) == before
+
+
+@pytest.mark.contract("F12")
 async def test_without_access_it_is_not_armed_and_a_request_of_that_time_counts_afterwards(rig):
     await rig.add(killIfCommands=["java"])
     async with rig.manager():
