@@ -7,7 +7,7 @@ that no run waits for a cluster that is away.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from contextlib import AbstractAsyncContextManager, suppress
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
@@ -29,7 +29,6 @@ from fivespot.runtime import (
     DONE,
     Change,
     ChangeType,
-    Client,
     Controller,
     Informer,
     Key,
@@ -86,14 +85,9 @@ class WorkloadNode:
     :param node: what :data:`~.nodes.NODE` keeps of it.
     """
 
-    scheduled_machine: Object
     machine: MachineView
     node: Object
     link: Link
-
-    def turn(self) -> AbstractAsyncContextManager[Client]:
-        """Borrow the client of its cluster; see :meth:`Link.turn`."""
-        return self.link.turn()
 
 
 class WorkloadAccess:
@@ -169,7 +163,7 @@ class WorkloadAccess:
         # The name may be that of another host, or the kubeconfig that of another cluster.
         if node is None or node_spec(node).provider_id not in ("", machine.provider_id):
             return None
-        return WorkloadNode(obj, machine, node, link)
+        return WorkloadNode(machine, node, link)
 
     def reaches(self, key: Key) -> bool:
         """Whether the Nodes of a ScheduledMachine's cluster can be read, so that one that is not found is not there."""

@@ -113,7 +113,7 @@ class EmergencyReconciler:
             again = _RETRY
         elif arming is not None:
             try:
-                async with found.turn() as client, asyncio.timeout(_WRITE_SECONDS):
+                async with found.link.turn() as client, asyncio.timeout(_WRITE_SECONDS):
                     await _arm(client, found, arming)
             except (ConflictError, AlreadyExistsError):
                 # A heartbeat has changed the Node's version, and wakes nobody.

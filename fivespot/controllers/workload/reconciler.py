@@ -173,7 +173,7 @@ class WorkloadReconciler:
                 condition = Condition(_TAINTED, "False", "TaintOwnershipConflict", message[:1024])
             try:
                 if plan.patch is not None:
-                    async with found.turn() as client, asyncio.timeout(_PATCH_SECONDS):
+                    async with found.link.turn() as client, asyncio.timeout(_PATCH_SECONDS):
                         await client.patch(NODES, node.key, merge_patch(plan.patch, node.head))
             except (ConflictError, NotFoundError):
                 # A heartbeat has changed the version, and wakes nobody.
