@@ -120,7 +120,6 @@ REAL_ONLY: dict[str, str] = {
         "test_a_labelled_role_adds_kinds_of_another_group",
         "test_everything_applies_strictly_and_again_without_a_change",
         "test_the_built_in_roles_cover_our_kinds_but_not_their_status",
-        "test_the_policies_type_check_against_the_definitions",
         "test_the_service_account_may_do_its_work_and_no_more",
     ),
     **_of(

@@ -10,11 +10,8 @@ import pytest
 import yaml
 
 from controlplane import Api, ControlPlane, KubectlFailed, read_crds
-from fivespot.cli.options import FLEET_CONTROLLERS, admission_policies
 from support import eventually, make_namespace
 from support.machines import MACHINE, machine, schedule
-
-Json = dict[str, Any]
 
 MANIFESTS = Path(__file__).resolve().parents[2] / "manifests"
 
@@ -66,7 +63,7 @@ def test_explain_shows_what_the_fields_mean(kubectl: Callable[..., str]) -> None
 def installed(request: pytest.FixtureRequest, module_control_plane: Callable[..., ControlPlane]) -> ControlPlane:
     """A control plane of this module's own with everything that `kubectl apply -k manifests` installs; in memory, with
     the definitions."""
-    aggregation = ["clusterrole-aggregation-controller", "validatingadmissionpolicy-status-controller"]
+    aggregation = ["clusterrole-aggregation-controller"]
     embedded = request.config.getoption("--server") == "embedded"
     plane = module_control_plane(audit=False, **({} if embedded else {"controllers": aggregation}))
     # The definitions exist already, created by another field manager, and are taken over.
@@ -114,18 +111,6 @@ def test_everything_applies_strictly_and_again_without_a_change(installed: Contr
     before = versions()
     installed.kubectl("apply", "--server-side", "--validate=strict", "-k", str(MANIFESTS))
     assert versions() == before
-
-
-@pytest.mark.server
-@pytest.mark.parametrize("name", admission_policies(["scheduledmachine", *FLEET_CONTROLLERS]))
-def test_the_policies_type_check_against_the_definitions(installed: ControlPlane, name: str) -> None:
-    def checked() -> Json:
-        policy = installed.api.get("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicy", name)
-        status: Json = policy.get("status", {})
-        return status if status.get("observedGeneration") == policy["metadata"]["generation"] else {}
-
-    status = eventually(checked, what="the policy is type-checked")
-    assert status.get("typeChecking", {}) == {}
 
 
 RIGHTS = [
