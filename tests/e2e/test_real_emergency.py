@@ -3,12 +3,13 @@
 import json
 import subprocess
 import sys
-import time
 
 import pytest
 
 from controlplane import select
-from e2e.test_real_node import SWITCH, logs_kept, running_pod, until
+from e2e.test_real_node import SWITCH, logs_kept, until
+from fivespot.contract import agent
+from fivespot.contract.reclaim import ANNOTATION_EMERGENCY
 from harness import MANAGER_USER
 from harness.manager import REPOSITORY
 from harness.workload import allow_access
@@ -34,6 +35,18 @@ def namesake(name, **spec):
     return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "namespace": NAMESPACE}, "spec": spec}
 
 
+def marks_after_a_scan(api, node):
+    """The Node's annotations. The agent answers a change of its ConfigMap with a scan, and one patch for both."""
+
+    def confirmed():
+        marks = api.get("v1", "Node", node)["metadata"]["annotations"]
+        return agent.WATCHING in marks and marks
+
+    api.patch("v1", "Node", node, None, {"metadata": {"annotations": {agent.WATCHING: None}}})
+    api.patch("v1", "ConfigMap", agent.config_map_name(node), agent.NAMESPACE, {"data": {"note": "scan"}})
+    return until(confirmed, what="the agent confirms again")
+
+
 def test_a_program_on_the_host_takes_it_out_until_a_person_ends_that():
     with HostCluster(agent=True) as cluster:
         plane, [host], owner = cluster.plane, cluster.hosts, Owner(cluster)
@@ -51,8 +64,10 @@ def test_a_program_on_the_host_takes_it_out_until_a_person_ends_that():
             api.create_many([namesake("plain"), namesake("among-the-hosts", hostPID=True)])
             names = "cat /proc/[0-9]*/comm 2>/dev/null || true"
             until(lambda: host.run(names).split().count(PROGRAM[:15]) == 2, what="both Pods have the name")
-            time.sleep(3)
-            assert (owner.status["phase"], running_pod(api) is not None) == ("Active", True)
+            assert agent.REQUESTED not in marks_after_a_scan(api, host.name)
+            # A request leaves the Node only once it is recorded.
+            stored = api.get(lent["apiVersion"], lent["kind"], host.name, NAMESPACE)
+            assert ANNOTATION_EMERGENCY not in stored["metadata"]["annotations"]
 
             owner.sit_down(by_exec=True)
             owner.leave()
