@@ -81,7 +81,7 @@ reasons:
   NodeLost: The machine's node was ready, and is not any more.
   NotReadyInTime: The machine has been wanted for longer than `spec.readyTimeout`, and is not ready.
   AgentSilent: No agent has confirmed the list for five minutes. Comes with a Warning event.
-  ArmingFailed: The agent's ConfigMap or label could not be written. Comes with a Warning event.
+  ArmingFailed: The agent's ConfigMap or label could not be written or removed. Comes with a Warning event.
   AwaitingAgent: The agent has not confirmed the list yet.
   Watching: The agent looks for the listed programs.
   EmergencyReclaim: The Node has asked for an emergency reclaim, and the machine is being removed.
