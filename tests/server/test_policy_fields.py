@@ -32,10 +32,8 @@ def definitions():
 
 
 def exists(schema, path):
-    for name in path:
-        if (schema := schema.get("properties", {}).get(name)) is None:
-            return False
-    return True
+    fields = schema.get("properties", {})
+    return not path or (path[0] in fields and exists(fields[path[0]], path[1:]))
 
 
 def unknown_fields(text, kinds, definitions):
