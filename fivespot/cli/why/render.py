@@ -81,6 +81,7 @@ def _of_schedule(e: ScheduleExplanation, width: int) -> Iterator[str]:
     phases = Counter(machine.phase or "without status" for machine in e.machines or ())
     machines = ", ".join(f"{number} {phase}" for phase, number in phases.most_common()) or "none refers to it"
     yield from _wrapped(width, "Machines", machines if e.machines is not None else "cannot be listed")
+    yield from _list(width, "Used by", [f"{each.key.name}: {each.phase or 'without status'}" for each in e.fleet])
     yield from _remedies(width, e)
 
 

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from fivespot.cli.cluster.fleet import fleet_objects
 from fivespot.cli.cluster.schedules import schedule_state, sources_of
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.summaries import (
@@ -34,6 +36,7 @@ class ScheduleExplanation:
     :param overrides: a line for each entry of ``spec.overrides``.
     :param sources: the state of each schedule that it refers to.
     :param machines: those that refer to it; None if they cannot be listed.
+    :param fleet: the sets and capacities that refer to it, as far as they can be listed.
     """
 
     schedule: ScheduleSummary
@@ -41,6 +44,7 @@ class ScheduleExplanation:
     overrides: tuple[str, ...]
     sources: dict[ScheduleId, str]
     machines: tuple[MachineSummary, ...] | None
+    fleet: tuple[MachineSummary, ...]
     remedies: tuple[Remedy, ...]
 
     @property
@@ -56,7 +60,6 @@ class ScheduleExplanation:
     def to_json(self) -> dict[str, Any]:
         """Convert it to plain values. Later releases may add fields and do not rename any."""
         schedule = self.schedule
-        machines = [{"name": m.key.name, "phase": m.phase, "asWanted": m.as_wanted} for m in self.machines or ()]
         return {
             "schedule": str(schedule.id),
             "at": rfc3339(self.at),
@@ -72,7 +75,8 @@ class ScheduleExplanation:
             "sources": [
                 {"schedule": str(source), "state": stable_word(state)} for source, state in self.sources.items()
             ],
-            "machines": machines if self.machines is not None else None,
+            "machines": _users(self.machines) if self.machines is not None else None,
+            "usedBy": _users(self.fleet),
             "remedies": [{"problem": remedy.problem, "command": remedy.command} for remedy in self.remedies],
         }
 
@@ -86,6 +90,10 @@ async def explain_schedule(session: Session, resource: Resource, obj: Object, no
         machines = tuple(machine for machine in neighbours if machine.schedule == schedule.id)
     except (ApiError, ConfigError):
         machines = None
+    fleet: tuple[MachineSummary, ...] = ()
+    with suppress(ApiError):
+        others, _ = await fleet_objects(session, obj.head.namespace)
+        fleet = tuple(each.summary for each in others if each.summary.schedule == schedule.id)
     remedies = [
         Remedy(f"{source.label} gives no verdict; to see why", f"fivespot why {source}")
         for source, state in sources.items()
@@ -95,7 +103,11 @@ async def explain_schedule(session: Session, resource: Resource, obj: Object, no
         remedies.append(_remedy(resource, schedule))
     if behind := next((machine for machine in machines or () if not machine.as_wanted), None):
         remedies.append(Remedy(f"{behind.key.name} is not as wanted; to see why", f"fivespot why {behind.key}"))
-    return ScheduleExplanation(schedule, now, _overrides(obj), sources, machines, tuple(remedies))
+    return ScheduleExplanation(schedule, now, _overrides(obj), sources, machines, fleet, tuple(remedies))
+
+
+def _users(users: tuple[MachineSummary, ...]) -> list[dict[str, Any]]:
+    return [{"name": each.key.name, "phase": each.phase, "asWanted": each.as_wanted} for each in users]
 
 
 def _remedy(resource: Resource, schedule: ScheduleSummary) -> Remedy:

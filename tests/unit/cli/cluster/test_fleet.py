@@ -61,6 +61,12 @@ def test_why_explains_a_capacity_and_its_exit_code_says_whether_it_is_as_wanted(
     assert "older ScheduledCapacity web" in answer.stdout.splitlines()[0]
 
 
+def test_why_of_a_schedule_names_the_capacities_that_use_it(lent):
+    users = {each["name"]: each["asWanted"] for each in lent.json("why ms/hours")["usedBy"]}
+    assert users == {"scap/web": True, "scap/rival": False}
+    assert "scap/rival" in lent.run("why ms/hours").stdout
+
+
 @pytest.mark.parametrize("command", ["hold", "reclaim"])
 def test_a_hold_or_a_reclaim_says_that_it_does_not_reach_a_capacity(lent, command):
     assert "patch scap web" in lent.refusal(f"{command} scap/web --for 1h")
