@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -23,6 +24,8 @@ Json = dict[str, Any]
 @contextmanager
 def installed() -> Iterator[tuple[ControlPlane, Account]]:
     """Start a control plane with the shipped manifests; yield it with the manager's account."""
+    # Under the tests' limit, kube-apiserver collects garbage without pause once it holds some thousand machines.
+    os.environ.setdefault("GOMEMLIMIT", str(os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // 2))
     with ControlPlane(crds=read_crds(MANIFESTS / "crds")) as plane:
         install(plane)
         token = plane.service_account_token(SYSTEM_NAMESPACE, SERVICE_ACCOUNT)
