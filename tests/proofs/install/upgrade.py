@@ -27,8 +27,13 @@ _RECIPE = (
     "tools/release/rootfs.sh",
 )
 _NEW = {"image": {"tag": "new"}}
-_OLD = {"image": {"tag": "0.1.0"}, "metrics": {"secure": False}, "admissionPolicies": {"required": False}}
-"""0.1.0 has the flag of neither setting."""
+_OLD = {
+    "image": {"tag": "0.1.0"},
+    "metrics": {"secure": False},
+    "admissionPolicies": {"required": False},
+    "fleet": {"enabled": False},
+}
+"""0.1.0 has the flags of none of these settings."""
 _POLICIES = "validatingadmissionpolicies,validatingadmissionpolicybindings"
 
 
@@ -102,7 +107,7 @@ def _prove(scratch: Path) -> Facts:
 
         cluster.install(_NEW, "--take-ownership", "--force-conflicts")
         yield "Upgrade by moving to Helm", fleet.roll()
-        cluster.install(_OLD)
+        cluster.install(_OLD, "--force-conflicts")
         yield "`helm upgrade` to the image of 0.1.0", fleet.roll()
         cluster.helm("rollback", "fivespot")
         yield "`helm rollback` from 0.1.0", fleet.roll()
