@@ -8,8 +8,12 @@ const derived = new WeakMap();
 /** The states of a machine or schedule up to now, oldest first. */
 export function recorded(row, now) {
   const found = row.type === "machine" ? machinePast(row, now) : schedulePast(row, now);
-  const all = seen(row).reduce((under, over) => [...under.flatMap((each) => around(each, over)), over], found);
-  return all
+  // A late start or hand-back stays whole, under its own name.
+  const told = ({ start, state }) =>
+    state === "late" && found.some((each) => each.look === "late" && each.start <= start && start < each.end);
+  return seen(row)
+    .filter((each) => !told(each))
+    .reduce((under, over) => [...under.flatMap((each) => around(each, over)), over], found)
     .map((each) => ({ ...each, end: Math.min(each.end, now) }))
     .filter(({ start, end }) => end > start)
     .sort((a, b) => a.start - b.start);
