@@ -124,6 +124,8 @@ class ScheduledMachineStatus(ApiModel):
     """Time by which the machine must be gone."""
     spot_schedule: SpotScheduleStatus | None = None
     """The schedule's verdict."""
+    blocks_server: bool | None = None
+    """True while a reclaim or the kill switch of this object also keeps other ScheduledMachines of its server down."""
     replacements: Replacements | None = None
     """Replacements that the schedule did not ask for."""
     launch_check_hash: str | None = None

@@ -214,6 +214,10 @@ class HandbackSpec(ApiModel):
     """Part of the time that is kept for the provider to tear the machine down, after the drain."""
     min_drain: Duration = "1m"
     """The drain is not shortened below this, even if the deadline is missed."""
+    on_schedule_failure: Literal["Keep", "HandBack"] | None = None
+    """What happens to an announced close while the schedule gives no verdict. Keep, the default: the machine stays, and
+    is reported as at risk and then as late. HandBack: the drain begins at the planned time all the same, and the
+    machine stays down until there is a verdict."""
 
 
 class EmergencyReclaimSpec(ApiModel):
@@ -232,6 +236,9 @@ ReadyTimeout = Annotated[
         check=lambda text: any(digit in text for digit in "123456789"),
     ),
 ]
+
+
+HostID = Annotated[str, Field(min_length=1, max_length=253)]
 
 
 class ScheduledMachineSpec(ApiModel):
@@ -254,6 +261,10 @@ class ScheduledMachineSpec(ApiModel):
     """The bootstrap object to create, such as a K0sWorkerConfig."""
     infrastructure_spec: EmbeddedObject
     """The infrastructure object to create, such as a RemoteMachine."""
+    host_id: Annotated[HostID | None, Field(alias="hostID")] = None
+    """Identity of the server, such as its serial number. ScheduledMachines of a namespace with the same hostID take
+    turns, and a reclaim or kill switch on one keeps all of them down. Without it, the address and port in
+    infrastructureSpec identify the server; pools and selectors have neither, and need a hostID."""
     machine_template: MachineTemplate | None = None
     """Labels, annotations and version of the Machine."""
     priority: Annotated[int, Field(ge=0, le=255)] = 50

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import Field
 
 from fivespot.api.names import GROUP, LABEL_CLUSTERCTL, LABEL_CLUSTERCTL_MOVE, MAX_NAME_LENGTH, SET_KIND
-from fivespot.api.scheduledmachine import NAME_RULE, ScheduledMachineSpec
+from fivespot.api.scheduledmachine import NAME_RULE, HostID, ScheduledMachineSpec
 from fivespot.api.types import (
     DNS_SUBDOMAIN_PATTERN,
     LABEL_VALUE_PATTERN,
@@ -39,6 +39,15 @@ class MemberMetadata(ApiModel):
 class MemberTemplate(ApiModel):
     """What the ScheduledMachines of all hosts have in common."""
 
+    RULES = (
+        Cel(
+            "!has(self.spec.hostID)",
+            "spec.hostID must not be set in the template, or all hosts would be one server: set it in spec.hosts",
+            check=lambda template: template.spec.host_id is None,
+            reason="FieldValueForbidden",
+        ),
+    )
+
     metadata: MemberMetadata | None = None
     """Labels and annotations of the ScheduledMachines."""
     spec: ScheduledMachineSpec
@@ -50,6 +59,8 @@ class Host(ApiModel):
 
     name: Annotated[str, Field(min_length=1, max_length=MAX_NAME_LENGTH, pattern=DNS_SUBDOMAIN_PATTERN)]
     """Name of the host's ScheduledMachine."""
+    host_id: Annotated[HostID | None, Field(alias="hostID")] = None
+    """Identity of the server, such as its serial number: spec.hostID of its ScheduledMachine."""
     # No rules on the keys: for 2,000 entries they would exceed the API server's budget.
     labels: (
         Annotated[dict[str, Annotated[str, Field(max_length=63, pattern=LABEL_VALUE_PATTERN)]], Field(max_length=64)]

@@ -294,6 +294,14 @@ spec:
                         - apiVersion
                         - kind
                         - spec
+                      hostID:
+                        description: Identity of the server, such as its serial number. ScheduledMachines of a namespace
+                          with the same hostID take turns, and a reclaim or kill switch on one keeps all of them
+                          down. Without it, the address and port in infrastructureSpec identify the server; pools
+                          and selectors have neither, and need a hostID.
+                        type: string
+                        maxLength: 253
+                        minLength: 1
                       machineTemplate:
                         description: Labels, annotations and version of the Machine.
                         type: object
@@ -444,6 +452,15 @@ spec:
                                 ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
                               rule: "self.matches('^[+]?(0|(0*[0-9]{1,5}([.][0-9]*)?h|0*[0-9]{1,9}([.][0-9]*)?m?s|0*[0-9]{1,6}([.][0-9]*)?m|0*[0-9]{1,15}([.][0-9]*)?[nu\xB5\
                                 \u03BC]s|[.][0-9]+([nu\xB5\u03BCm]?s|m|h))+)$') && duration(self) <= duration('24h')"
+                          onScheduleFailure:
+                            description: 'What happens to an announced close while the schedule gives no verdict.
+                              Keep, the default: the machine stays, and is reported as at risk and then as late.
+                              HandBack: the drain begins at the planned time all the same, and the machine stays
+                              down until there is a verdict.'
+                            type: string
+                            enum:
+                            - Keep
+                            - HandBack
                         required:
                         - deadline
                       readyTimeout:
@@ -597,6 +614,11 @@ spec:
                     - infrastructureSpec
                 required:
                 - spec
+                x-kubernetes-validations:
+                - message: 'spec.hostID must not be set in the template, or all hosts would be one server: set it
+                    in spec.hosts'
+                  reason: FieldValueForbidden
+                  rule: '!has(self.spec.hostID)'
               hosts:
                 description: The servers, at most 2000. One that is taken off the list is disabled, and deleted
                   once it is down.
@@ -610,6 +632,11 @@ spec:
                       type: string
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       maxLength: 63
+                      minLength: 1
+                    hostID:
+                      description: 'Identity of the server, such as its serial number: spec.hostID of its ScheduledMachine.'
+                      type: string
+                      maxLength: 253
                       minLength: 1
                     labels:
                       description: Labels of the ScheduledMachine, over those of the template. Keys with a reserved

@@ -239,6 +239,14 @@ spec:
                 - apiVersion
                 - kind
                 - spec
+              hostID:
+                description: Identity of the server, such as its serial number. ScheduledMachines of a namespace
+                  with the same hostID take turns, and a reclaim or kill switch on one keeps all of them down. Without
+                  it, the address and port in infrastructureSpec identify the server; pools and selectors have neither,
+                  and need a hostID.
+                type: string
+                maxLength: 253
+                minLength: 1
               machineTemplate:
                 description: Labels, annotations and version of the Machine.
                 type: object
@@ -386,6 +394,15 @@ spec:
                         + ''s'') <= duration(''24h'') ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
                       rule: "self.matches('^[+]?(0|(0*[0-9]{1,5}([.][0-9]*)?h|0*[0-9]{1,9}([.][0-9]*)?m?s|0*[0-9]{1,6}([.][0-9]*)?m|0*[0-9]{1,15}([.][0-9]*)?[nu\xB5\
                         \u03BC]s|[.][0-9]+([nu\xB5\u03BCm]?s|m|h))+)$') && duration(self) <= duration('24h')"
+                  onScheduleFailure:
+                    description: 'What happens to an announced close while the schedule gives no verdict. Keep,
+                      the default: the machine stays, and is reported as at risk and then as late. HandBack: the
+                      drain begins at the planned time all the same, and the machine stays down until there is a
+                      verdict.'
+                    type: string
+                    enum:
+                    - Keep
+                    - HandBack
                 required:
                 - deadline
               readyTimeout:
@@ -754,6 +771,10 @@ spec:
                     type: string
                     format: date-time
                     maxLength: 64
+              blocksServer:
+                description: True while a reclaim or the kill switch of this object also keeps other ScheduledMachines
+                  of its server down.
+                type: boolean
               replacements:
                 description: Replacements that the schedule did not ask for.
                 type: object

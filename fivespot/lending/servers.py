@@ -1,0 +1,82 @@
+"""The identity of a server, which outlasts the names that it is lent under."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+import msgspec
+
+from fivespot.contract import clean
+
+_SSH_PORT: Final = 22
+_LONGEST: Final = 253
+"""The length of the longest host name."""
+
+
+class Server(msgspec.Struct, frozen=True, gc=False, omit_defaults=True):
+    """A physical or otherwise lasting server. At least one of the two fields is set.
+
+    :param host_id: ``spec.hostID``.
+    :param endpoint: address and port of the infrastructure spec, in lower case.
+    """
+
+    host_id: str = msgspec.field(default="", name="hostID")
+    endpoint: str = ""
+
+    def same_as(self, other: Server) -> bool:
+        """Whether both mean one server. Two ids decide alone, because a gateway gives many servers one address."""
+        if self.host_id and other.host_id:
+            return self.host_id == other.host_id
+        return bool(self.endpoint) and self.endpoint == other.endpoint
+
+    @property
+    def keys(self) -> tuple[str, ...]:
+        """The values under which an index lists it."""
+        if not self.host_id:
+            return (f"only {self.endpoint}",)
+        return (f"id {self.host_id}", f"also {self.endpoint}") if self.endpoint else (f"id {self.host_id}",)
+
+    @property
+    def searches(self) -> tuple[str, ...]:
+        """The values of :attr:`keys` under which exactly those are listed that mean the same server."""
+        if not self.host_id:
+            return f"only {self.endpoint}", f"also {self.endpoint}"
+        return (f"id {self.host_id}", f"only {self.endpoint}") if self.endpoint else (f"id {self.host_id}",)
+
+    def encode(self) -> str:
+        """Return the value of the annotation that the objects of a machine carry."""
+        return msgspec.json.encode(self).decode()
+
+    def __str__(self) -> str:
+        return clean(self.host_id or self.endpoint, _LONGEST)
+
+
+def server_at(host_id: object, address: object, port: object) -> Server | None:
+    """Return the server that three fields of a spec name, whatever they hold; None if they name none."""
+    endpoint = ""
+    if isinstance(address, str) and 0 < len(address := address.strip()) <= _LONGEST:
+        given = str(port) if isinstance(port, int | str) else ""
+        number = int(given) if given.isdecimal() and len(given) <= 5 else 0
+        endpoint = f"{address.lower()}:{number or _SSH_PORT}"
+    named = host_id if isinstance(host_id, str) else ""
+    return Server(named, endpoint) if named or endpoint else None
+
+
+def server_of(spec: Mapping[str, Any]) -> Server | None:
+    """Return the server that the spec of a ScheduledMachine names; None for a machine that a provider makes anew."""
+    embedded = spec.get("infrastructureSpec")
+    given = embedded.get("spec") if isinstance(embedded, Mapping) else None
+    fields = given if isinstance(given, Mapping) else {}
+    return server_at(spec.get("hostID"), fields.get("address"), fields.get("port"))
+
+
+def read_server(text: str | None) -> Server | None:
+    """Read what :meth:`Server.encode` wrote; None for anything else."""
+    if text is None:
+        return None
+    try:
+        server = msgspec.json.decode(text, type=Server)
+    except (msgspec.DecodeError, ValueError, RecursionError):
+        return None
+    return server if server.host_id or server.endpoint else None
