@@ -24,6 +24,8 @@ class Handback:
     deadline: timedelta
     reserve: timedelta = timedelta(minutes=2)
     min_drain: timedelta = timedelta(minutes=1)
+    despite_failure: bool = False
+    """``onScheduleFailure: HandBack``: an announced close is acted on while the schedule gives no verdict."""
 
     def gone_by(self, close: datetime) -> datetime:
         """Return the instant by which nothing of the machine may be left."""

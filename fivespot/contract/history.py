@@ -8,6 +8,7 @@ Periods and months are lines of text: as objects they would take three times the
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
@@ -48,6 +49,9 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     :param renewed: what exists is not what existed when the stored history was written.
     :param leaving: what exists is being removed, and cannot be kept any more.
     :param draining: its removal waits for workloads, which is no part of the teardown.
+    :param missed: what exists has outlasted a deadline that nobody saw pass.
+    :param requested: since when nothing has kept it down on purpose.
+    :param watched_for: seconds for which nothing unusual has happened. A longer teardown is no basis for advice.
     """
 
     now: datetime
@@ -60,14 +64,17 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     renewed: bool = False
     leaving: bool = False
     draining: bool = False
+    missed: bool = False
+    requested: datetime | None = None
+    watched_for: float = math.inf
 
 
 class Totals(NamedTuple):
     """The totals of a month, in the order of its line. Times are in seconds.
 
     :param handbacks: those that have ended or are late.
-    :param longest_start: from wanted to ready.
-    :param longest_teardown: from the end of the drain to gone.
+    :param longest_start: from wanted to ready, without holds and late starts.
+    :param longest_teardown: from the end of the drain to gone, without stalled ones and those that no manager saw.
     """
 
     ready_seconds: int = 0
@@ -161,6 +168,9 @@ def advance(stored: object, facts: Facts) -> dict[str, Any]:
     at = max(now, history.updated)
     wanted = facts.wanted and facts.late not in _LATE_HANDBACK
     if (period := history.current) is not None:
+        if facts.missed and not period.late_handback:
+            period.unwanted, period.late_handback = period.unwanted or at, True
+            _count(history, at, Totals(handbacks=1, late_handbacks=1))
         _end_if_over(history, period, facts, at, wanted=wanted)
     if history.current is None and (wanted or facts.exists):
         history.current = Period(at)
@@ -196,7 +206,7 @@ def _end_if_over(history: History, period: Period, facts: Facts, at: datetime, *
     else:
         gone = facts.renewed or not facts.exists
         # A period has one hand-back, so the next close needs a period of its own.
-        stayed = wanted and period.late_handback and not facts.leaving
+        stayed = wanted and (period.late_handback or (facts.leaving and facts.late == NOT_READY_IN_TIME))
     if not gone and not stayed:
         return
     existed = period.unwanted is not None or period.ready_since is not None
@@ -207,6 +217,7 @@ def _end_if_over(history: History, period: Period, facts: Facts, at: datetime, *
         due = not period.late_handback
         late = due and facts.deadline is not None and at > facts.deadline
         teardown = (at - (period.teardown or at)) // _SECOND
+        teardown = teardown if teardown <= facts.watched_for else 0
         _count(history, at, Totals(handbacks=int(due), late_handbacks=int(late), longest_teardown=teardown))
         period.late_handback |= late
     line = msgspec.to_builtins(period.wanted)
@@ -219,24 +230,26 @@ def _end_if_over(history: History, period: Period, facts: Facts, at: datetime, *
 
 
 def _follow(history: History, period: Period, facts: Facts, at: datetime, *, wanted: bool) -> None:
-    if facts.ready is not None and facts.ready != (period.ready_since is not None):
+    # What is still leaving when a period begins belongs to the one before.
+    ready = facts.ready and not (facts.leaving and wanted and period.ready is None)
+    if ready is not None and ready != (period.ready_since is not None):
         # Another process's clock is believed between the last record and now, as after an outage.
         changed = (facts.ready_changed or at).astimezone(UTC).replace(microsecond=0)
         changed = min(max(changed, history.updated, period.wanted), at)
-        if not facts.ready:
+        if not ready:
             _stop_ready(history, period, changed)
         else:
             period.ready_since = changed
             if period.ready is None:
                 period.ready = changed
-                _count(history, changed, Totals(longest_start=(changed - period.wanted) // _SECOND))
+                took = max(changed - max(period.wanted, facts.requested or period.wanted), timedelta()) // _SECOND
+                _count(history, changed, Totals(longest_start=0 if period.late_start else took))
     if not wanted:
         period.unwanted = period.unwanted or at
     elif not facts.leaving:
         period.unwanted = None
     tearing_down = period.unwanted is not None and facts.leaving and not facts.draining
     period.teardown = (period.teardown or at) if tearing_down else None
-    # A start that waits for this period's hand-back is counted with the next period.
     if facts.late == NOT_READY_IN_TIME and not period.late_start and period.unwanted is None:
         period.late_start = True
         _count(history, at, Totals(late_starts=1))

@@ -59,9 +59,10 @@ def effective_verdict(
     may_begin = not isinstance(resolution, Unreadable)
     active: bool | None = None
     if held is None or (held.active is None and held.reference is None):
-        # Only for a lost status: one with a reference that never gave a verdict must not be overruled by a Machine
-        # that was created for another.
-        active = True if machine_made_for in ("", str(reference)) else None
+        active = True if machine_made_for == "" else None
     elif held.reference in (None, reference):
         active = held.active
+    if active is None and machine_made_for == str(reference):
+        # After a move or restore the Machine may arrive when status already says that there never was a verdict.
+        active = True
     return EffectiveVerdict(bool(active), known=active is not None, fresh=False, may_begin=may_begin)

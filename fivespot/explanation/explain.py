@@ -205,6 +205,8 @@ def _headline(j: Evaluated, settled: Settled, message: str, late: Said | None) -
         return f"{name} is late ({late.reason}): {late.message}; now: {message}"
     if plan.want is Want.RECLAIMED:
         wanted = f"{wanted} ({s.reclaim})"
+    elif s.others.taken_back is not None and plan.want is Want.TAKEN_BACK:
+        wanted = f"{wanted} ({s.others.taken_back.words})"
     if plan.stalled:
         return f"{name} is stuck on the way {wanted}: {message}"
     if isinstance(resolution, Unresolved) and plan.want.by_schedule:
@@ -255,9 +257,11 @@ def _precedence(j: Evaluated, schedule: ScheduleFacts) -> Iterator[Rung]:
     cluster = s.world.cluster
     state = {Known.NO: "does not exist", Known.UNKNOWN: "not read", Known.YES: "exists"}[cluster.exists]
     state = "is being deleted" if cluster.deleting else "is paused" if cluster.paused else state
-    yield Rung(f"Cluster {s.spec.cluster}", state, not deleting and want is Want.CLUSTER_DELETING)
     if s.reclaim is not None:
         yield Rung("a reclaim", str(s.reclaim).removeprefix("reclaimed "), not deleting and want is Want.RECLAIMED)
+    if s.others.taken_back is not None:
+        yield Rung("another name of the server", s.others.taken_back.words, not deleting and want is Want.TAKEN_BACK)
+    yield Rung(f"Cluster {s.spec.cluster}", state, not deleting and want is Want.CLUSTER_DELETING)
     yield Rung("spec.enabled", "true" if s.spec.enabled else "false", not deleting and want is Want.DISABLED)
     early = want is Want.HANDING_BACK
     if early:

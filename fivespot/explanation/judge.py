@@ -38,6 +38,7 @@ from fivespot.controllers.scheduledmachine import (
     read_shortest_grace,
     read_spec,
     read_stored_status,
+    reported_others,
     with_access,
 )
 from fivespot.explanation.live import LiveInputs, Unread
@@ -61,6 +62,7 @@ _HELD: Final = (
     Reason.ACTIVATION_RATE_LIMITED,
     Reason.NAMESPACE_LIMIT_REACHED,
     Reason.ADMISSION_POLICY_MISSING,
+    Reason.WAITING_FOR_RESTORE,
 )
 _TRIED: Final = (Reason.MACHINE_CREATION_FAILED, Reason.MACHINE_DELETION_FAILED, Reason.NODE_TAINTS_UNSUPPORTED)
 
@@ -159,6 +161,7 @@ def _snapshot(
         world=observe_machine(inputs, head, spec, stored, capi_version),
         timings=Timings(),
         shortest_grace=read_shortest_grace(stored.raw),
+        others=reported_others(stored),
     )
     if stored.launch_check is not None and stored.raw.get("observedGeneration") == head.generation:
         # The controller's dry runs count, although it may see other details of the definitions than this user.

@@ -92,7 +92,10 @@ def _decisions(j: Evaluated) -> Iterator[Remedy]:
         yield Remedy("the kill switch is on; to let the schedule decide", _patch(j, '{"spec":{"killSwitch":false}}'))
     if j.plan.want is Want.RECLAIMED:
         yield Remedy("it is reclaimed; to end that", f"fivespot reclaim {s.head.namespace}/{s.head.name} --end")
-    if j.plan.want in (Want.DISABLED, Want.RECLAIMED) and not s.spec.enabled:
+    if j.plan.want is Want.TAKEN_BACK:
+        advice = "a reclaim or kill switch on another ScheduledMachine of its server keeps it down; to see which"
+        yield Remedy(advice, f"kubectl -n {s.head.namespace} get sm -o wide")
+    if j.plan.want in (Want.DISABLED, Want.RECLAIMED, Want.TAKEN_BACK) and not s.spec.enabled:
         yield Remedy("it is disabled; to let the schedule decide", _patch(j, '{"spec":{"enabled":true}}'))
 
 

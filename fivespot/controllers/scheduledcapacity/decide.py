@@ -16,8 +16,8 @@ from fivespot.api.scheduledcapacity import (
 )
 from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective_verdict
 from fivespot.contract.late import READY_TIMEOUT
-from fivespot.contract.precedence import Want, want_of
 from fivespot.contract.verdict_status import held_verdict
+from fivespot.lending.controls import STOP, Controls, Ruling, Want, rule
 from fivespot.runtime import Head, find_condition
 
 from .target import Target, Unusable, target_of
@@ -105,7 +105,7 @@ def decide(s: Snapshot) -> Plan:
     """Return the plan for one ScheduledCapacity at the instant of its snapshot."""
     spec, target = s.spec, s.target
     verdict = effective_verdict(s.resolution, held_verdict(s.stored.get("spotSchedule")), s.reference)
-    want = want_of(kill_switch=spec.kill_switch, enabled=spec.enabled, active=verdict.active)
+    want = _ruling(s, verdict).want
     up = not want.down and not s.governor
     low, high = _bounds(spec, up=up)
     plan = Plan(verdict=verdict, want=want, up=up, low=low, high=high, value=low)
@@ -126,6 +126,13 @@ def decide(s: Snapshot) -> Plan:
 def refused(plan: Plan, why: Unusable) -> Plan:
     """Return the plan for a target that could not be read, or whose write failed."""
     return replace(plan, write=False, obstacle=Obstacle(CapacityPhase.PENDING, why.reason, why.message))
+
+
+def _ruling(s: Snapshot, verdict: EffectiveVerdict) -> Ruling:
+    spec = s.spec
+    return rule(
+        Controls(kill_switch=spec.kill_switch, stopped=bool(s.stopped), enabled=spec.enabled, active=verdict.active)
+    )
 
 
 def _bounds(spec: ScheduledCapacitySpec, *, up: bool) -> tuple[int, int]:
@@ -174,7 +181,7 @@ def _obstacle(s: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
         return None
     if s.governor and target.head is None:
         return Obstacle(CapacityPhase.ERROR, CapacityReason.ALSO_GOVERNED, f"{s.target_name} is not created")
-    if s.stopped and plan.want is not Want.KILLED:
+    if STOP in _ruling(s, plan.verdict).freezes:
         return Obstacle(CapacityPhase.PENDING, Reason.STOPPED, s.stopped)
     if by_schedule and (s.due_wait > 0 or not plan.verdict.may_begin):
         problem = f"waiting for the current verdict of {s.reference}"

@@ -10,8 +10,8 @@ from fivespot.api import ConditionType, Reason
 from fivespot.api.scheduledcapacity import CapacityCondition, CapacityPhase, CapacityReason
 from fivespot.contract import RESOLVED, clean
 from fivespot.contract.history import Facts, advance
-from fivespot.contract.precedence import Want
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
+from fivespot.lending.controls import Want
 from fivespot.runtime import Condition, Head, find_condition, set_conditions
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.telemetry import EventNote

@@ -8,8 +8,8 @@ from datetime import datetime, timedelta
 from fivespot.api import Reason, duration_seconds
 from fivespot.api.scheduledcapacity import CapacityHandback, CapacityReason
 from fivespot.contract import late
-from fivespot.contract.precedence import Want
 from fivespot.contract.provider import strict_instant
+from fivespot.lending.controls import Want
 
 from .decide import Plan, Snapshot
 from .target import Unusable

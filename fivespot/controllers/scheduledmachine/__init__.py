@@ -31,6 +31,7 @@ from .observe.pause import TEXT_BYTES, Pause, read_pause
 from .observe.protocols import Inputs, NamedKind, ObjectReader
 from .observe.provider_kinds import KATA_PATHS
 from .observe.redact import conceal
+from .observe.servers import reported_others
 from .observe.snapshot import Answers, CreationHold, Question, Refusal, Slot, Snapshot
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_handback, read_references, read_spec
@@ -110,6 +111,7 @@ __all__ = [
     "read_shortest_grace",
     "read_spec",
     "read_stored_status",
+    "reported_others",
     "unbound_reason",
     "unnamed_reason",
     "with_access",

@@ -47,6 +47,7 @@ class Timings:
     clock_check: float = 10.0  # B1.21: the interval of checks whether the wall clock was set
     orphan_search: float = 600.0  # B5.5: between two searches for objects whose ScheduledMachine is gone
     orphan_age: float = 120.0  # B5.5: younger objects are left alone
+    restore_wait: float = 120.0  # B16.2: for the Machine of a ScheduledMachine that was restored before it
     release_wait: float = 10.0  # B9.2: for a provider to release a leftover without a Machine
     stall_limit: float = 90.0  # B9.3: before a provider's complaint is read
     teardown_limit: float = 900.0  # B9.3: for a silent provider to remove a machine that it has provisioned

@@ -19,7 +19,7 @@ from fivespot.runtime import (
 from fivespot.runtime.errors import StaleReadError
 from fivespot.runtime.objects import replace
 
-from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, DropFinalizer, Plan
+from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, DropFinalizer, Plan, Want
 from ..decide.run import Run, after_failure, after_refusal, with_created
 from ..limits.creations import begin_attempt, confirm_attempt
 from ..limits.limits import MachineLimits
@@ -165,4 +165,4 @@ class Actor:
 def _can_be_taken_back(s: Snapshot, plan: Plan) -> bool:
     """Whether a plan begins a deletion that another decision could still prevent."""
     begins = s.machine is not None and any(isinstance(step, DeleteMachine) for step in plan.steps)
-    return begins and not s.head.deleting and plan.want.graceful
+    return begins and not s.head.deleting and plan.want not in (Want.KILLED, Want.CLUSTER_DELETING)

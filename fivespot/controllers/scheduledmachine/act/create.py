@@ -80,13 +80,14 @@ class Creation:
         """Create the Machine through which a provider can release a leftover."""
         version, leftover = self._machines.version, step.leftover
         body = build_releasing_machine(self._body, version, leftover.resource, with_bootstrap=step.with_bootstrap)
-        await self._create(self._machines, body)
+        await self._create(self._machines, self._marked(body, leftover))
 
     async def _up_to_machine(self, step: CreateChildren) -> None:
         s = self._s
         wanted = build_machine(
             self._body, self._machines.version, known_hash=s.spec.template_hash, kubernetes=s.kubernetes_version
         )
+        wanted = self._marked(wanted)
         if step.rehearse:
             answer = await self._create(self._machines, wanted, dry_run=True)
             if taints_differ(wanted, answer.decode()):
@@ -101,9 +102,17 @@ class Creation:
     async def _child(self, slot: Slot, *, dry_run: bool = False) -> None:
         resource = self._templates[slot]
         embedded = build_embedded(self._body, slot.field, known_hash=self._s.spec.template_hash, kata=self._s.spec.kata)
-        created = await self._create(resource, embedded, dry_run=dry_run)
+        created = await self._create(resource, self._marked(embedded), dry_run=dry_run)
         if not dry_run:
             self._results.children[slot] = Child(slot, resource, created.head, ours=True)
+
+    def _marked(self, body: dict[str, Any], leftover: Child | None = None) -> dict[str, Any]:
+        """B15.2: note the server on an object, since the spec may name another before the object is gone."""
+        server = self._s.spec.server
+        mark = leftover.head.annotations.get(names.ANNOTATION_SERVER) if leftover is not None else None
+        if mark := mark or (server and server.encode()):
+            body["metadata"]["annotations"][names.ANNOTATION_SERVER] = mark
+        return body
 
     async def _create(self, resource: Resource, body: Mapping[str, Any], *, dry_run: bool = False) -> Object:
         try:

@@ -7,6 +7,8 @@ from collections.abc import Coroutine, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
+import msgspec
+
 from fivespot.api import Reason, names
 from fivespot.runtime import (
     Client,
@@ -19,6 +21,7 @@ from fivespot.runtime import (
     Object,
     Resource,
     merge_patch,
+    owner_reference,
     remove_finalizer,
 )
 from fivespot.runtime.client import Propagation
@@ -71,7 +74,7 @@ class StepRunner:
     ) -> StepResults:
         """Carry out the steps in order, up to the first that is refused or fails; neither is raised."""
         results = StepResults()
-        if s.machines_outage and machines is not None and (plan.want.down or s.head.deleting):
+        if s.machines_outage and machines is not None and plan.want.down:
             with suppress(FivespotError):
                 await _within(_OPTIONAL_SECONDS, "the read", self._reread(s, plan, machines, results))
         for step in plan.steps:
@@ -162,6 +165,11 @@ class StepRunner:
             metadata["annotations"] = annotations
         if step.labels:
             metadata["labels"] = dict(step.labels)
+        if step.adopt:
+            # A merge patch replaces the list, and Cluster API adds the Cluster to it.
+            kept = [msgspec.to_builtins(owner) for owner in step.machine.head.owners]
+            kept = [{name: value for name, value in owner.items() if value} for owner in kept]
+            metadata["ownerReferences"] = [*kept, owner_reference(self._scheduled_machines, s.head)]
         if metadata:
             change["metadata"] = metadata
         key = Key(s.head.namespace, step.machine.head.name)

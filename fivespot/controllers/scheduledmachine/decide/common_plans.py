@@ -132,7 +132,7 @@ def undecided(s: Snapshot, verdict: EffectiveVerdict, want: Want, message: str, 
     before = {phase.value: phase for phase in Phase}.get(s.stored.phase)
     if stalled:
         phase = Phase.ERROR
-    elif s.head.deleting or want.down:
+    elif want.down:
         phase = removal_phase(s, want)
     else:
         phase = before if before is not None and s.world.machine_known is Known.UNKNOWN else Phase.PENDING

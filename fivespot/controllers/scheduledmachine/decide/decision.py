@@ -18,12 +18,13 @@ from fivespot.contract import (
     Unresolved,
     effective_verdict,
 )
-from fivespot.contract.precedence import want_of
+from fivespot.lending.controls import PAUSE, STOP
 from fivespot.runtime.objects import replace
 
 from ..observe.cluster_api import Known
 from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
+from .adoption import with_adoption
 from .common_plans import unprepared, unreadable, waiting, waking
 from .down import decide_down
 from .handback import goes_early, hand_back_from
@@ -39,16 +40,17 @@ def decide(s: Snapshot) -> Plan:
     """Return the plan for one ScheduledMachine at the instant of its snapshot."""
     s = _without_earlier_shutdown(_without_future_replacement(s))
     verdict, want = wanted(s)
-    plan = (decide_down if want.down or s.head.deleting else decide_up)(s, verdict, want)
+    plan = (decide_down if want.down else decide_up)(s, verdict, want)
     plan = _hold_when_unreadable(s, plan)
+    plan = with_adoption(s, plan)
     plan = _respect_pause(s, plan)
     plan = _respect_stop(s, plan)
     plan = _await_due_change(s, plan)
     plan = _bridge_recreation(s, plan)
     plan = _retry_preparation(s, plan)
-    if want is Want.RECLAIMED and (reclaim := s.reclaim) is not None:
+    if (reclaim := s.reclaim or s.others.taken_back) is not None:
         plan = waking(plan, reclaim.until)
-    elif s.spec.handback is not None:
+    if s.spec.handback is not None:
         plan = _await_hand_back(s, plan)
     if plan.recheck or not isinstance(s.world.resolution, Unresolved | Unreadable):
         return plan
@@ -88,20 +90,12 @@ def _effective(s: Snapshot) -> EffectiveVerdict:
 
 
 def _want(s: Snapshot, verdict: EffectiveVerdict) -> Want:
-    want = want_of(
-        kill_switch=s.spec.kill_switch,
-        cluster_deleting=s.world.cluster.deleting,
-        reclaimed=s.reclaim is not None,
-        enabled=s.spec.enabled,
-        active=verdict.active,
-    )
-    return Want.HANDING_BACK if want is Want.ACTIVE and goes_early(s) else want
+    return s.ruling(active=verdict.active, handing_back=verdict.active and goes_early(s)).want
 
 
 def _await_hand_back(s: Snapshot, plan: Plan) -> Plan:
     """B11.2, B11.5: wake when the hand-back begins, at the close that it was for, and when that fails to come."""
     if plan.want is Want.ACTIVE:
-        # A close that does not come leaves status, or the next one would be dated by it.
         return waking(plan, s.now + timedelta(seconds=s.due_wait) if s.due_wait > 0 else hand_back_from(s))
     close = s.stored.handback_close
     return waking(plan, close) if plan.want is Want.HANDING_BACK and close is not None and s.now < close else plan
@@ -128,7 +122,7 @@ def _hold_when_unreadable(s: Snapshot, plan: Plan) -> Plan:
 
 def _await_due_change(s: Snapshot, plan: Plan) -> Plan:
     """A3: begin no creation or deletion on a verdict that is about to be replaced, as when a hold ends with it."""
-    if s.due_wait <= 0 or s.head.deleting or plan.want not in (Want.ACTIVE, Want.INACTIVE):
+    if s.due_wait <= 0 or plan.want not in (Want.ACTIVE, Want.INACTIVE):
         return plan
     begins = CreateChildren if plan.want is Want.ACTIVE else DeleteMachine
     if not any(isinstance(step, begins) for step in plan.steps):
@@ -160,7 +154,7 @@ def _retry_preparation(s: Snapshot, plan: Plan) -> Plan:
 
 def _respect_pause(s: Snapshot, plan: Plan) -> Plan:
     """B6.2: while paused, create, change and delete nothing; only killSwitch acts."""
-    if plan.want is Want.KILLED:
+    if plan.want.down and PAUSE not in s.ruling().yields_to:
         return _killed_while_paused(s, plan) if s.paused else plan
     if not s.paused:
         unsure = s.world.cluster.exists is Known.UNKNOWN and s.world.capi.installed is not Known.NO
@@ -180,7 +174,7 @@ def _respect_pause(s: Snapshot, plan: Plan) -> Plan:
 
 def _respect_stop(s: Snapshot, plan: Plan) -> Plan:
     """B8.4: while everything is stopped, create and delete nothing; only killSwitch acts."""
-    if not s.stopped or plan.want is Want.KILLED:
+    if not s.stopped or STOP not in s.ruling().freezes:
         return plan
     held = [step for step in plan.steps if not isinstance(step, PatchMachine)]
     plan = replace(plan, steps=tuple(step for step in plan.steps if step not in held), stopped=True)

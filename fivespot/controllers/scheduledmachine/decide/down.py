@@ -7,12 +7,14 @@ from datetime import datetime, timedelta
 from fivespot.api import Phase, Reason
 from fivespot.contract import EffectiveVerdict, Unreadable, Unresolved
 from fivespot.contract.reclaim import EMERGENCY_DRAIN
+from fivespot.lending.controls import CAUSES, Drain
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.runtime.telemetry import EventNote
 
 from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import read_instant, whole_second
 from ..observe.snapshot import Question, Slot, Snapshot
+from .adoption import left_alone
 from .common_plans import (
     ask,
     child_in,
@@ -38,6 +40,7 @@ __all__ = [
     "deletion_limit",
     "grace_end",
     "grace_period",
+    "in_words",
     "is_limited",
     "overdue",
     "reference_changed",
@@ -47,13 +50,6 @@ FINALIZER_TIMEOUT = "FinalizerCleanupTimeout"
 
 _ORPHAN = "orphan"
 """The garbage collector's finalizer for deletion with ``--cascade=orphan``, which keeps the dependents."""
-
-_SETTLED = {
-    Want.KILLED: (Phase.TERMINATED, "the kill switch is on; clear it to let the schedule decide again"),
-    Want.CLUSTER_DELETING: (Phase.INACTIVE, "the Cluster is being deleted"),
-    Want.DISABLED: (Phase.DISABLED, "disabled by spec.enabled"),
-    Want.INACTIVE: (Phase.INACTIVE, "outside the schedule"),
-}
 
 
 def decide_down(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
@@ -81,22 +77,20 @@ def _take_away(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
         return releasing(s, _removing_leftovers(s, verdict, want), s.releasing_machine)
     machine = s.machine
     if machine is None:
-        disowned = _disowned(s, verdict, want)
-        return disowned if disowned is not None else _leftovers(s, verdict, want)
+        return left_alone(s, verdict, want) or _leftovers(s, verdict, want)
     if machine.deleting:
         return _delete(s, verdict, want, machine, s.shutdown_begun or whole_second(s.now))
     refused = known_refusal(s, verdict, want)
     if refused is not None:
         return refused
-    if s.head.deleting or not want.graceful:
+    if not s.ruling().grace and not is_limited(s, want):
         return _delete(s, verdict, want, machine, s.shutdown_begun or whole_second(s.now))
     return _grace(s, verdict, want, machine)
 
 
 def _must_not_begin(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> bool:
     """A15: a shutdown that has begun goes on, but an unreadable schedule begins none."""
-    on_its_account = want is Want.INACTIVE and not s.head.deleting
-    return on_its_account and not verdict.may_begin and s.stored.shutdown_requested is None
+    return want is Want.INACTIVE and not verdict.may_begin and s.stored.shutdown_requested is None
 
 
 def _not_read_yet(s: Snapshot, want: Want) -> bool:
@@ -143,17 +137,16 @@ def _grace(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineV
 
 def grace_end(s: Snapshot, verdict: EffectiveVerdict, want: Want, begun: datetime) -> datetime:
     """Return when the Machine is to be deleted, for a shutdown that began at ``begun``."""
-    reclaim, handback = s.reclaim, s.spec.handback
-    if s.head.deleting or not want.graceful or (reclaim is not None and reclaim.now):
+    if not s.ruling().grace:
         return begun
-    grace = grace_period(s)[0]
+    handback, close, grace = s.spec.handback, close_of(s, verdict), grace_period(s)[0]
+    usual = (max(begun, close) if want is Want.HANDING_BACK and close is not None else begun) + grace
     if want is Want.INACTIVE and not verdict.known:
         # B1.22: grace that began for another cause does not shorten the time since the reference was changed.
-        return max(begun + grace, (reference_changed(s) or begun) + timedelta(seconds=s.timings.reference_grace))
-    if handback is None or (close := close_of(s, verdict)) is None:
-        return begun + grace
+        usual = max(usual, (reference_changed(s) or begun) + timedelta(seconds=s.timings.reference_grace))
+    if handback is None or close is None:
+        return usual
     # B11.3: grace gives way first, but never the administrator's.
-    usual = (max(begun, close) if want is Want.HANDING_BACK else begun) + grace
     return max(min(usual, handback.latest_start(close, s.spec.drain_timeout)), begun + s.shortest_grace)
 
 
@@ -175,23 +168,11 @@ def reference_changed(s: Snapshot) -> datetime | None:
     return changed if changed is None or changed <= s.now + timedelta(seconds=1) else whole_second(s.now)
 
 
-def _disowned(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan | None:
-    """Report a Machine that we created and that has lost our owner reference; nothing of it is deleted."""
-    machine = s.disowned
-    if machine is None or s.head.deleting:
-        return None
-    message = (
-        f"Machine {s.head.namespace}/{s.head.name} is no longer controlled by this ScheduledMachine (its owner "
-        "reference was removed) and is left alone: delete it, or restore the owner reference"
-    )
-    return error(s, verdict, want, Reason.MACHINE_DELETION_FAILED, message, stalled=True)
-
-
 def is_limited(s: Snapshot, want: Want) -> bool:
     """B8.3: whether the administrator's limit applies. It does not to what a person asks of one machine."""
-    if s.head.deleting or s.machine is None or want is Want.ACTIVE or not want.graceful:
+    if s.machine is None or not want.down or not CAUSES[want].grace or s.head.deleting or s.world.cluster.deleting:
         return False
-    return s.reclaim is None or s.reclaim.limited
+    return all(reclaim.limited for reclaim in (s.reclaim, s.others.taken_back) if reclaim is not None)
 
 
 def _rate_limited(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView, begun: datetime) -> Plan:
@@ -232,7 +213,7 @@ def _delete(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: Machine
     What could not be set before the deletion is set during it: Cluster API rereads it at each step of the drain.
     """
     ends = cut_off(s, verdict, machine) if s.spec.handback is not None else None
-    if s.emergency:
+    if s.ruling().drain is Drain.BRIEF:
         # F13: a drain that was under way has had its time.
         limit = (read_instant(machine.head.deletion_timestamp) or s.now) + EMERGENCY_DRAIN
         ends = min(ends or limit, limit)
@@ -289,13 +270,10 @@ def _settled(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
         refused = invalid(s, verdict, want)
         if refused is not None:
             return refused
-    phase, message = _SETTLED.get(want, (Phase.SHUTTING_DOWN, "all objects of the machine are gone"))
-    if want is Want.INACTIVE and not verdict.known:
-        message = _without_verdict(s)
-    elif want is Want.HANDING_BACK:
-        phase, message = Phase.INACTIVE, early_message(s, verdict)
-    elif want is Want.RECLAIMED:
-        phase, message = Phase.INACTIVE if s.spec.enabled else Phase.DISABLED, str(s.reclaim)
+    cause = CAUSES[want]
+    phase = Phase.DISABLED if cause.rests_in is Phase.INACTIVE and not s.spec.enabled else cause.rests_in
+    unknown = want is Want.INACTIVE and not verdict.known
+    message = _without_verdict(s) if unknown else in_words(cause.rests, s, verdict, want)
     return Plan(
         want,
         verdict,
@@ -307,6 +285,15 @@ def _settled(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
         nothing_left=True,
         replaced=s.stored.replaced,
     )
+
+
+def in_words(text: str, s: Snapshot, verdict: EffectiveVerdict, want: Want) -> str:
+    """Fill in a text of the cause's row in the table of controls."""
+    if want is Want.HANDING_BACK:
+        details = early_message(s, verdict)
+    else:
+        details = str(s.reclaim or (s.others.taken_back and s.others.taken_back.words))
+    return text.format(schedule=s.spec.schedule, cluster=s.spec.cluster, details=details)
 
 
 def _without_verdict(s: Snapshot) -> str:
@@ -340,7 +327,8 @@ def deletion_limit(s: Snapshot) -> datetime:
 
 def allowance(s: Snapshot) -> timedelta:
     """Return the time that drain, volumes and the provider together may take before somebody is told."""
-    return timedelta(seconds=s.timings.deletion_limit) + 2 * s.spec.drain_timeout
+    drain = EMERGENCY_DRAIN if s.ruling().drain is Drain.BRIEF else 2 * s.spec.drain_timeout
+    return timedelta(seconds=s.timings.deletion_limit) + drain
 
 
 def overdue(s: Snapshot, plan: Plan) -> Plan:

@@ -7,6 +7,7 @@ from datetime import datetime
 from typing import Final
 
 from fivespot.api import names
+from fivespot.lending.controls import CAUSES, Drain
 
 from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, MachineView
 from ..observe.instants import read_instant
@@ -33,7 +34,7 @@ def drain_patch(s: Snapshot, want: Want, machine: MachineView, ends: datetime | 
     """
     if unprepared(s) is not None:
         return ()
-    if want is Want.KILLED:
+    if CAUSES[want].drain is Drain.NONE:
         return () if machine.excludes_drain else (PatchMachine(machine, _NO_DRAIN_BY_KILL, optional=True),)
     killed = names.ANNOTATION_DRAIN_EXCLUDED_BY in machine.head.annotations
     if killed and machine.deleting:

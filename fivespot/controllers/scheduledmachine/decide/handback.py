@@ -11,43 +11,45 @@ from typing import Final
 from fivespot.api import Reason
 from fivespot.contract import EffectiveVerdict, Resolved, Unreadable, Unresolved
 from fivespot.contract.handback import announced_close
+from fivespot.lending.controls import Want
 from fivespot.runtime.objects import rfc3339
 
 from ..observe.cluster_api import MachineView
 from ..observe.instants import read_instant, whole_second
 from ..observe.snapshot import Snapshot
 
-__all__ = ["SLACK", "close_of", "cut_off", "early_message", "goes_early", "hand_back_from", "went_early"]
+__all__ = ["SLACK", "close_of", "cut_off", "early_message", "goes_early", "hand_back_from", "no_verdict", "went_early"]
 
 SLACK: Final = timedelta(seconds=30)
 """A difference that is not worth a request: Cluster API looks at a drain only every 20 seconds."""
-_OUTRANKING: Final = (Reason.KILL_SWITCH_ACTIVATED, Reason.RECLAIMED, Reason.SCHEDULE_DISABLED)
+_OUTRANKING: Final = frozenset(want for want in Want if not want.by_schedule)
 
 
 def close_of(s: Snapshot, verdict: EffectiveVerdict) -> datetime | None:
     """Return the close, announced or past, that the deadline counts from; None if there is none."""
-    if s.spec.handback is None or not verdict.known:
+    if s.spec.handback is None:
         return None
+    kept = s.stored.handback_close
+    if not verdict.known:
+        # The reference was changed to a schedule that has not spoken, which withdraws nothing.
+        return kept
     if not verdict.active:
         return _past_close(s)
-    kept, announced = _stored_close(s), announced_close(s.world.resolution, s.now)
+    announced = announced_close(s.world.resolution, s.now)
     if kept is not None and went_early(s):
         return min(kept, announced or kept)
-    if isinstance(s.world.resolution, Unreadable):
-        # As after a restart: the schedule may have closed meanwhile, and only status knows when it was to.
-        return kept
-    if _no_news(s):
-        # An edit of the schedule changes no status; an announcement that has passed counts no longer.
-        return kept if kept is not None and (s.now < kept or s.due_wait > 0 or _begun(s)) else None
-    return announced
+    return _unconfirmed_close(s) if no_verdict(s) else announced
 
 
 def hand_back_from(s: Snapshot) -> datetime | None:
-    """Return the instant from which the close that the schedule announces makes the machine unwanted."""
-    handback = s.spec.handback
-    if handback is None or (close := announced_close(s.world.resolution, s.now)) is None:
+    """Return the instant from which an announced close makes the machine unwanted."""
+    if (handback := s.spec.handback) is None:
         return None
-    return handback.unwanted_from(close, s.spec.drain_timeout, s.shortest_grace)
+    close = announced_close(s.world.resolution, s.now)
+    if close is None and _has_failed(s) and (handback.despite_failure or not _running(s)):
+        # B11.7: a schedule without a verdict may keep a machine past its close, but it brings none.
+        close = _unconfirmed_close(s)
+    return None if close is None else handback.unwanted_from(close, s.spec.drain_timeout, s.shortest_grace)
 
 
 def goes_early(s: Snapshot) -> bool:
@@ -58,6 +60,11 @@ def goes_early(s: Snapshot) -> bool:
         return True
     begins = hand_back_from(s)
     return begins is not None and begins <= s.now
+
+
+def no_verdict(s: Snapshot) -> bool:
+    """Whether the schedule neither confirms nor withdraws what it has announced."""
+    return isinstance(s.world.resolution, Unresolved) or _no_news(s)
 
 
 def went_early(s: Snapshot) -> bool:
@@ -76,8 +83,7 @@ def went_early(s: Snapshot) -> bool:
 
 def cut_off(s: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> datetime | None:
     """Return when the deadline ends the drain and the wait for volumes; None where they keep their whole time."""
-    handback = s.spec.handback
-    if handback is None or not s.spec.enabled or s.head.deleting or (close := close_of(s, verdict)) is None:
+    if (handback := s.spec.handback) is None or (close := close_of(s, verdict)) is None:
         return None
     started = read_instant(machine.head.deletion_timestamp) or s.now
     return handback.cut_off(close, started, s.spec.drain_timeout)
@@ -87,13 +93,27 @@ def early_message(s: Snapshot, verdict: EffectiveVerdict) -> str:
     """Say why a machine is down, or going, while its schedule is active."""
     close = close_of(s, verdict)
     if close is None or close <= s.now:
-        return f"{s.spec.schedule} announced its close, and has not reported since"
+        return f"{s.spec.schedule} announced its close, and has given no verdict since"
     return f"{s.spec.schedule} closes at {rfc3339(close)}, and spec.handback leaves no more time for the machine"
+
+
+def _unconfirmed_close(s: Snapshot) -> datetime | None:
+    """Return the close that was announced last: by status, or else by a provider that has stopped before it."""
+    resolution, kept = s.world.resolution, s.stored.handback_close
+    if kept is not None or not isinstance(resolution, Resolved) or not resolution.active or resolution.display.behind:
+        return kept
+    return resolution.until and resolution.until.replace(microsecond=0)
+
+
+def _has_failed(s: Snapshot) -> bool:
+    """Whether there is no verdict, and that is not just the moment before a status is written or read."""
+    unread = isinstance(s.world.resolution, Unreadable) and s.unreadable_for < s.timings.unreadable_limit
+    return no_verdict(s) and not unread and s.due_wait <= 0
 
 
 def _past_close(s: Snapshot) -> datetime:
     """Return the earliest of what tells when the schedule closed: after an outage that is long before now."""
-    kept, held, resolution = _stored_close(s), s.stored.schedule, s.world.resolution
+    kept, held, resolution = s.stored.handback_close, s.stored.schedule, s.world.resolution
     known = [whole_second(s.now)] if kept is None else [whole_second(s.now), kept]
     if held is None or held.reference != s.spec.schedule or (kept is not None and held.active is False):
         return min(known)
@@ -127,8 +147,9 @@ def _running(s: Snapshot) -> bool:
 
 
 def _unconfirmed(s: Snapshot) -> bool:
-    """Whether the schedule has not called a hand-back off. One without a verdict keeps a machine, but brings none."""
-    return _no_news(s) or (isinstance(s.world.resolution, Unresolved) and not _running(s))
+    """Whether the schedule has not called a hand-back off."""
+    goes_on = not _running(s) or (s.spec.handback is not None and s.spec.handback.despite_failure)
+    return _no_news(s) or (isinstance(s.world.resolution, Unresolved) and goes_on)
 
 
 def _no_news(s: Snapshot) -> bool:

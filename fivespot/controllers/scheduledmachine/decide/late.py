@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from fivespot.api import ConditionType, Reason
-from fivespot.contract import Resolved, due_wait
+from fivespot.contract import Resolved, Unreadable, Unresolved
 from fivespot.contract.handback import Handback
 from fivespot.contract.late import (
     HANDBACK_AT_RISK,
@@ -19,6 +19,7 @@ from fivespot.contract.late import (
     NOT_READY_IN_TIME,
     late_reason,
 )
+from fivespot.lending.controls import HOLD, PAUSE, STOP, Drain
 from fivespot.runtime import Condition, find_condition
 from fivespot.runtime.objects import replace, rfc3339
 
@@ -26,7 +27,7 @@ from ..observe.cluster_api import Known
 from ..observe.instants import read_instant, whole_second
 from ..observe.snapshot import Snapshot
 from .down import allowance, grace_end, grace_period
-from .handback import SLACK, close_of, went_early
+from .handback import SLACK, close_of, no_verdict, went_early
 from .plan import DeleteMachine, Plan, Want
 
 __all__ = ["Timeliness", "timeliness"]
@@ -40,6 +41,7 @@ class Timeliness(msgspec.Struct, frozen=True):
     :param start_requested: since when it has been wanted and not ready.
     :param close: the close of the schedule that ``deadline`` counts from.
     :param drain_start: when the Machine is, or was, deleted for that close.
+    :param missed: an earlier deadline that passed while no manager ran.
     """
 
     condition: Condition | None = None
@@ -48,6 +50,7 @@ class Timeliness(msgspec.Struct, frozen=True):
     close: datetime | None = None
     drain_start: datetime | None = None
     deadline: datetime | None = None
+    missed: datetime | None = None
 
 
 _ON_TIME: Final = Timeliness()
@@ -55,18 +58,33 @@ _ON_TIME: Final = Timeliness()
 
 def timeliness(s: Snapshot, plan: Plan) -> Timeliness:
     """Return what is true once the plan is carried out."""
-    wanted = plan.want is Want.ACTIVE and not s.head.deleting
+    wanted, handback = plan.want is Want.ACTIVE, s.spec.handback
     found = _starting(s, plan) if wanted else _ON_TIME
-    handback = s.spec.handback
     left = wanted or _something_left(s, plan)
-    if handback is not None and (left or went_early(s)) and (close := close_of(s, plan.verdict)) is not None:
+    close = close_of(s, plan.verdict)
+    if handback is not None:
+        found = replace(found, missed=_missed(s, close))
+    if handback is not None and close is not None and (left or went_early(s)):
         start = _drain_start(s, plan, handback, close)
         found = replace(found, close=close, drain_start=start, deadline=handback.gone_by(close))
+        if wanted and no_verdict(s) and _something_left(s, plan):
+            found = _without_verdict(s, handback, close, found)
         if found.condition is None and left:
             found = replace(found, condition=_at_risk(s, plan, handback, close, start))
-    elif handback is not None and wanted and _something_left(s, plan):
-        found = _silent_schedule(s, handback, found)
+    elif plan.verdict.active and (no_verdict(s) or not plan.want.by_schedule):
+        # B11.7: the machine must not come back after this close, should the schedule fail in the meantime.
+        found = replace(found, close=close)
     return _going(s, plan, found) if left and not wanted else found
+
+
+def _missed(s: Snapshot, close: datetime | None) -> datetime | None:
+    """B11.8: return a deadline that the Machine has outlasted unreported, and that the schedule has replaced since."""
+    if close == s.stored.handback_close or s.machine is None or s.machine.head.uid != s.stored.machine_uid:
+        return None
+    deadline = read_instant(s.stored.raw.get("handbackDeadline"))
+    reported = late_reason(s.stored.raw) in (HANDBACK_OVERDUE, HELD_PAST_CLOSE)
+    replaced = close is None or s.stored.handback_close is None or close > s.stored.handback_close
+    return deadline if deadline is not None and deadline + SLACK < s.now and replaced and not reported else None
 
 
 def _starting(s: Snapshot, plan: Plan) -> Timeliness:
@@ -75,11 +93,10 @@ def _starting(s: Snapshot, plan: Plan) -> Timeliness:
         # Nothing is known of the node, so what was last said of it stands.
         return Timeliness(_still(s, NODE_LOST, NOT_READY_IN_TIME), start_requested=s.stored.start_requested)
     # In Cluster API's v1beta1 a Machine stays ready while it is deleted.
-    if (plan.paused or plan.stopped) if machine is None else (machine.ready and not machine.deleting):
+    if _kept_down(s, plan) if machine is None else (machine.ready and not machine.deleting):
         return _ON_TIME
     since = min(s.stored.start_requested or _unready_since(s) or whole_second(s.now), whole_second(s.now))
-    same = machine is not None and machine.node and not machine.deleting and machine.head.uid == s.stored.machine_uid
-    if (same and before.get("ready") is True) or late_reason(before) == NODE_LOST:
+    if (before.get("ready") is True and _was_in_use(s, plan)) or late_reason(before) == NODE_LOST:
         message = f"the machine was ready, and has not been since {rfc3339(since)}"
         return Timeliness(Condition(LATE, "True", NODE_LOST, message), start_requested=since)
     due = since + (s.spec.ready_timeout or s.ready_timeout)
@@ -87,6 +104,20 @@ def _starting(s: Snapshot, plan: Plan) -> Timeliness:
         return Timeliness(due=due, start_requested=since)
     message = f"the machine has been wanted since {rfc3339(since)}, and was to be ready by {rfc3339(due)}"
     return Timeliness(Condition(LATE, "True", NOT_READY_IN_TIME, message), start_requested=since)
+
+
+def _kept_down(s: Snapshot, plan: Plan) -> bool:
+    """B12.2: whether a person has asked that the machine waits. A pause of the Cluster has other purposes."""
+    return plan.stopped or (plan.paused and s.own_pause is not None) or plan.reason == Reason.WAITING_FOR_TURN
+
+
+def _was_in_use(s: Snapshot, plan: Plan) -> bool:
+    """Whether the machine that status shows has lost its node, or was deleted for another cause than a shutdown."""
+    machine = plan.machine
+    if machine is not None and not machine.deleting:
+        return bool(machine.node) and machine.head.uid == s.stored.machine_uid
+    shut_down = s.stored.shutdown_requested is not None or s.stored.machine_uid == s.cancelled_uid
+    return not shut_down and plan.shutdown_requested is None and "nodeRef" in s.stored.raw
 
 
 def _unready_since(s: Snapshot) -> datetime | None:
@@ -101,7 +132,7 @@ def _unready_since(s: Snapshot) -> datetime | None:
 def _something_left(s: Snapshot, plan: Plan) -> bool:
     if plan.nothing_left:
         return False
-    if s.machine is not None or s.ours:
+    if s.machine is not None or s.ours or s.disowned is not None:
         return True
     if s.world.machine_known is Known.UNKNOWN and s.stored.machine_uid:
         return True
@@ -110,12 +141,12 @@ def _something_left(s: Snapshot, plan: Plan) -> bool:
 
 def _going(s: Snapshot, plan: Plan, found: Timeliness) -> Timeliness:
     """Add whether a machine that is not wanted should be gone by now."""
-    held = (plan.paused or plan.stopped) and plan.want is not Want.KILLED
+    held = (plan.paused or plan.stopped) and bool(s.ruling().freezes)
     if held and (machine := plan.machine) is not None and machine.drained:
         # After the drain only Cluster API's own pause holds anything up.
         held = s.world.cluster.paused or machine.paused
     due = found.deadline
-    if due is None or not plan.want.by_schedule or s.head.deleting:
+    if due is None or not plan.want.by_schedule:
         begun = plan.shutdown_requested or _unwanted_since(s)
         usual = grace_end(s, plan.verdict, plan.want, begun)
         if not held or plan.machine is None or plan.machine.deleting:
@@ -139,7 +170,7 @@ def _unwanted_since(s: Snapshot) -> datetime:
 
 def _drain_start(s: Snapshot, plan: Plan, handback: Handback, close: datetime) -> datetime | None:
     shown, machine = s.stored.handback_start, s.machine
-    if plan.want is Want.ACTIVE and not s.head.deleting:
+    if plan.want is Want.ACTIVE:
         start = handback.drain_start(close, grace_period(s)[0], s.spec.drain_timeout)
     elif machine is None:
         return shown
@@ -151,16 +182,15 @@ def _drain_start(s: Snapshot, plan: Plan, handback: Handback, close: datetime) -
         start = plan.next_cleanup or grace_end(s, plan.verdict, plan.want, begun)
     if not (plan.paused or plan.stopped):
         return start
-    ends = s.own_pause.until if s.own_pause is not None and not plan.stopped and not s.world.cluster.paused else None
+    ends = s.own_pause.until if s.own_pause is not None and s.ruling().freezes == (HOLD,) else None
     return ends and max(start, ends)
 
 
 def _at_risk(s: Snapshot, plan: Plan, handback: Handback, close: datetime, start: datetime | None) -> Condition | None:
     """Say ahead that the drain cannot end before the reserve begins, and why."""
-    if plan.machine is None or plan.want in (Want.KILLED, Want.CLUSTER_DELETING):
+    if plan.machine is None or s.ruling().drain is Drain.NONE or plan.want is Want.CLUSTER_DELETING:
         return None
-    whole = not s.spec.enabled or s.head.deleting
-    drain = s.spec.drain_timeout if whole else min(handback.min_drain, s.spec.drain_timeout)
+    drain = min(handback.min_drain, s.spec.drain_timeout)
     if start is not None and start <= handback.latest_start(close, drain) + min(SLACK, handback.reserve / 4):
         return None
     if (plan.paused or plan.stopped) and not plan.machine.deleting:
@@ -170,26 +200,43 @@ def _at_risk(s: Snapshot, plan: Plan, handback: Handback, close: datetime, start
     elif plan.reason == Reason.GRACE_PERIOD_ACTIVE and s.shortest_grace > timedelta():
         cause = "the manager's --shortest-grace comes first"
     else:
-        cause = f"too little time is left for {'nodeDrainTimeout' if whole else 'minDrain'} and the reserve"
+        cause = "too little time is left for minDrain and the reserve"
     message = f"the machine may not be gone by {rfc3339(handback.gone_by(close))}: {cause}"
     return Condition(LATE, "False", HANDBACK_AT_RISK, message)
 
 
-def _silent_schedule(s: Snapshot, handback: Handback, found: Timeliness) -> Timeliness:
-    """Add that an announced close has not come: nothing hands the machine back while its provider is silent."""
-    resolution = s.world.resolution
-    if not isinstance(resolution, Resolved) or s.due_wait > 0:
+def _without_verdict(s: Snapshot, handback: Handback, close: datetime, found: Timeliness) -> Timeliness:
+    """B11.7: add that a wanted machine stays past its announced close unless the schedule gives a verdict."""
+    resolution, due = s.world.resolution, handback.gone_by(close)
+    if s.due_wait > 0 or (isinstance(resolution, Unreadable) and s.unreadable_for < s.timings.unreadable_limit):
         # A new leader must not take back what the last one said, or the history would count it again.
         said = _still(s, HANDBACK_OVERDUE) if s.stored.scheduled_reason == Want.ACTIVE else None
-        return replace(found, condition=said or found.condition)
-    if resolution.until is None or due_wait(resolution, s.now, running=0.0) <= 0:
+        return replace(found, condition=said or found.condition or _still_at_risk(s))
+    if isinstance(resolution, Unresolved):
+        cause, known = f"its schedule gives no verdict: {resolution.message}", s.now
+    elif isinstance(resolution, Resolved) and resolution.display.behind:
+        # Every edit passes through this state, so it matters only once the hand-back is due.
+        cause = f"the controller of {s.spec.schedule} has not seen its last edit"
+        known = min(handback.unwanted_from(close, s.spec.drain_timeout, s.shortest_grace) + SLACK, due)
+    elif isinstance(resolution, Resolved):
+        cause, known = f"{s.spec.schedule} has not reported the close that it announced", s.now
+    else:
+        cause, known = f"{s.spec.schedule} cannot be read", s.now
+    if handback.despite_failure:
         return found
-    due, cause = handback.gone_by(resolution.until), f"{s.spec.schedule} has not reported the close that it announced"
+    if s.now < known:
+        return replace(found, due=min(known, found.due or known))
     if s.now >= due:
         message = f"the machine was to be gone by {rfc3339(due)}: {cause}"
         return replace(found, condition=Condition(LATE, "True", HANDBACK_OVERDUE, message))
     risk = Condition(LATE, "False", HANDBACK_AT_RISK, f"the machine may not be gone by {rfc3339(due)}: {cause}")
     return replace(found, condition=found.condition or risk, due=min(due, found.due or due))
+
+
+def _still_at_risk(s: Snapshot) -> Condition | None:
+    kept = find_condition(s.stored.raw.get("conditions"), LATE) or {}
+    at_risk = kept.get("reason") == HANDBACK_AT_RISK
+    return Condition(LATE, "False", HANDBACK_AT_RISK, str(kept.get("message", ""))) if at_risk else None
 
 
 def _still(s: Snapshot, *reasons: str) -> Condition | None:
@@ -199,6 +246,5 @@ def _still(s: Snapshot, *reasons: str) -> Condition | None:
 
 
 def _holder(s: Snapshot) -> str:
-    if s.stopped:
-        return "the administrator's stop"
-    return "a hold" if s.own_pause is not None else "a pause of its Cluster or Machine"
+    freezes = s.ruling().freezes
+    return (STOP if STOP in freezes else HOLD if HOLD in freezes else PAUSE).name

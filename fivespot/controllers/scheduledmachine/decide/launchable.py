@@ -137,6 +137,8 @@ def _is_known(s: Snapshot) -> bool:
     world = s.world
     if spec_problems(s) or world.capi.installed is Known.NO:
         return True
+    if s.restored_machine is not None:
+        return False
     facts = (world.capi.installed, world.cluster.exists, world.templates.usable, world.machine_known)
     return Known.UNKNOWN not in facts and (world.children_known is not Known.UNKNOWN or world.children_error)
 
@@ -158,6 +160,8 @@ def _obstacle(s: Snapshot) -> tuple[Reason, str] | None:
         return Reason.VERSION_INVALID, problem
     if foreign := foreign_objects(s):
         return Reason.NAME_TAKEN, foreign
+    if s.others.running and (machine := s.machine) is not None and not machine.deleting:
+        return Reason.SERVER_SHARED, s.others.running
     if s.spec.kata_pending:
         return Reason.KATA_PENDING, kata_missing(s)
     return None

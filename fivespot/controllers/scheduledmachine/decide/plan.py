@@ -8,7 +8,7 @@ import msgspec
 
 from fivespot.api import Phase
 from fivespot.contract import EffectiveVerdict
-from fivespot.contract.precedence import Want
+from fivespot.lending.controls import Want
 from fivespot.runtime import Head
 from fivespot.runtime.telemetry import EventNote
 
@@ -59,6 +59,7 @@ class PatchMachine(msgspec.Struct, frozen=True):
 
     :param annotations: keys and values; a value of None removes the annotation.
     :param no_bootstrap_data: name a Secret that does not exist as its bootstrap data, so that it can never start.
+    :param adopt: add the ScheduledMachine as its controller.
     :param optional: the steps after it are carried out whether or not it succeeds.
     """
 
@@ -67,6 +68,7 @@ class PatchMachine(msgspec.Struct, frozen=True):
     labels: tuple[tuple[str, str], ...] = ()
     drain_seconds: int | None = None
     no_bootstrap_data: bool = False
+    adopt: bool = False
     optional: bool = False
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
+from fivespot.api import Reason
 from fivespot.runtime.objects import replace
 
 from ..observe.cluster_api import Known, MachineView
@@ -44,6 +45,9 @@ def with_release(s: Snapshot, plan: Plan) -> Plan:
     due = (read_instant(held.head.deletion_timestamp) or s.now) + wait
     if s.now < due:
         return waking(plan, due)
+    if s.others.has_machine:
+        # B15.2: the provider's clean-up would reset the node of the other Machine.
+        return replace(plan, reason=Reason.WAITING_FOR_SERVER, message=s.others.in_use, recheck=True)
     if s.creation_hold is not None:
         return replace(waking(plan, s.creation_hold.until), recheck=True)
     # Cluster API never finishes with a Machine that refers to an unknown kind, and would delete a foreign object.

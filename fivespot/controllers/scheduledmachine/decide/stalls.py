@@ -68,7 +68,8 @@ def while_removing(s: Snapshot, plan: Plan) -> Plan:
 
 
 def _only_waits(s: Snapshot, plan: Plan) -> bool:
-    return not (plan.steps or plan.quiet or plan.phase is Phase.ERROR or s.paused)
+    others_first = plan.reason == Reason.WAITING_FOR_SERVER
+    return not (plan.steps or plan.quiet or plan.phase is Phase.ERROR or s.paused or others_first)
 
 
 def _after(s: Snapshot, seconds: float, *timestamps: str | None) -> datetime:

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import timedelta
 
 from fivespot.api import Phase, Reason, names
 from fivespot.contract import EffectiveVerdict
 from fivespot.runtime.objects import replace, rfc3339
-from fivespot.runtime.telemetry import EventNote
 
 from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import whole_second
@@ -15,9 +14,10 @@ from ..observe.snapshot import Child, CreationHold, Question, Slot, Snapshot
 from ..observe.stored_status import ReplacementCount
 from .common_plans import ask, child_in, error, invalid, known_refusal, search_needed, unprepared, unreadable, waiting
 from .drain import DRAIN_AGAIN
-from .launchable import cluster_missing, foreign_objects, kata_missing, spec_problems, version_problem
-from .plan import CreateChildren, DeleteChildren, DeleteMachine, PatchMachine, Plan, Want
+from .launchable import cluster_missing, foreign_objects, kata_missing, version_problem
+from .plan import CreateChildren, DeleteChildren, PatchMachine, Plan, Want
 from .release import name_bootstrap_data, releasing, with_release
+from .replacement import after_loss, count_replacement, delayed_until, lost_taints, missing_objects, replacing
 from .stalls import while_removing, while_starting
 
 __all__ = ["decide_up"]
@@ -54,13 +54,13 @@ def decide_up(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
 def _present(s: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> Plan:
     if machine.remediate:
         message = "a MachineHealthCheck found the machine unhealthy; it is deleted and replaced"
-        return _replace(s, verdict, machine, Reason.REMEDIATING, message, "Remediated")
-    if _lost_taints(s, machine):
+        return replacing(s, verdict, machine, Reason.REMEDIATING, message, "Remediated")
+    if lost_taints(s, machine):
         message = "the Machine was created without its taints; it is deleted and replaced"
-        return _replace(s, verdict, machine, Reason.NODE_TAINTS_UNSUPPORTED, message, "TaintsLost")
+        return replacing(s, verdict, machine, Reason.NODE_TAINTS_UNSUPPORTED, message, "TaintsLost")
     if machine.bootstrap_data == names.NO_BOOTSTRAP_DATA:
         message = "the Machine was about to be deleted and cannot start any more; it is replaced"
-        return _replace(s, verdict, machine, Reason.MACHINE_DELETING, message)
+        return replacing(s, verdict, machine, Reason.MACHINE_DELETING, message)
     plan = _active(s, verdict, Want.ACTIVE, machine)
     if not verdict.may_begin:
         return plan
@@ -68,8 +68,9 @@ def _present(s: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> Pl
     taken = any(child.slot is Slot.INFRASTRUCTURE and not child.ours for child in s.world.children)
     if taken and made_from == s.spec.template_hash and not machine.provisioned and (foreign := foreign_objects(s)):
         return error(s, verdict, Want.ACTIVE, Reason.MACHINE_CREATION_FAILED, foreign, stalled=True)
-    missing = _missing(s, machine)
-    if missing == [Slot.INFRASTRUCTURE] and made_from is not None and s.stored.infrastructure is None:
+    missing = missing_objects(s, machine)
+    never_made = s.stored.infrastructure is None and not machine.provisioned
+    if missing == [Slot.INFRASTRUCTURE] and made_from is not None and never_made:
         if made_from == s.spec.template_hash:
             return _complete(s, plan, machine)
     elif missing:
@@ -77,14 +78,15 @@ def _present(s: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> Pl
         # resourceVersion precondition of the deletion catches that case.
         ref = machine.bootstrap if missing[0] is Slot.BOOTSTRAP else machine.infrastructure
         what = f"{ref.group_kind.kind if ref else missing[0]} {s.head.name}"
-        message = f"{what} was deleted before the machine was provisioned; the Machine is deleted and replaced"
-        return _replace(s, verdict, machine, Reason.MACHINE_DELETING, message, "Lost")
+        when = "and the machine is not ready" if machine.provisioned else "before the machine was provisioned"
+        message = f"{what} was deleted {when}; the Machine is deleted and replaced"
+        return replacing(s, verdict, machine, Reason.MACHINE_DELETING, message, "Lost")
     else:
         plan = while_starting(s, plan, machine)
         if plan.reason != Reason.PROVISIONING_STALLED or made_from in (None, s.spec.template_hash):
             return plan
     # B2.4: the edit may be the correction, and a machine that never started has nothing to lose.
-    return _replace(
+    return replacing(
         s, verdict, machine, Reason.MACHINE_DELETING, "the Machine did not start; it is created from the edited spec"
     )
 
@@ -96,11 +98,16 @@ def _complete(s: Snapshot, plan: Plan, machine: MachineView) -> Plan:
     refused = known_refusal(s, plan.verdict, plan.want)
     if refused is not None:
         return refused
-    if s.creation_hold is not None:
-        return _held(s.creation_hold, plan)
+    if (hold := _server_hold(s) or s.creation_hold) is not None:
+        return _held(hold, plan)
     step = CreateChildren((Slot.INFRASTRUCTURE,), rehearse=False, machine=machine)
     # Our own creation causes no run, and the next one wakes the Machine.
     return replace(plan, steps=(step,), wake=s.now + timedelta(milliseconds=100))
+
+
+def _server_hold(s: Snapshot) -> CreationHold | None:
+    """B15.2: wait until nothing of another name is left on the server."""
+    return CreationHold(Reason.WAITING_FOR_SERVER, s.others.in_use) if s.others.in_use else None
 
 
 def _held(hold: CreationHold, plan: Plan) -> Plan:
@@ -123,7 +130,7 @@ def _deleting(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: Machi
         # B5.5: this controller sent the deletion before the shutdown was cancelled.
         requested = whole_second(s.now)
     own_shutdown = requested is not None
-    replaced, counted = (s.stored.replaced, False) if own_shutdown else _count(s, machine.head.uid)
+    replaced, counted = (s.stored.replaced, False) if own_shutdown else count_replacement(s, machine.head.uid)
     return Plan(
         want,
         verdict,
@@ -137,71 +144,6 @@ def _deleting(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: Machi
         shutdown_requested=requested,
         replaced=replaced,
         replacement="Deleted" if counted else "",
-    )
-
-
-def _lost_taints(s: Snapshot, machine: MachineView) -> bool:
-    """B2.7: whether the run that created the Machine should have deleted it, and did not get that far.
-
-    Once there is a Node, somebody may have removed the taints on purpose. A Machine without ``apiVersion`` could not be
-    decoded.
-    """
-    if not s.spec.taints_on_machine or machine.taints or machine.node or not machine.api_version:
-        return False
-    return machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) == s.spec.template_hash
-
-
-def _missing(s: Snapshot, machine: MachineView) -> list[Slot]:
-    """B1.6: return the objects that the Machine cannot start without and that do not exist. When a name is reused at
-    once, Cluster API may adopt the new objects for the previous Machine as long as it has not seen that one go, and
-    they are deleted with it.
-    """
-    if spec_problems(s) or machine.provisioned or machine.phase not in ("", "Pending", "Provisioning"):
-        return []
-    # While its kind is not served, nothing is known about an object.
-    if s.world.children_known is not Known.YES or s.world.templates.usable is not Known.YES:
-        return []
-    needed = {Slot.BOOTSTRAP: machine.bootstrap, Slot.INFRASTRUCTURE: machine.infrastructure}
-    if machine.phase == "Provisioning":
-        del needed[Slot.BOOTSTRAP]
-    kinds = {template.group_kind for template in s.spec.templates}
-    edited = machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) not in (None, s.spec.template_hash)
-    if edited and machine.infrastructure is not None and s.stored.infrastructure is None:
-        kinds.add(machine.infrastructure.group_kind)
-    absent = kinds - {child.group_kind for child in s.world.children}
-    return [slot for slot, ref in needed.items() if ref and ref.name == s.head.name and ref.group_kind in absent]
-
-
-def _replace(
-    s: Snapshot,
-    verdict: EffectiveVerdict,
-    machine: MachineView,
-    reason: Reason,
-    message: str,
-    replacement: str = "",
-) -> Plan:
-    """Delete the Machine.
-
-    :param replacement: the cause under which it is counted, which delays the next one (B7); "" for a shutdown.
-    """
-    want = Want.ACTIVE
-    refused = known_refusal(s, verdict, want)
-    if refused is not None:
-        return refused
-    replaced, counted = _count(s, machine.head.uid) if replacement else (s.stored.replaced, False)
-    return Plan(
-        want,
-        verdict,
-        Phase.SHUTTING_DOWN,
-        reason,
-        message,
-        steps=(*name_bootstrap_data(s, machine), DeleteMachine(machine)),
-        machine=machine,
-        bootstrap=child_in(s, Slot.BOOTSTRAP),
-        infrastructure=child_in(s, Slot.INFRASTRUCTURE),
-        shutdown_requested=None if replacement else s.shutdown_begun or whole_second(s.now),
-        replaced=replaced,
-        replacement=replacement if counted else "",
     )
 
 
@@ -222,6 +164,8 @@ def _active(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: Machine
     if names.ANNOTATION_DRAIN_EXCLUDED_BY in machine.head.annotations and unprepared(s) is None:
         # The kill switch was cleared before the machine was deleted, so the drain is allowed again.
         steps = (*steps, PatchMachine(machine, annotations=DRAIN_AGAIN, optional=True))
+    if (marks := _outdated_marks(s, verdict, machine)) and s.refusal is None:
+        steps = (*steps, PatchMachine(machine, annotations=marks, optional=True))
     infrastructure = child_in(s, Slot.INFRASTRUCTURE)
     if machine.misses_infrastructure and infrastructure is not None and not infrastructure.machine_uid:
         # B1.1: Cluster API looks again after 30 s, or when the Machine changes.
@@ -249,11 +193,22 @@ def _active(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: Machine
     )
 
 
+def _outdated_marks(s: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> tuple[tuple[str, str], ...]:
+    """Return what the Machine has to record for the time when the spec is edited, or status is lost."""
+    noted, marks = machine.head.annotations, []
+    unedited = noted.get(names.ANNOTATION_TEMPLATE_HASH) == s.spec.template_hash
+    if s.spec.server is not None and unedited and names.ANNOTATION_SERVER not in noted:
+        marks.append((names.ANNOTATION_SERVER, s.spec.server.encode()))
+    if verdict.fresh and noted.get(names.ANNOTATION_SCHEDULE_REF) not in (None, str(s.spec.schedule)):
+        marks.append((names.ANNOTATION_SCHEDULE_REF, str(s.spec.schedule)))
+    return tuple(marks)
+
+
 def _absent(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     refused = invalid(s, verdict, want)
     if refused is not None:
         return refused
-    lost = _lost(s)
+    lost = after_loss(s)
     if lost is None:
         return ask(s, verdict, want, Question.MACHINE_GONE)
     replaced, events = lost
@@ -261,19 +216,6 @@ def _absent(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     if events and not plan.quiet:
         plan = replace(plan, replacement="Lost", events=events + plan.events)
     return replace(plan, replaced=replaced)
-
-
-def _lost(s: Snapshot) -> tuple[ReplacementCount, tuple[EventNote, ...]] | None:
-    """B1.6: return the replacement count after the loss; None when the API server must be asked first."""
-    uid = s.stored.machine_uid
-    own_shutdown = s.stored.shutdown_requested is not None or uid == s.cancelled_uid
-    if not uid or own_shutdown or s.stored.replaced.uid == uid:
-        return s.stored.replaced, ()
-    if uid not in s.answers.gone:
-        return None
-    replaced, _ = _count(s, uid)
-    message = f"Machine {s.head.name} ({uid}) is gone and was not deleted by this controller; it is replaced"
-    return replaced, (EventNote(reason=Reason.MACHINE_LOST, message=message, warning=True, once=uid),)
 
 
 def _create(s: Snapshot, verdict: EffectiveVerdict, want: Want, replaced: ReplacementCount) -> Plan:
@@ -322,10 +264,12 @@ def _create(s: Snapshot, verdict: EffectiveVerdict, want: Want, replaced: Replac
     refused = known_refusal(s, verdict, want)
     if refused is not None:
         return refused
-    braked = _brake(s, replaced)
+    braked = delayed_until(s, replaced)
     if braked is not None:
         message = f"replacement {replaced.count} is created at {rfc3339(braked)}; each loss doubles the delay"
         return replace(base, reason="ReplacementDelayed", message=message, wake=braked)
+    if (taken := _server_hold(s)) is not None:
+        return _held(taken, base)
     if names.ANNOTATION_AWAIT_TURN in s.head.annotations and (owner := s.head.labels.get(names.LABEL_SET)):
         # D5
         message = f"waiting for its turn: {names.SET_KIND} {owner} limits how many hosts start at once (maxStarting)"
@@ -377,24 +321,10 @@ def _leftovers(s: Snapshot) -> tuple[tuple[Child, ...], tuple[Child, ...]]:
         if child.slot is Slot.BOOTSTRAP and s.spec.tainted and not s.spec.taints_on_machine:
             # B2.7: release 0.2.0 made it from the same template without the taints.
             current = current and names.ANNOTATION_TAINTS in child.head.annotations
-        usable = current and not child.deleting and not child.head.owners
+        # B15.2: two names that each keep a leftover would wait for each other.
+        usable = current and not child.deleting and not child.head.owners and not s.others.in_use
         (ready if usable else unusable).append(child)
     return tuple(ready), tuple(unusable)
-
-
-def _brake(s: Snapshot, replaced: ReplacementCount) -> datetime | None:
-    if not replaced.count or replaced.last is None:
-        return None
-    due = replaced.last + s.timings.replacement_delay(replaced.count)
-    return due if due > s.now else None
-
-
-def _count(s: Snapshot, uid: str) -> tuple[ReplacementCount, bool]:
-    """Count a replacement once per Machine."""
-    before = s.stored.replaced
-    if before.uid == uid:
-        return before, False
-    return ReplacementCount(before.count + 1, whole_second(s.now), uid), True
 
 
 def _with_details(text: str, details: str) -> str:

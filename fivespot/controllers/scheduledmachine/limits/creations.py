@@ -9,10 +9,13 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Final
 
+from fivespot.api import Reason, names
+
+from ..observe.instants import read_instant
 from ..observe.record import Attempt, Record
 from ..observe.snapshot import CreationHold, Snapshot
 
-__all__ = ["begin_attempt", "confirm_attempt", "next_attempt"]
+__all__ = ["await_restore", "begin_attempt", "confirm_attempt", "next_attempt"]
 
 _RAPID: Final = 1.0
 """Seconds after an attempt within which the next one belongs to the same burst."""
@@ -23,6 +26,24 @@ _LOOP: Final = (
     f"the Machine could not be created {_BURST} times in a row, and something keeps changing or deleting the objects "
     "that it needs; the next attempt is delayed"
 )
+
+
+def await_restore(record: Record, s: Snapshot) -> CreationHold | None:
+    """B16.2: hold back the creation for a copy that has just arrived: its running Machine may be the next object.
+
+    A copy comes with our finalizer and without a status. Call this for every snapshot, the first one above all.
+    """
+    if record.restored_until is None:
+        age = (s.now - (read_instant(s.head.creation_timestamp) or s.now)).total_seconds()
+        copied = names.FINALIZER in s.head.finalizers and not s.stored.phase and age <= s.leading_for + 1
+        record.restored_until = s.monotonic + s.timings.restore_wait if copied else 0.0
+    if s.machine is not None:
+        record.restored_until = 0.0
+    if not record.restored_until or record.restored_until <= s.monotonic:
+        return None
+    message = "this object was restored or moved a moment ago; a machine is created unless its Machine follows it"
+    until = s.now + timedelta(seconds=record.restored_until - s.monotonic)
+    return CreationHold(Reason.WAITING_FOR_RESTORE, message, until)
 
 
 def begin_attempt(record: Record, s: Snapshot) -> None:

@@ -24,7 +24,7 @@ from ..observe.snapshot import Snapshot
 from ..observe.sources import settled_since
 from ..settings import MachineSettings
 from .creation_gate import CreationGate
-from .creations import next_attempt
+from .creations import await_restore, next_attempt
 from .deletion_limiter import DeletionLimiter
 from .holds import Holds
 from .refusals import with_refusal
@@ -65,6 +65,7 @@ class MachineLimits:
 
     def constrain(self, record: Record, s: Snapshot) -> Snapshot:
         """Return the snapshot with the administrator's stop and the last refusal."""
+        await_restore(record, s)
         return with_refusal(record, replace(s, stopped=self._holds.stopped) if self._holds.stopped else s)
 
     def judge(self, record: Record, s: Snapshot) -> Plan:
@@ -72,9 +73,13 @@ class MachineLimits:
         a deletion by schedule.
         """
         key = Key(s.head.namespace, s.head.name)
+        plan = self._within_limits(key, record, s)
+        self._informers.servers.claim(key, s.spec.server if _creates(plan) else None)
+        return plan
+
+    def _within_limits(self, key: Key, record: Record, s: Snapshot) -> Plan:
         plan, delayed = decide(s), next_attempt(record, s)
-        creates = any(isinstance(step, CreateChildren | CreateReleasingMachine) for step in plan.steps)
-        hold = (self._holds.creation or delayed) if creates else None
+        hold = (self._holds.creation or delayed or await_restore(record, s)) if _creates(plan) else None
         if not any(isinstance(step, CreateChildren) and step.machine is None for step in plan.steps):
             self._activations.release(key)
         elif hold is None:
@@ -91,6 +96,7 @@ class MachineLimits:
         """Give back the turns of a plan whose steps were not carried out."""
         self._limiter.release(key, self._clock.monotonic())
         self._activations.release(key)
+        self._informers.servers.claim(key, None)
 
     async def settle(self, key: Key, s: Snapshot, results: StepResults, machines: Resource | None) -> None:
         """Count the turn that the steps used, or give it back; after an error that leaves it open, a read decides."""
@@ -119,3 +125,7 @@ class MachineLimits:
             at = read_instant(text)
             if at is not None and 0 <= (wall - at).total_seconds() < _MINUTE:
                 yield now - (wall - at).total_seconds()
+
+
+def _creates(plan: Plan) -> bool:
+    return any(isinstance(step, CreateChildren | CreateReleasingMachine) for step in plan.steps)

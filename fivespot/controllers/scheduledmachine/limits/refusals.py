@@ -81,6 +81,6 @@ def fingerprint(s: Snapshot) -> str:
         world.templates,
         machine,
         children,
-        None if s.head.deleting else want,
+        want,
     )
     return repr(parts)

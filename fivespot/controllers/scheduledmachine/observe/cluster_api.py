@@ -39,6 +39,7 @@ _ANNOTATIONS: Final = frozenset(
         names.ANNOTATION_UID,
         names.ANNOTATION_SCHEDULE_REF,
         names.ANNOTATION_TEMPLATE_HASH,
+        names.ANNOTATION_SERVER,
         names.ANNOTATION_PAUSED,
         names.ANNOTATION_DRAIN_EXCLUDED_BY,
         names.ANNOTATION_DRAIN_SECONDS,
@@ -216,6 +217,7 @@ class MachineView(msgspec.Struct, frozen=True):
     misses_infrastructure: bool = False
     drain_seconds: int | None = None
     taints: int = 0
+    cluster: str = ""
 
     @property
     def deleting(self) -> bool:
@@ -277,6 +279,7 @@ def read_machine(obj: Object) -> MachineView:
         misses_infrastructure=_INFRASTRUCTURE_MISSING[0] in conditions,
         drain_seconds=_drain_seconds(spec),
         taints=len(spec.taints or ()),
+        cluster=spec.cluster_name,
     )
 
 

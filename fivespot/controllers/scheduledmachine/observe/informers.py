@@ -27,6 +27,7 @@ from fivespot.runtime.objects import KindState
 
 from .cluster_api import CLUSTER, MACHINE
 from .protocols import NamedKind
+from .servers import ServerUsers
 from .sources import (
     CHILDREN,
     CONTROLLER,
@@ -73,6 +74,7 @@ class MachineInformers:
         self._outages: dict[tuple[str, str | None], str] = {}
         self._schedules = DynamicInformers(cache, SCHEDULE_PROJECTION, self._schedule_changed, self._kind_changed)
         self._children = DynamicInformers(cache, CHILDREN, self._child_changed, self._kind_changed)
+        self.servers = ServerUsers(self.scheduled_machines, lambda: self._machines, self._child_informers, enqueue)
         # The facts of the kinds that decisions rest on; each entry is removed with the last machine that names the
         # kind.
         self._required: dict[GroupKind, KindInfo] = {}
@@ -120,8 +122,9 @@ class MachineInformers:
             if named.group_kind not in self._held:
                 self._held[named.group_kind] = self._kinds.hold_group(named.group_kind.group)
             state = self._required[named.group_kind] = self._kinds.lookup(named.group_kind)
-            if isinstance(state, KindState) and state.established and state.served:
-                self._children.open(named.group_kind, state, named.version)
+            usable = isinstance(state, KindState) and state.established and state.served
+            if isinstance(state, KindState) and usable and self._children.get(named.group_kind) is None:
+                self.servers.index(self._children.open(named.group_kind, state, named.version).informer)
 
     async def complete(self) -> bool:
         """Return False: informers fill by themselves, and the machines that wait for one are enqueued when it has
@@ -186,7 +189,12 @@ class MachineInformers:
 
     def _open_machines(self, resource: Resource) -> Informer:
         self._machines = self._cache.informer(resource, projection=MACHINE)
+        self.servers.index(self._machines)
+        self._machines.subscribe(self.servers.object_changed)
         return self._machines
+
+    def _child_informers(self) -> Iterable[Informer]:
+        return [opened.informer for kind in self._children.kinds() if (opened := self._children.get(kind))]
 
     def _open_clusters(self, resource: Resource) -> Informer:
         self._clusters = self._cache.informer(resource, projection=CLUSTER)
@@ -207,6 +215,7 @@ class MachineInformers:
                 self._enqueue(key, 0.0)
 
     def _child_changed(self, group_kind: GroupKind, change: Change) -> None:
+        self.servers.object_changed(change)
         if self._controller is not None:
             self._controller.deliver(group_kind, change, mapper=self._by_name, predicate=child_changed)
 

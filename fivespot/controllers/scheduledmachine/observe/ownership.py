@@ -7,13 +7,29 @@ from fivespot.runtime import GroupKind, Head
 
 from .cluster_api import MachineView
 
-__all__ = ["child_is_ours", "machine_is_ours"]
+__all__ = ["child_is_ours", "machine_is_ours", "machine_is_restored", "machine_was_ours"]
 
 
 def machine_is_ours(machine: Head, owner_uid: str) -> bool:
     """Whether a Machine is ours: its controller reference has our uid. Labels can be lost or copied."""
     controller = machine.controller
     return controller is not None and controller.uid == owner_uid
+
+
+def machine_was_ours(machine: Head) -> bool:
+    """Whether a Machine that is not ours was made for a ScheduledMachine of its name, and nothing else took it over."""
+    controller = machine.controller
+    if controller is not None:
+        same_kind = controller.kind == names.KIND and controller.api_version.startswith(f"{names.GROUP}/")
+        return same_kind and controller.name == machine.name
+    return names.ANNOTATION_UID in machine.annotations
+
+
+def machine_is_restored(machine: MachineView, owner_uid: str, cluster: str) -> bool:
+    """B16.1: whether a Machine may be adopted. One that records our own uid was let go by a person."""
+    head = machine.head
+    marked = head.labels.get(names.LABEL_MACHINE) == head.name and machine.cluster == cluster
+    return head.controller is None and marked and head.annotations.get(names.ANNOTATION_UID) not in (None, owner_uid)
 
 
 def child_is_ours(
@@ -32,25 +48,20 @@ def child_is_ours(
     if machine is not None and machine_is_ours(machine.head, owner_uid):
         if controller is not None and controller.uid == machine.head.uid:
             return True
+        # 5-Spot marks its objects by a label alone, and restored ones record the uid of an earlier owner.
+        labelled = child.labels.get(names.LABEL_MACHINE) == owner_name
+        if controller is None and labelled and _refers(machine, child, group_kind):
+            return True
     elif machine is not None and _uses(machine, child, group_kind):
         # An object that somebody else's living Machine uses is not ours either, whoever created it.
         return False
-    marked = child.annotations.get(names.ANNOTATION_UID)
-    if marked is not None:
-        # Its Machine may be gone already, so kind and name are compared in place of the uid.
-        by_machine = controller is None or (
-            controller.kind == "Machine"
-            and controller.api_version.startswith(f"{names.CLUSTER_API_GROUP}/")
-            and controller.name == owner_name
-        )
-        return marked == owner_uid and by_machine
-    # 5-Spot marks its objects by a label alone.
-    return (
-        controller is None
-        and machine is not None
-        and child.labels.get(names.LABEL_MACHINE) == owner_name
-        and _refers(machine, child, group_kind)
+    # Its Machine may be gone already, so kind and name are compared in place of the uid.
+    by_machine = controller is None or (
+        controller.kind == "Machine"
+        and controller.api_version.startswith(f"{names.CLUSTER_API_GROUP}/")
+        and controller.name == owner_name
     )
+    return child.annotations.get(names.ANNOTATION_UID) == owner_uid and by_machine
 
 
 def _uses(machine: MachineView, child: Head, group_kind: GroupKind) -> bool:

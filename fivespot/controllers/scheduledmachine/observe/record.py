@@ -45,6 +45,7 @@ class Record:
     :ivar spec: the parsed spec, and the ``checksum`` of what it was parsed from.
     :ivar due_since: since when a change that the schedule has announced is awaited.
     :ivar nothing_left: every kind was searched for leftovers, or the object is new.
+    :ivar restored_until: until when the other objects of a restore are awaited; 0 for an object that is no copy.
     :ivar refusal: the last step that the API server refused, and what was wanted then.
     :ivar attempt: the last creation, until status names its Machine.
     :ivar launch_check: the last dry runs, made at ``launch_checked``.
@@ -65,6 +66,7 @@ class Record:
     due_since: float | None = None
     nothing_left: bool = False
     # limits
+    restored_until: float | None = None
     refusal: tuple[Refusal, str] | None = None
     attempt: Attempt | None = None
     # act

@@ -6,6 +6,7 @@ import math
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from enum import Enum, StrEnum
+from typing import Final
 
 import msgspec
 
@@ -13,11 +14,12 @@ from fivespot.api import names
 from fivespot.contract import Resolution
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import Emergency, Reclaim, reclaim_in_force
+from fivespot.lending.controls import HOLD, Controls, Ruling, Want, rule
 from fivespot.runtime import GroupKind, Head, Resource
 
 from ..timings import Timings
 from .cluster_api import ClusterApi, ClusterView, Known, MachineView
-from .ownership import machine_is_ours
+from .ownership import machine_is_ours, machine_is_restored, machine_was_ours
 from .pause import Pause, pause_in_force
 from .spec import SpecView
 from .stored_status import LaunchCheck, StoredStatus
@@ -27,6 +29,7 @@ __all__ = [
     "Child",
     "Complaint",
     "CreationHold",
+    "Others",
     "Question",
     "Refusal",
     "Slot",
@@ -166,6 +169,36 @@ class CreationHold(msgspec.Struct, frozen=True):
     until: datetime | None = None
 
 
+class TakenBack(msgspec.Struct, frozen=True):
+    """A reclaim or kill switch on another ScheduledMachine of the same server.
+
+    :param at_once: it leaves no grace.
+    :param limited: the administrator's limit on deletions applies.
+    """
+
+    words: str
+    until: datetime | None = None
+    at_once: bool = False
+    limited: bool = False
+
+
+class Others(msgspec.Struct, frozen=True):
+    """What other ScheduledMachines do with the same server. The texts name them, and are "" where there is none.
+
+    :param in_use: one has objects on the server, or is creating them.
+    :param has_machine: a Machine is among those objects.
+    :param running: one has a Machine that is not being deleted.
+    """
+
+    taken_back: TakenBack | None = None
+    in_use: str = ""
+    has_machine: bool = False
+    running: str = ""
+
+
+ALONE: Final = Others()
+
+
 class World(msgspec.Struct, frozen=True):
     """The caches' view of everything but the ScheduledMachine itself.
 
@@ -211,6 +244,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     :param schedule_relisting: the Machine is not wanted by a cache of schedules that is not watching right now.
     :param launch_check: the last dry runs of this process, which status may not show yet.
     :param due_wait: seconds for which a change that the schedule announced, and that is due, is still awaited.
+    :param leading_for: seconds for which this process has been watching.
     """
 
     now: datetime
@@ -237,22 +271,30 @@ class Snapshot(msgspec.Struct, frozen=True):
     schedule_relisting: bool = False
     launch_check: LaunchCheck | None = None
     due_wait: float = 0.0
+    others: Others = ALONE
+    leading_for: float = math.inf
 
     @property
     def machine(self) -> MachineView | None:
-        """Return the Machine that has our name, if it is ours and stands for a machine."""
+        """Return the Machine that has our name, if it is ours or about to be, and stands for a machine."""
         found = self.world.machine
-        ours = found is not None and machine_is_ours(found.head, self.head.uid)
-        return (
-            found if found is not None and ours and names.ANNOTATION_RELEASING not in found.head.annotations else None
-        )
+        if found is None or names.ANNOTATION_RELEASING in found.head.annotations:
+            return None
+        return found if machine_is_ours(found.head, self.head.uid) else self.restored_machine
 
     @property
     def releasing_machine(self) -> MachineView | None:
         """Return our Machine if it exists only so that a provider releases its object (B9.2)."""
         found = self.world.machine
-        releasing = found is not None and names.ANNOTATION_RELEASING in found.head.annotations
-        return found if found is not None and releasing and machine_is_ours(found.head, self.head.uid) else None
+        if found is None or names.ANNOTATION_RELEASING not in found.head.annotations:
+            return None
+        return found if machine_is_ours(found.head, self.head.uid) else self.restored_machine
+
+    @property
+    def restored_machine(self) -> MachineView | None:
+        """Return the Machine that has our name, if it is to be adopted."""
+        found = self.world.machine
+        return found if found is not None and machine_is_restored(found, self.head.uid, self.spec.cluster) else None
 
     @property
     def awaited(self) -> Child | None:
@@ -270,11 +312,11 @@ class Snapshot(msgspec.Struct, frozen=True):
 
     @property
     def disowned(self) -> MachineView | None:
-        """Return the Machine that has our name, if we created it and its owner reference was removed since."""
+        """Return the Machine that has our name, if it was made for this object and cannot be adopted."""
         found = self.world.machine
-        if found is None or self.machine is not None or found.head.controller is not None:
+        if found is None or self.machine is not None or self.releasing_machine is not None:
             return None
-        return found if found.head.annotations.get(names.ANNOTATION_UID) == self.head.uid else None
+        return found if machine_was_ours(found.head) else None
 
     @property
     def shutdown_begun(self) -> datetime | None:
@@ -294,18 +336,46 @@ class Snapshot(msgspec.Struct, frozen=True):
         """Whether that reclaim is an emergency."""
         return bool(self.head.annotations) and isinstance(self.reclaim, Emergency)
 
+    def ruling(self, *, active: bool = True, handing_back: bool = False) -> Ruling:
+        """Return what the controls decide. Freezes and pace are the same whatever the schedule says."""
+        reclaim, taken_back, cluster = self.reclaim, self.others.taken_back, self.world.cluster
+        controls = Controls(
+            kill_switch=self.spec.kill_switch,
+            stopped=bool(self.stopped),
+            paused=self._paused_by_cluster_api,
+            emergency=isinstance(reclaim, Emergency),
+            reclaimed=reclaim is not None,
+            taken_back=taken_back is not None,
+            at_once=(reclaim is not None and reclaim.now) or (taken_back is not None and taken_back.at_once),
+            held=self._hold is not None,
+            cluster_deleting=cluster.deleting,
+            deleting=self.head.deleting,
+            enabled=self.spec.enabled,
+            active=active,
+            handing_back=handing_back,
+        )
+        return rule(controls)
+
     @property
     def own_pause(self) -> Pause | None:
-        """Return the pause that the ScheduledMachine's own annotation asks for, unless it has expired or a reclaim
-        outranks it.
-        """
-        pause = pause_in_force(self.head.annotations, self.now) if self.head.annotations else None
-        return pause if pause is None or self.reclaim is None else None
+        """Return the hold that is in force, unless a reclaim has lifted it. Under the kill switch it is still shown."""
+        if (hold := self._hold) is None:
+            return None
+        ruling = self.ruling()
+        return hold if HOLD in ruling.freezes or ruling.want is Want.KILLED else None
 
     @property
     def paused(self) -> bool:
-        machine = self.machine
-        return self.world.cluster.paused or self.own_pause is not None or (machine is not None and machine.paused)
+        return self._paused_by_cluster_api or self.own_pause is not None
+
+    @property
+    def _hold(self) -> Pause | None:
+        return pause_in_force(self.head.annotations, self.now) if self.head.annotations else None
+
+    @property
+    def _paused_by_cluster_api(self) -> bool:
+        found = self.world.machine
+        return self.world.cluster.paused or (found is not None and found.paused and self.machine is not None)
 
     def unseen_machines(self, uids: Iterable[str]) -> frozenset[str]:
         """Return the uids, of those given, that are neither in the cache nor known to be gone.

@@ -17,6 +17,7 @@ from .cluster_api import Known
 from .informers import MachineInformers
 from .large_objects import abridged
 from .record import Record
+from .servers import server_named
 from .snapshot import Snapshot, World
 from .spec import SpecView, read_spec, spec_checksum
 from .stored_status import StoredStatus, read_stored_status, stored_status_of
@@ -92,6 +93,8 @@ class SnapshotSource:
             ),
             launch_check=record.launch_check,
             due_wait=0.0 if record.due_since is None else due_wait(resolution, now, waited=waited, running=running),
+            others=self._informers.servers.others(obj.key, spec.server, _made(world), now),
+            leading_for=running,
         )
 
     def refreshed(self, s: Snapshot) -> Snapshot:
@@ -125,8 +128,17 @@ def status_to_decide_by(obj: Object, record: Record) -> StoredStatus:
     )
 
 
+def _made(world: World) -> Head | None:
+    """Return the object that says which server is in use: the Machine, or else a leftover that is on its way out."""
+    if world.machine is not None:
+        return world.machine.head
+    return next((child.head for child in world.children if child.ours and child.deleting), None)
+
+
 def _spec(obj: Object, record: Record) -> SpecView:
     checksum = spec_checksum(obj)
     if record.spec is None or record.checksum != checksum:
-        record.spec, record.checksum = read_spec(abridged(obj).decode(truncate=True)), checksum
+        shorter = abridged(obj)
+        spec = read_spec(shorter.decode(truncate=True))
+        record.spec, record.checksum = spec if shorter is obj else replace(spec, server=server_named(obj)), checksum
     return record.spec

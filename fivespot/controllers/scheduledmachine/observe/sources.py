@@ -45,6 +45,7 @@ CHILDREN: Final = Projection(
             names.ANNOTATION_UID,
             names.ANNOTATION_SCHEDULE_REF,
             names.ANNOTATION_TEMPLATE_HASH,
+            names.ANNOTATION_SERVER,
             names.ANNOTATION_TAINTS,
             names.ANNOTATION_PAUSED,
         }

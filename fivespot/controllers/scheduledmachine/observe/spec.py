@@ -18,6 +18,7 @@ import msgspec
 from fivespot.api import InvalidObject, names, validate_machine
 from fivespot.contract import Reference
 from fivespot.contract.handback import Handback
+from fivespot.lending.servers import Server, server_of
 from fivespot.runtime import GroupKind, Object, Resource
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import group_of, replace, share, version_of
@@ -94,6 +95,7 @@ class SpecView(msgspec.Struct, frozen=True):
     problems: tuple[str, ...] = ()
     handback: Handback | None = None
     ready_timeout: timedelta | None = None
+    server: Server | None = None
 
     @property
     def drains(self) -> bool:
@@ -208,6 +210,7 @@ def read_spec(body: Mapping[str, Any]) -> SpecView:
         problems=problems,
         handback=read_handback(spec),
         ready_timeout=_duration(spec.get("readyTimeout")) or None,
+        server=server_of(spec),
     )
 
 
@@ -236,7 +239,10 @@ def read_handback(spec: Mapping[str, Any]) -> Handback | None:
         return None
     usual, reserve, min_drain = Handback(deadline), _duration(given.get("reserve")), _duration(given.get("minDrain"))
     return Handback(
-        deadline, usual.reserve if reserve is None else reserve, usual.min_drain if min_drain is None else min_drain
+        deadline,
+        usual.reserve if reserve is None else reserve,
+        usual.min_drain if min_drain is None else min_drain,
+        despite_failure=given.get("onScheduleFailure") == "HandBack",
     )
 
 

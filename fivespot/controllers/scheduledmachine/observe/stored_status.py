@@ -15,6 +15,7 @@ import msgspec
 from fivespot.api import ConditionType
 from fivespot.contract import HeldVerdict
 from fivespot.contract.verdict_status import held_verdict
+from fivespot.lending.controls import Cause
 from fivespot.runtime import Condition, GroupKind, Object, find_condition
 from fivespot.runtime.objects import group_of
 
@@ -93,6 +94,10 @@ class StoredStatus(msgspec.Struct, frozen=True):
     def problem_reason(self) -> str:
         """The reason for which the machine is not as wanted, as last written."""
         return self._reason("Stalled") or self._reason("Reconciling")
+
+    def blocks_server(self, cause: Cause) -> bool:
+        """B15.4: whether a cause keeps the server down under its other names; not if an older release reported it."""
+        return cause.blocks_server and (self.raw.get("blocksServer") is True or self.scheduled_reason != cause.want)
 
     def _reason(self, type_: str) -> str:
         for condition in _list(self.raw.get("conditions")):

@@ -8,12 +8,14 @@ from typing import Any, TypedDict
 import msgspec
 
 from fivespot.api import ConditionType, Phase, Reason
+from fivespot.contract.late import HANDBACK_OVERDUE
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.runtime import Object, find_condition
-from fivespot.runtime.objects import field_writer
+from fivespot.runtime.objects import field_writer, rfc3339
 from fivespot.runtime.objects.managed_fields import FieldWriter
 from fivespot.runtime.telemetry import EventNote
 
+from ..decide.late import timeliness
 from ..decide.plan import Plan, Want
 from ..observe.snapshot import Snapshot
 from .calendar_end import calendar_events
@@ -47,7 +49,7 @@ def status_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[Event
     known = find_condition(s.stored.raw.get("conditions"), ConditionType.LAUNCHABLE) or {}
     if launch.get("status") == "False" and launch["reason"] != known.get("reason") and plan.phase is not Phase.ERROR:
         events.append(EventNote(reason=Reason.NOT_LAUNCHABLE, message=launch["message"], warning=True))
-    events += _late_events(s, plan, new)
+    events += [*_late_events(s, plan, new), *_deadline_events(s, plan)]
     fields = find_condition(new.get("conditions"), ConditionType.UNSUPPORTED_FIELDS) if s.spec.unsupported else None
     if fields is not None and find_condition(s.stored.raw.get("conditions"), fields["type"]) is None:
         events.append(EventNote(reason="UnsupportedFields", message=fields["message"], warning=True))
@@ -63,6 +65,23 @@ def _late_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventN
         return []
     message = f"{late['message']}; now: {plan.message}" if late["status"] == "True" else late["message"]
     return [EventNote(reason=late["reason"], message=message[:MESSAGE_LIMIT], warning=True)]
+
+
+def _deadline_events(s: Snapshot, plan: Plan) -> Iterator[EventNote]:
+    """Yield the Warnings for what no condition shows: a hand-back that never happened, and a window that is not used."""
+    before, machine = s.stored.scheduled_reason, s.machine
+    if s.spec.handback is not None and (missed := timeliness(s, plan).missed) is not None:
+        message = f"the machine was to be gone by {rfc3339(missed)}, and stayed: no manager acted at that time"
+        yield EventNote(reason=HANDBACK_OVERDUE, message=message, warning=True)
+    if plan.want is Want.HANDING_BACK and plan.nothing_left and before in ("", Want.INACTIVE):
+        message = (
+            f"no machine is lent in this window: {plan.message}; shorten nodeDrainTimeout or the reserve"
+        )
+        yield EventNote(reason=Reason.WINDOW_SKIPPED, message=message, warning=True)
+    lendable = plan.want is Want.ACTIVE and before == Want.RECLAIMED
+    if lendable and machine is not None and machine.head.uid == s.stored.machine_uid:
+        message = "the reclaim has ended before the machine was gone, so the server was not given back"
+        yield EventNote(reason=Reason.RECLAIM_UNMET, message=message, warning=True)
 
 
 def switch_events(s: Snapshot, plan: Plan, written: Object) -> Iterator[EventNote]:

@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
+from fivespot.api import Reason
 from fivespot.contract.history import Facts, added, advance
 from fivespot.contract.late import late_reason
 from fivespot.runtime import Metrics
 
+from ..decide.late import Timeliness
 from ..decide.plan import DeleteMachine, Plan
 from ..observe.instants import read_instant
 from ..observe.record import Record
@@ -20,7 +22,7 @@ _DRAINING: Final = ("WaitingForPreDrainHook", "DrainingNode", "WaitingForVolumeD
 """Reasons of the Machine's condition Deleting."""
 
 
-def with_history(s: Snapshot, plan: Plan, status: dict[str, Any]) -> dict[str, Any]:
+def with_history(s: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
     """Add the history to a status. It changes only together with something else, so it never causes a write."""
     stored, machine = s.stored, plan.machine
     if "history" in stored.raw:
@@ -28,9 +30,10 @@ def with_history(s: Snapshot, plan: Plan, status: dict[str, Any]) -> dict[str, A
     if status == stored.raw:
         return status
     exists = "machineRef" in status or "infrastructureRef" in status or "bootstrapRef" in status
+    exists = exists or s.disowned is not None
     facts = Facts(
         now=s.now,
-        wanted=not plan.want.down and not s.head.deleting,
+        wanted=not plan.want.down,
         ready=status.get("ready"),
         exists=exists,
         late=late_reason(status),
@@ -40,6 +43,9 @@ def with_history(s: Snapshot, plan: Plan, status: dict[str, Any]) -> dict[str, A
         # Leftovers, and a Machine that only status names, do not take back a hand-back that has begun.
         leaving=exists and (machine is None or machine.deleting or DeleteMachine in map(type, plan.steps)),
         draining=machine is not None and machine.deleting_reason in _DRAINING,
+        missed=times.missed is not None,
+        requested=stored.start_requested,
+        watched_for=0.0 if stored.problem_reason == Reason.DELETION_STALLED else s.leading_for,
     )
     status["history"] = advance(stored.history, facts)
     return status

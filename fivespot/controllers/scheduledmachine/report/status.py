@@ -12,11 +12,11 @@ from fivespot.contract import (
     Unresolved,
 )
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
+from fivespot.lending.controls import CAUSES
 from fivespot.runtime import Condition, find_condition, set_conditions
 from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
 
-from ..decide.down import reference_changed
-from ..decide.handback import early_message
+from ..decide.down import in_words, reference_changed
 from ..decide.late import Timeliness, timeliness
 from ..decide.launchable import launchable, status_inputs
 from ..decide.plan import Plan, Want
@@ -30,14 +30,6 @@ from .history import with_history
 __all__ = ["MESSAGE_LIMIT", "build_status"]
 
 MESSAGE_LIMIT: Final = 1024
-_DECIDED_BY: Final = {
-    Want.KILLED: "spec.killSwitch is on",
-    Want.CLUSTER_DELETING: "Cluster {spec.cluster} is being deleted",
-    Want.RECLAIMED: "{s.reclaim}",
-    Want.DISABLED: "spec.enabled is false",
-    Want.INACTIVE: "{spec.schedule} says that the machine is not wanted",
-    Want.ACTIVE: "{spec.schedule} says that the machine is wanted",
-}
 
 
 def build_status(s: Snapshot, plan: Plan, times: Timeliness | None = None) -> dict[str, Any]:
@@ -56,6 +48,7 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness | None = None) -> di
         "lastScheduledTime": s.stored.raw.get("lastScheduledTime"),
         "shortestGraceSeconds": int(s.shortest_grace.total_seconds()) or None,
         "spotSchedule": _spot_schedule(s, plan),
+        "blocksServer": s.stored.blocks_server(CAUSES[plan.want]) or None,
         "launchCheckHash": status_inputs(s, plan),
         "kataHash": s.stored.raw.get("kataHash") if s.spec.access else None,
     }
@@ -103,7 +96,7 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness | None = None) -> di
             "uid": plan.replaced.uid,
         }
     status["conditions"] = _conditions(s, plan, unreadable, times.condition)
-    return with_history(s, plan, {name: value for name, value in status.items() if value is not None})
+    return with_history(s, plan, times, {name: value for name, value in status.items() if value is not None})
 
 
 def _machine_unreadable(s: Snapshot, plan: Plan) -> str:
@@ -186,12 +179,10 @@ def _schedule_conditions(s: Snapshot, plan: Plan) -> list[Condition]:
     conditions = (
         _kept(existing, ConditionType.SPOT_SCHEDULE_RESOLVED) if _quiet(s) else [resolved_condition(resolution)]
     )
-    if plan.want is Want.HANDING_BACK:
-        who = early_message(s, plan.verdict)
-    elif not isinstance(resolution, Resolved) and plan.want.by_schedule:
+    if not isinstance(resolution, Resolved) and plan.want in (Want.ACTIVE, Want.INACTIVE):
         who = "the last known verdict is held" if plan.verdict.known else f"{s.spec.schedule} has never given a verdict"
     else:
-        who = _DECIDED_BY[plan.want].format(spec=s.spec, s=s)
+        who = in_words(CAUSES[plan.want].says, s, plan.verdict, plan.want)
     status: ConditionStatus = "False" if plan.want.down else "True"
     scheduled = Condition(ConditionType.SCHEDULED, status, plan.want.value, who)
     # A15: while the schedule cannot be read, the last message stays.

@@ -1,0 +1,43 @@
+"""Decides about a Machine that was made for a ScheduledMachine and is not controlled by it (contract B16). Pure."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+from fivespot.api import Reason, names
+from fivespot.contract import EffectiveVerdict
+from fivespot.runtime.objects import replace
+
+from ..observe.snapshot import Snapshot
+from .common_plans import error, known_refusal, waking
+from .plan import DropFinalizer, PatchMachine, Plan, Want
+
+
+def with_adoption(s: Snapshot, plan: Plan) -> Plan:
+    """Begin a plan with the adoption of a restored Machine, which the plan already treats as ours."""
+    machine = s.restored_machine
+    if machine is None or plan.quiet or DropFinalizer() in plan.steps:
+        return plan
+    if (refused := known_refusal(s, plan.verdict, plan.want)) is not None:
+        return refused
+    step = PatchMachine(machine, annotations=((names.ANNOTATION_UID, s.head.uid),), adopt=True)
+    # Our own patch causes no run, and only the next one sees the other two objects as ours.
+    return waking(replace(plan, steps=(step, *plan.steps)), s.now + timedelta(milliseconds=100))
+
+
+def left_alone(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan | None:
+    """Report a Machine that was made for this object and cannot be adopted; nothing of it is deleted."""
+    machine = s.disowned
+    if machine is None or s.head.deleting:
+        return None
+    if machine.head.controller is not None:
+        cause, remedy = "an earlier ScheduledMachine of this name controls it", "remove that owner reference"
+    elif machine.cluster != s.spec.cluster:
+        cause, remedy = "it belongs to another Cluster than spec.clusterName", "create this object with that name"
+    else:
+        cause, remedy = "its owner reference was removed", "restore the owner reference"
+    message = (
+        f"Machine {s.head.namespace}/{s.head.name} is no longer controlled by this ScheduledMachine ({cause}) "
+        f"and is left alone: delete it, or {remedy}"
+    )
+    return error(s, verdict, want, Reason.MACHINE_DELETION_FAILED, message, stalled=True)

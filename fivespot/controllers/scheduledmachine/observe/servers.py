@@ -1,0 +1,243 @@
+"""Finds what the other ScheduledMachines of a namespace do with the same server (contract B15)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from datetime import datetime
+from typing import Final
+
+import msgspec
+
+from fivespot.api import ConditionType, Reason, names
+from fivespot.contract.reclaim import Emergency, reclaim_in_force
+from fivespot.lending.controls import Controls, Want, rule
+from fivespot.lending.servers import Server, read_server, server_at
+from fivespot.runtime import Change, ChangeType, Head, Informer, Key, Object, find_condition
+from fivespot.runtime.errors import ProtocolError
+
+from .snapshot import ALONE, Others, TakenBack
+from .stored_status import StoredStatus, stored_status_of
+
+_INDEX: Final = "server"
+_LONGEST_FIELD: Final = 2048
+
+
+class _Endpoint(msgspec.Struct, frozen=True, gc=False):
+    address: msgspec.Raw = msgspec.Raw()
+    port: msgspec.Raw = msgspec.Raw()
+
+
+class _Infrastructure(msgspec.Struct, frozen=True, gc=False):
+    spec: _Endpoint = _Endpoint()
+
+
+class _Spec(msgspec.Struct, frozen=True, gc=False, rename="camel"):
+    host_id: str = msgspec.field(default="", name="hostID")
+    kill_switch: bool = False
+    infrastructure_spec: _Infrastructure = _Infrastructure()
+
+
+class _ScheduledMachine(msgspec.Struct, frozen=True, gc=False):
+    spec: _Spec = _Spec()
+
+
+_decoder = msgspec.json.Decoder(_ScheduledMachine)
+
+
+def server_named(obj: Object) -> Server | None:
+    """Return the server that a ScheduledMachine names, without decoding the rest of its embedded specs."""
+    spec = _spec(obj)
+    given = spec.infrastructure_spec.spec
+    return server_at(spec.host_id, _small(given.address), _small(given.port))
+
+
+def reported_others(stored: StoredStatus) -> Others:
+    """Return the others as status reports them, for a reader that sees one ScheduledMachine alone."""
+
+    def said(type_: str, reason: str) -> str:
+        found = find_condition(stored.raw.get("conditions"), type_) or {}
+        return str(found.get("message", "")) if found.get("reason") == reason else ""
+
+    taken_back = said(ConditionType.SCHEDULED, Want.TAKEN_BACK)
+    at_once = stored.raw.get("nextCleanup") is None
+    in_use = said(ConditionType.RECONCILING, Reason.WAITING_FOR_SERVER)
+    running = said(ConditionType.LAUNCHABLE, Reason.SERVER_SHARED)
+    return Others(TakenBack(taken_back, at_once=at_once) if taken_back else None, in_use, bool(in_use), running)
+
+
+class ServerUsers:
+    """The ScheduledMachines and their objects by server. A change enqueues all other names of its server.
+
+    :param machines: returns the informer of Machines, if there is one.
+    :param children: returns the informers of bootstrap and infrastructure objects.
+    """
+
+    def __init__(
+        self,
+        scheduled_machines: Informer,
+        machines: Callable[[], Informer | None],
+        children: Callable[[], Iterable[Informer]],
+        enqueue: Callable[[Key, float], None],
+    ) -> None:
+        self._scheduled_machines = scheduled_machines
+        self._machines = machines
+        self._children = children
+        self._enqueue = enqueue
+        self._claims: dict[Key, Server] = {}
+        scheduled_machines.add_index(_INDEX, _by_spec)
+        scheduled_machines.subscribe(self._scheduled_machine_changed)
+
+    def index(self, objects: Informer) -> None:
+        """Follow the Machines, or the objects of one more kind."""
+        objects.add_index(_INDEX, _by_mark)
+
+    def others(self, key: Key, named: Server | None, made: Head | None, now: datetime) -> Others:
+        """Return what the others do with the server of one ScheduledMachine.
+
+        :param made: its Machine, or else a leftover. While there is one, its server counts instead of the spec's.
+        """
+        servers = _occupied(made, named) if made is not None else () if named is None else (named,)
+        found = ALONE
+        for server in servers:
+            for other, owner, objects in self._users(key, server):
+                if found.taken_back is None and owner is not None:
+                    found = msgspec.structs.replace(found, taken_back=_taken_back(owner, server, now))
+                found = self._with_use(found, other, server, objects)
+        return found
+
+    def claim(self, key: Key, server: Server | None) -> None:
+        """Note the server for which a ScheduledMachine is about to create objects; None once it is not.
+
+        The caches show a creation only when it is answered, which is too late for a second one of the same instant.
+        """
+        before = self._claims.pop(key, None)
+        if server is not None:
+            self._claims[key] = server
+        if before is not None and before != server:
+            self._enqueue_others(key, (before,))
+
+    def object_changed(self, change: Change) -> None:
+        """Enqueue the other names of the server of an object that came, began to go, or went."""
+        old, head = change.old, change.head
+        if change.initial or (change.type is ChangeType.MODIFIED and old and old.head.deleting == head.deleting):
+            return
+        if head.labels.get(names.LABEL_MACHINE) == head.name or names.ANNOTATION_SERVER in head.annotations:
+            owner = self._scheduled_machines.get(change.key)
+            self._enqueue_others(change.key, _occupied(head, server_named(owner) if owner is not None else None))
+
+    def _scheduled_machine_changed(self, change: Change) -> None:
+        old, key = change.old, change.key
+        if change.initial or (change.same_generation and old and old.head.annotations == change.head.annotations):
+            return
+        servers = [server_named(obj) for obj in (old, change.object) if obj is not None]
+        servers += [_mark(head) for _, head in self._objects(key)]
+        self._enqueue_others(key, {server for server in servers if server is not None})
+
+    def _enqueue_others(self, key: Key, servers: Iterable[Server]) -> None:
+        for server in servers:
+            for other in {*self._naming(key, server), *self._marked(key, server)}:
+                if self._scheduled_machines.get(other) is not None:
+                    self._enqueue(other, 0.0)
+
+    def _users(self, key: Key, server: Server) -> Iterator[tuple[Key, Object | None, list[tuple[bool, Head]]]]:
+        """Yield each other name of a server, its ScheduledMachine, and those of its objects that are on the server."""
+        naming = self._naming(key, server)
+        for other in sorted({*naming, *self._marked(key, server)}):
+            owner, objects = self._scheduled_machines.get(other), self._objects(other)
+            named = server_named(owner) if objects and owner is not None and other in naming else None
+            on_it = [found for found in objects if any(map(server.same_as, _occupied(found[1], named)))]
+            yield other, owner, on_it
+
+    def _with_use(self, found: Others, other: Key, server: Server, objects: list[tuple[bool, Head]]) -> Others:
+        claim = self._claims.get(other)
+        creating = claim is not None and claim.same_as(server)
+        if not objects and not creating:
+            return found
+        machine = next((head for is_machine, head in objects if is_machine), None)
+        words = f"server {server} is in use by {names.KIND} {other.name}"
+        shared = f"{words} as well; both keep running until one is disabled, or each server has its own spec.hostID"
+        return Others(
+            found.taken_back,
+            in_use=found.in_use or f"{words}; waiting until its machine is gone",
+            has_machine=found.has_machine or creating or machine is not None,
+            running=found.running or (shared if machine is not None and not machine.deleting else ""),
+        )
+
+    def _naming(self, key: Key, server: Server) -> set[Key]:
+        return _search(self._scheduled_machines, key, server)
+
+    def _marked(self, key: Key, server: Server) -> set[Key]:
+        return {other for _, informer in self._informers() for other in _search(informer, key, server)}
+
+    def _objects(self, key: Key) -> list[tuple[bool, Head]]:
+        """Return the objects that were made under a name, and for each whether it is the Machine."""
+        found = ((is_machine, informer.get(key)) for is_machine, informer in self._informers())
+        return [(is_machine, obj.head) for is_machine, obj in found if obj is not None and _is_made(obj.head)]
+
+    def _informers(self) -> Iterator[tuple[bool, Informer]]:
+        if (machines := self._machines()) is not None:
+            yield True, machines
+        for informer in self._children():
+            yield False, informer
+
+
+def _taken_back(obj: Object, server: Server, now: datetime) -> TakenBack | None:
+    reclaim, killed = reclaim_in_force(obj.head.annotations, now), _spec(obj).kill_switch
+    controls = Controls(
+        kill_switch=killed,
+        emergency=isinstance(reclaim, Emergency),
+        reclaimed=reclaim is not None,
+        at_once=reclaim is not None and reclaim.now,
+    )
+    ruling = rule(controls)
+    if not ruling.cause.blocks_server or not stored_status_of(obj).blocks_server(ruling.cause):
+        return None
+    taken = f"server {server} is taken back by {names.KIND} {obj.head.name}"
+    if killed or reclaim is None:
+        return TakenBack(f"{taken}: its kill switch is on", at_once=not ruling.grace)
+    return TakenBack(f"{taken}: {reclaim}", reclaim.until, at_once=not ruling.grace, limited=reclaim.limited)
+
+
+def _occupied(made: Head, named: Server | None) -> tuple[Server, ...]:
+    """Return the server that an object was made for, and the spec's if that is only a newer id of the same one."""
+    mark = _mark(made)
+    if mark is None or named is None or mark == named:
+        return (mark,) if mark is not None else () if named is None else (named,)
+    return (mark, named) if mark.endpoint == named.endpoint else (mark,)
+
+
+def _is_made(head: Head) -> bool:
+    return head.labels.get(names.LABEL_MACHINE) == head.name or names.ANNOTATION_UID in head.annotations
+
+
+def _mark(head: Head) -> Server | None:
+    return read_server(head.annotations.get(names.ANNOTATION_SERVER))
+
+
+def _search(informer: Informer, key: Key, server: Server) -> set[Key]:
+    values = (f"{key.namespace}/{value}" for value in server.searches)
+    return {other for value in values for other in informer.keys_by_index(_INDEX, value) if other != key}
+
+
+def _values(head: Head, server: Server | None) -> tuple[str, ...]:
+    return () if server is None else tuple(f"{head.namespace}/{value}" for value in server.keys)
+
+
+def _by_spec(change: Change) -> Iterable[str] | None:
+    return None if change.same_generation else _values(change.head, server_named(change.object))
+
+
+def _by_mark(change: Change) -> Iterable[str]:
+    return _values(change.head, _mark(change.head))
+
+
+def _spec(obj: Object) -> _Spec:
+    try:
+        return obj.decode_as(_decoder, truncate=True).spec
+    except ProtocolError:
+        # Stored before there was a schema.
+        return _Spec()
+
+
+def _small(raw: msgspec.Raw) -> object:
+    return msgspec.json.decode(raw) if 0 < len(raw) <= _LONGEST_FIELD and bytes(raw)[:1] not in b"[{" else None

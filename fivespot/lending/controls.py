@@ -1,0 +1,285 @@
+"""Every control of a lending, in one order (contract A6).
+
+The table answers three questions. *Is it wanted?* The first cause that applies decides. *May anything move?* Not while
+a freeze above that cause applies. *How fast?* At the fastest pace of all causes that apply, and never past a deadline.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from enum import IntEnum, StrEnum
+from functools import cache
+from typing import Final
+
+import msgspec
+
+from fivespot.api import Phase
+
+
+class Want(StrEnum):
+    """The cause that decides, as the reason of condition ``Scheduled``."""
+
+    KILLED = "KillSwitchActivated"
+    RECLAIMED = "Reclaimed"
+    TAKEN_BACK = "ServerTakenBack"
+    CLUSTER_DELETING = "ClusterDeleting"
+    DELETED = "Deleting"
+    DISABLED = "ScheduleDisabled"
+    INACTIVE = "ScheduleInactive"
+    HANDING_BACK = "HandingBack"
+    ACTIVE = "ScheduleActive"
+
+    @property
+    def down(self) -> bool:
+        return self is not Want.ACTIVE
+
+    @property
+    def by_schedule(self) -> bool:
+        """Whether the schedule decides, because nothing outranks it."""
+        return CAUSES[self].by_schedule
+
+
+class Drain(IntEnum):
+    """The time that a node gets for its drain, shortest first."""
+
+    NONE = 0
+    BRIEF = 1
+    WHOLE = 2
+
+
+class Controls(msgspec.Struct, frozen=True, gc=False, kw_only=True):
+    """The state of every control. A kind that lacks one leaves it at its default.
+
+    :param at_once: a reclaim, under whichever name, asks for no grace.
+    :param handing_back: a deadline leaves no more time, although the schedule is active.
+    """
+
+    kill_switch: bool = False
+    stopped: bool = False
+    paused: bool = False
+    emergency: bool = False
+    reclaimed: bool = False
+    taken_back: bool = False
+    at_once: bool = False
+    held: bool = False
+    cluster_deleting: bool = False
+    deleting: bool = False
+    enabled: bool = True
+    active: bool = True
+    handing_back: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Cause:
+    """A control that says whether a machine is wanted.
+
+    :param name: what the manual calls it.
+    :param says: the message of condition ``Scheduled``, with the fields ``schedule``, ``cluster`` and ``details``.
+    :param rests_in: the phase once it has had its way.
+    :param rests: the message then, with the same fields.
+    :param grace: it leaves the grace period.
+    :param blocks_server: it keeps every ScheduledMachine of the server down.
+    :param ends: how it ends, for the manual.
+    """
+
+    name: str
+    applies: Callable[[Controls], bool]
+    want: Want
+    says: str
+    rests_in: Phase
+    rests: str
+    grace: bool
+    drain: Drain
+    blocks_server: bool
+    by_schedule: bool
+    ends: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Freeze:
+    """A control under which nothing is created or deleted for the causes below it."""
+
+    name: str
+    applies: Callable[[Controls], bool]
+    ends: str
+
+
+STOP: Final = Freeze(
+    name="the administrator's stop", applies=lambda now: now.stopped, ends="The annotation on the Lease is removed."
+)
+PAUSE: Final = Freeze(
+    name="a pause of its Cluster or Machine", applies=lambda now: now.paused, ends="Cluster API's pause is ended."
+)
+HOLD: Final = Freeze(name="a hold", applies=lambda now: now.held, ends="At its end, or by `fivespot release`.")
+
+ORDER: Final[tuple[Cause | Freeze, ...]] = (
+    Cause(
+        name="`spec.killSwitch`",
+        applies=lambda now: now.kill_switch,
+        want=Want.KILLED,
+        says="spec.killSwitch is on",
+        rests_in=Phase.TERMINATED,
+        rests="the kill switch is on; clear it to let the schedule decide again",
+        grace=False,
+        drain=Drain.NONE,
+        blocks_server=True,
+        by_schedule=False,
+        ends="The field is cleared.",
+    ),
+    STOP,
+    PAUSE,
+    Cause(
+        name="an emergency reclaim",
+        applies=lambda now: now.emergency,
+        want=Want.RECLAIMED,
+        says="{details}",
+        rests_in=Phase.INACTIVE,
+        rests="{details}",
+        grace=False,
+        drain=Drain.BRIEF,
+        blocks_server=True,
+        by_schedule=False,
+        ends="By `fivespot reclaim --end`, or as `spec.emergencyReclaim` says.",
+    ),
+    Cause(
+        name="a reclaim",
+        applies=lambda now: now.reclaimed,
+        want=Want.RECLAIMED,
+        says="{details}",
+        rests_in=Phase.INACTIVE,
+        rests="{details}",
+        grace=True,
+        drain=Drain.WHOLE,
+        blocks_server=True,
+        by_schedule=False,
+        ends="At its end, or by `fivespot reclaim --end`.",
+    ),
+    Cause(
+        name="a reclaim or kill switch under another name of the server",
+        applies=lambda now: now.taken_back,
+        want=Want.TAKEN_BACK,
+        says="{details}",
+        rests_in=Phase.INACTIVE,
+        rests="{details}",
+        grace=True,
+        drain=Drain.WHOLE,
+        blocks_server=False,
+        by_schedule=False,
+        ends="It is ended on the ScheduledMachine that has it.",
+    ),
+    HOLD,
+    Cause(
+        name="deletion of the Cluster",
+        applies=lambda now: now.cluster_deleting,
+        want=Want.CLUSTER_DELETING,
+        says="Cluster {cluster} is being deleted",
+        rests_in=Phase.INACTIVE,
+        rests="the Cluster is being deleted",
+        grace=False,
+        drain=Drain.WHOLE,
+        blocks_server=False,
+        by_schedule=False,
+        ends="The Cluster is gone.",
+    ),
+    Cause(
+        name="deletion of the ScheduledMachine",
+        applies=lambda now: now.deleting,
+        want=Want.DELETED,
+        says="the ScheduledMachine is being deleted",
+        rests_in=Phase.SHUTTING_DOWN,
+        rests="all objects of the machine are gone",
+        grace=False,
+        drain=Drain.WHOLE,
+        blocks_server=False,
+        by_schedule=False,
+        ends="The machine is gone.",
+    ),
+    Cause(
+        name="`spec.enabled: false`",
+        applies=lambda now: not now.enabled,
+        want=Want.DISABLED,
+        says="spec.enabled is false",
+        rests_in=Phase.DISABLED,
+        rests="disabled by spec.enabled",
+        grace=True,
+        drain=Drain.WHOLE,
+        blocks_server=False,
+        by_schedule=False,
+        ends="The field is set to true.",
+    ),
+    Cause(
+        name="the schedule is not active",
+        applies=lambda now: not now.active,
+        want=Want.INACTIVE,
+        says="{schedule} says that the machine is not wanted",
+        rests_in=Phase.INACTIVE,
+        rests="outside the schedule",
+        grace=True,
+        drain=Drain.WHOLE,
+        blocks_server=False,
+        by_schedule=True,
+        ends="The schedule opens.",
+    ),
+    Cause(
+        name="`spec.handback` leaves no more time",
+        applies=lambda now: now.handing_back,
+        want=Want.HANDING_BACK,
+        says="{details}",
+        rests_in=Phase.INACTIVE,
+        rests="{details}",
+        grace=True,
+        drain=Drain.WHOLE,
+        blocks_server=False,
+        by_schedule=True,
+        ends="The close has passed.",
+    ),
+    Cause(
+        name="the schedule is active",
+        applies=lambda now: now.active,
+        want=Want.ACTIVE,
+        says="{schedule} says that the machine is wanted",
+        rests_in=Phase.ACTIVE,
+        rests="the machine is up and its node is ready",
+        grace=True,
+        drain=Drain.WHOLE,
+        blocks_server=False,
+        by_schedule=True,
+        ends="The schedule closes.",
+    ),
+)
+
+CAUSES: Final = {row.want: row for row in ORDER if isinstance(row, Cause)}
+"""The row of each reason; of the two reclaims, which share one, the ordinary."""
+
+
+class Ruling(msgspec.Struct, frozen=True):
+    """The answers of the table.
+
+    :param yields_to: the freezes that outrank the cause, strongest first.
+    :param freezes: those of them that apply.
+    """
+
+    cause: Cause
+    yields_to: tuple[Freeze, ...]
+    freezes: tuple[Freeze, ...]
+    grace: bool
+    drain: Drain
+
+    @property
+    def want(self) -> Want:
+        return self.cause.want
+
+
+@cache
+def rule(controls: Controls) -> Ruling:
+    """Return what the controls decide together."""
+    causes = [row for row in ORDER if isinstance(row, Cause) and row.applies(controls)]
+    above = tuple(row for row in ORDER[: ORDER.index(causes[0])] if isinstance(row, Freeze))
+    return Ruling(
+        causes[0],
+        above,
+        tuple(freeze for freeze in above if freeze.applies(controls)),
+        grace=not controls.at_once and all(cause.grace for cause in causes),
+        drain=min(cause.drain for cause in causes),
+    )
