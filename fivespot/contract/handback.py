@@ -12,7 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from .resolution import Resolution, Resolved
+from .resolution import Resolution, Resolved, Unresolved
 
 __all__ = ["Handback", "announced_close"]
 
@@ -50,10 +50,17 @@ class Handback:
 
 
 def announced_close(resolution: Resolution, now: datetime) -> datetime | None:
-    """Return the close that a schedule announces, unless it is past or was computed from an earlier spec."""
-    if not isinstance(resolution, Resolved) or not resolution.active or resolution.until is None:
+    """Return the close that a schedule announces, unless it is past or was computed from an earlier spec.
+
+    Of a schedule without a verdict, only one counts that it calls certain.
+    """
+    if isinstance(resolution, Unresolved):
+        close = resolution.close
+    elif isinstance(resolution, Resolved) and resolution.active:
+        close = resolution.until
+    else:
         return None
     # Later years leave no room for arithmetic.
-    if resolution.until <= now or resolution.until.year >= 9000 or resolution.display.behind:
+    if close is None or close <= now or close.year >= 9000 or resolution.display.behind:
         return None
-    return resolution.until.replace(microsecond=0)
+    return close.replace(microsecond=0)

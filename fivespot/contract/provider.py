@@ -24,6 +24,9 @@ __all__ = ["MESSAGE_BYTES", "REASON_BYTES", "clean", "cut_provider", "read_provi
 REASON_BYTES: Final = 64
 MESSAGE_BYTES: Final = 256
 
+CLOSE_CERTAIN: Final = "CloseCertain"
+"""The condition by which a provider that is not Ready vouches for the close in its ``nextTransitionTime``."""
+
 
 class _Status(msgspec.Struct, rename="camel", gc=False):
     active: msgspec.Raw = msgspec.Raw()
@@ -47,6 +50,7 @@ class _Found(msgspec.Struct, gc=False):
     since: str = ""
     until: str = ""
     end: CalendarEnd | None = None
+    certain: bool = False
 
 
 _wire = msgspec.json.Decoder(_Wire)
@@ -83,7 +87,7 @@ def cut_provider(raw: bytes | msgspec.Raw) -> bytes:
         status["active"] = found.active
     if found.ready is not None:
         ready = {"type": "Ready", "status": found.ready, "reason": found.reason, "message": found.message}
-        status["conditions"] = [ready]
+        status["conditions"] = [ready, {"type": CLOSE_CERTAIN, "status": "True"}] if found.certain else [ready]
     if found.observed is not None:
         status["observedGeneration"] = found.observed
     if found.since:
@@ -114,7 +118,8 @@ def read_provider(raw: bytes, *, name: str, generation: int) -> Resolved | Unres
         )
     if status.ready not in (None, "True"):
         says = f": {status.reason}: {status.message}" if status.message else ""
-        return Unresolved(PROVIDER_NOT_READY, f"{name} is not Ready ({status.ready}){says}", display)
+        close = parse_rfc3339(status.until) if status.certain and status.active and status.until else None
+        return Unresolved(PROVIDER_NOT_READY, f"{name} is not Ready ({status.ready}){says}", display, close)
     return Resolved(status.active, display, parse_rfc3339(status.until) if status.until else None, status.end)
 
 
@@ -148,7 +153,10 @@ def _read_ready(found: _Found, conditions: msgspec.Raw) -> None:
             fields = _mapping.decode(entry)
         except _UNREADABLE:
             continue
-        if _text(fields, "type") != "Ready":
+        type_ = _text(fields, "type")
+        if type_ == CLOSE_CERTAIN:
+            found.certain = _text(fields, "status") == "True"
+        if type_ != "Ready":
             continue
         state = clean(_text(fields, "status"), 16) or _GARBAGE
         if found.ready in (None, "True"):

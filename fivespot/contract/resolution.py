@@ -96,6 +96,8 @@ class Unresolved:
     reason: str
     message: str
     display: Display = field(default_factory=Display)
+    close: datetime | None = None
+    """The instant at which it is inactive whatever it lacks, if it says so with condition ``CloseCertain``."""
 
 
 @dataclass(frozen=True, slots=True)
