@@ -12,6 +12,7 @@ from fivespot.api.types import DNS_SUBDOMAIN_PATTERN, KIND_PATTERN, ApiModel
 from fivespot.contract import PROVIDER_NOT_READY, UNRESOLVED_RETRY, Reference
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import UNREADABLE_PATIENCE, NoVerdict, Unreadable, Unresolved
+from fivespot.providers.sdk.verdict import Doubt
 from fivespot.runtime.crd import matches
 
 __all__ = [
@@ -106,15 +107,17 @@ def targets_of(schedule: Target, body: Mapping[str, Any]) -> list[Target]:
     return found
 
 
-def no_verdict(reason: str, name: str, resolution: Unresolved | Unreadable) -> NoVerdict:
+def no_verdict(reason: str, name: str, resolution: Unresolved | Unreadable, doubt: Doubt | None = None) -> NoVerdict:
     """Return the failure of a schedule that depends on one without a verdict.
 
     :param name: the other schedule, in messages.
     """
     if isinstance(resolution, Unreadable):
         # Nothing is known about it, which is reported only if it lasts.
-        return NoVerdict(reason, resolution.why, ready="Unknown", patience=UNREADABLE_PATIENCE, retry=UNRESOLVED_RETRY)
+        return NoVerdict(
+            reason, resolution.why, ready="Unknown", patience=UNREADABLE_PATIENCE, retry=UNRESOLVED_RETRY, doubt=doubt
+        )
     # None of its texts is copied: they may be another tenant's, and each change of them would cause a write.
     not_ready = f"{name} is not Ready; its own condition says why"
     why = not_ready if resolution.reason == PROVIDER_NOT_READY else resolution.message
-    return NoVerdict(reason, f"{resolution.reason}: {why}", retry=UNRESOLVED_RETRY)
+    return NoVerdict(reason, f"{resolution.reason}: {why}", retry=UNRESOLVED_RETRY, doubt=doubt)

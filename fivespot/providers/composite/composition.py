@@ -4,14 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from fivespot.contract import Reference
 from fivespot.providers.sdk.status import stored_instant
 
-from .outlook import Outlook, StateSpan, shifted
+from .outlook import UNKNOWN, Outlook, StateSpan, shifted
 
 __all__ = ["Clause", "CompositeEvaluation", "Composition"]
+
+_BLIP: Final = timedelta(minutes=5)
+"""The time for which the end of a lag after an unforeseen closing is not announced: the members may come back, and a
+machine with a deadline that has begun its drain cannot."""
+_NOTICE: Final = timedelta(minutes=3)
+"""The part of a lag that is announced in any case: the default reserve and shortest drain of a hand-back."""
 
 
 class Clause(NamedTuple):
@@ -36,11 +42,13 @@ class CompositeEvaluation(NamedTuple):
     :param result: whether all clauses hold.
     :param outlook: the same with lead and lag time.
     :param closed: the closing that lag time counts from; None if there is none.
+    :param withheld: the instant up to which the end of that lag is unknown to ``outlook``; None if it is known.
     """
 
     result: Outlook
     outlook: Outlook
     closed: datetime | None
+    withheld: datetime | None = None
 
 
 class Composition(NamedTuple):
@@ -62,7 +70,27 @@ class Composition(NamedTuple):
             return _at_least(len(self.clauses), [clause.span(outlooks, at) for clause in self.clauses], True)
 
         closed = self._closed(result, status.get("result"), now) if self.lag else None
-        return CompositeEvaluation(result, shifted(result, self.lead, self.lag, now, closed), closed)
+        outlook = shifted(result, self.lead, self.lag, now, closed)
+        withheld = self._withheld(status.get("result"), closed, now)
+        if withheld is None:
+            return CompositeEvaluation(result, outlook, closed)
+
+        def open_ended(at: datetime) -> StateSpan:
+            state, until = outlook(at) if at < withheld else UNKNOWN
+            return StateSpan(state, min(until, withheld) if at < withheld else until)
+
+        return CompositeEvaluation(result, open_ended, closed, withheld)
+
+    def _withheld(self, stored: object, closed: datetime | None, now: datetime) -> datetime | None:
+        if closed is None or not isinstance(stored, Mapping):
+            return None
+        if stored.get("active"):
+            expected = stored_instant(stored, "closingTime")
+            unforeseen = expected is None or expected > now
+        else:
+            unforeseen = stored_instant(stored, "announcementTime") is not None
+        ends = closed + min(_BLIP, self.lag - _NOTICE)
+        return ends if unforeseen and now < ends else None
 
     def _closed(self, result: Outlook, stored: object, now: datetime) -> datetime | None:
         state = result(now).state

@@ -62,6 +62,7 @@ class Lookahead:
     """The look-ahead of one decision.
 
     :ivar timed_out: whether something is unknown for lack of time, which may be different in the next decision.
+    :ivar withheld: whether the end of a lag is unknown because its composite does not announce it yet.
     :ivar interruptible: while set, outlooks raise :class:`NoVerdict` instead of stalling the event loop. The decision
         is retried at once, and finds the spans that this one computed.
     """
@@ -69,6 +70,7 @@ class Lookahead:
     def __init__(self, specs: Specs, now: datetime, monotonic: Callable[[], float]) -> None:
         self.now = now
         self.timed_out = False
+        self.withheld = False
         self.interruptible = False
         self._specs = specs
         self._monotonic = monotonic
@@ -116,7 +118,9 @@ class Lookahead:
         if evaluator is None or evaluator.prepared.failure is not None:
             return None
         if isinstance(evaluator.prepared.rule, Composition):
-            return evaluator.prepared.rule.evaluate(below, status, self.now).outlook
+            evaluation = evaluator.prepared.rule.evaluate(below, status, self.now)
+            self.withheld |= evaluation.withheld is not None
+            return evaluation.outlook
         if below:
             return next(iter(below.values()))
         # A decision that needs more than its spec fails with this context, which reads nothing.

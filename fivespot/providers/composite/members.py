@@ -3,6 +3,9 @@
 Statuses are written one after the other. When one member closes at noon and another opens at noon, both are inactive
 for a moment, and a composite that went by that would shut its machines down. So a member whose status is about to be
 written is *late*, and its state is unknown until then. Bases and the sources of mirrors are read the same way.
+
+A member has *failed* if it gives no verdict or stays late. Its future is then in doubt, and so is that of every
+schedule above it.
 """
 
 from __future__ import annotations
@@ -15,13 +18,14 @@ from typing import Any, Final, NamedTuple
 from fivespot.contract import DUE_PATIENCE, due_wait
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.references import Target, section
-from fivespot.providers.sdk import Context, NoVerdict, Resolved, Verdict
+from fivespot.providers.sdk import Context, NoVerdict, Resolved, Unreadable, Unresolved, Verdict
+from fivespot.providers.sdk.verdict import Doubt
 from fivespot.runtime.objects import parse_rfc3339
 
 from .lookahead import MEMBER_LATE, Lookahead, Specs
 from .outlook import NEVER, Outlook, StateSpan, announced, constant, verdict_at
 
-__all__ = ["LATE_SECONDS", "Member", "Members", "follow", "wait_for"]
+__all__ = ["LATE_SECONDS", "Member", "Members", "doubt_of", "follow", "wait_for"]
 
 LATE_SECONDS: Final = 120.0
 """The longest wait for late members of shipped kinds, enough for several retries of their writes. After it their status
@@ -29,6 +33,9 @@ counts as it stands, as it does for a machine."""
 
 _SKEW: Final = timedelta(seconds=DUE_PATIENCE)
 """The most by which the clock of another writer is taken to be ahead."""
+_FAILED_BELOW: Final = ("MemberUnresolved", "BaseUnresolved", "SourceUnresolved")
+"""Reasons of a schedule that is in order itself, and lacks the verdict of another."""
+_NOTHING: Final = constant(None)
 
 
 class Member(NamedTuple):
@@ -36,14 +43,25 @@ class Member(NamedTuple):
 
     :param late: its status is about to be written.
     :param due: it is late by its own announcement, so its verdict is known to be outdated.
+    :param doubt: what is certain of it if it, or a schedule below it, is late or has failed; else None.
+    :param announced: the change that its status announces and that is in doubt. It may be overdue.
+    :param silent: it has stayed late, and its status counts as it stands.
     """
 
     outlook: Outlook
     late: bool = False
     due: bool = False
+    doubt: Outlook | None = None
+    announced: datetime | None = None
+    silent: bool = False
+
+    @property
+    def certain(self) -> Outlook:
+        """The outlook that assumes nothing of a schedule that has failed."""
+        return self.doubt or self.outlook
 
 
-_UNRESOLVED: Final = Member(constant(None))
+_UNRESOLVED: Final = Member(_NOTHING, doubt=_NOTHING)
 
 
 def wait_for(late: Target) -> NoVerdict:
@@ -54,18 +72,35 @@ def wait_for(late: Target) -> NoVerdict:
 def follow(
     source: Target, resolved: Resolved, graph: ReferenceGraph, at: datetime, context: Context, *, specs: Specs
 ) -> Verdict:
-    """Return the verdict of a schedule that passes on another, without reason and message.
+    """Return the verdict of a schedule that passes on another, without a reason.
+
+    Its message is what there is to add to the other one's state.
 
     :raises NoVerdict: the other one is late.
     """
-    member = Members(graph, Lookahead(specs, at, context.monotonic), waited=context.undecided_for).get(source)
+    lookahead = Lookahead(specs, at, context.monotonic)
+    member = Members(graph, lookahead, waited=context.undecided_for).get(source)
     # A change that it has made does not wait for the next one.
     if member.due or (member.late and context.active in (None, resolved.active)):
         raise wait_for(source)
     since = resolved.display.last_transition_time
     changed = parse_rfc3339(since) if since and source not in graph.objects else None
     until = resolved.until if resolved.until is not None and resolved.until > at else None
-    return Verdict(resolved.active, until, foreseen=False, rule=partial(_followed, member.outlook, changed, at))
+    in_doubt = member.doubt is not None or lookahead.withheld
+    return Verdict(
+        resolved.active,
+        until,
+        message=", and its status is overdue" if member.silent else "",
+        foreseen=False,
+        rule=partial(_followed, member.outlook, changed, at),
+        doubt=Doubt(member.certain, member.announced if resolved.active else None) if in_doubt else None,
+    )
+
+
+def doubt_of(source: Target, graph: ReferenceGraph, at: datetime, context: Context, *, specs: Specs) -> Doubt:
+    """Return what is certain of a followed schedule that gives no verdict."""
+    lookahead = Lookahead(specs, at, context.monotonic)
+    return Doubt(Members(graph, lookahead, waited=context.undecided_for).get(source).certain)
 
 
 def _followed(outlook: Outlook, changed: datetime | None, now: datetime, at: datetime) -> Verdict | None:
@@ -93,11 +128,35 @@ class Members:
             # Ends the recursion in a cycle among the members.
             self._members[target] = _UNRESOLVED
             resolution = self._graph.reader.schedule(target.namespace, target.reference, "a member")
-            if isinstance(resolution, Resolved):
-                member = self._member(target, resolution)
-                given_up = member.late and self._waited >= LATE_SECONDS
-                self._members[target] = Member(constant(resolution.active)) if given_up else member
+            self._members[target] = (
+                self._resolved(target, resolution)
+                if isinstance(resolution, Resolved)
+                else self._unresolved(target, resolution)
+            )
         return self._members[target]
+
+    def _unresolved(self, target: Target, resolution: Unresolved | Unreadable) -> Member:
+        if isinstance(resolution, Unreadable) or resolution.display.reason not in _FAILED_BELOW:
+            return _UNRESOLVED
+        return Member(_NOTHING, doubt=self._doubt_from_below(target) or _NOTHING)
+
+    def _resolved(self, target: Target, resolved: Resolved) -> Member:
+        member, now = self._member(target, resolved), self._lookahead.now
+        overdue = due_wait(resolved, now, running=0.0) > 0
+        change = resolved.until if resolved.until is not None and (overdue or now < resolved.until < NEVER) else None
+        if self._waited >= LATE_SECONDS if member.late else overdue:
+            return Member(constant(resolved.active), doubt=_NOTHING, announced=change, silent=True)
+        if member.late:
+            return member._replace(doubt=_NOTHING)
+        doubt = self._doubt_from_below(target)
+        return member if doubt is None else member._replace(doubt=doubt, announced=change)
+
+    def _doubt_from_below(self, target: Target) -> Outlook | None:
+        below = {each.reference: self.get(each) for each in self._graph.edges.get(target, ())}
+        if all(each.doubt is None for each in below.values()):
+            return None
+        certain = {name: each.certain for name, each in below.items()}
+        return self._lookahead.outlook(target, self._graph.objects[target], certain)
 
     def _member(self, target: Target, resolved: Resolved) -> Member:
         now, active, until = self._lookahead.now, resolved.active, min(resolved.until or NEVER, NEVER)

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import Final, NamedTuple, TypeAlias
 
 from fivespot.providers.sdk import OverrideRecord, Verdict
 from fivespot.providers.sdk.overrides import OverrideState
+from fivespot.providers.sdk.verdict import NEVER
 
 __all__ = [
     "NEVER",
@@ -26,9 +27,6 @@ __all__ = [
     "shifted",
     "verdict_at",
 ]
-
-NEVER: Final = datetime(9000, 1, 1, tzinfo=UTC)
-"""The end of a span that does not end: after every instant that a spec can name, with room to add a lag time."""
 
 _STEPS: Final = 32
 """Spans that a search for the next change looks at. Members may alternate forever without changing the result."""
@@ -83,14 +81,15 @@ def shifted(result: Outlook, lead: timedelta, lag: timedelta, now: datetime, clo
         return StateSpan(state, min(until, closed if closed is not None and at < closed else now))
 
     def widened(cursor: datetime, at: datetime) -> StateSpan:
-        state: bool | None = False
+        unknown = None
         while cursor <= at + lead and cursor < NEVER:
             found, cursor = result(cursor)
             if found:
                 return StateSpan(True, min(cursor + lag, NEVER))
             if found is None:
-                state = None
-        return StateSpan(state, cursor - lead if cursor < NEVER else NEVER)
+                unknown = cursor
+        until = cursor - lead if cursor < NEVER else NEVER
+        return StateSpan(False, until) if unknown is None else StateSpan(None, min(until, unknown + lag))
 
     return outlook if lead or lag else result
 

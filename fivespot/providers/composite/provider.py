@@ -11,7 +11,8 @@ from typing import Any, Final
 from fivespot.contract import Reference
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.references import Target, no_verdict
-from fivespot.providers.sdk import SCHEDULES, Context, NoVerdict, Provider, Resolved, Verdict
+from fivespot.providers.sdk import SCHEDULES, Context, NoVerdict, Provider, Resolved, Unreadable, Unresolved, Verdict
+from fivespot.providers.sdk.verdict import Doubt
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime.objects import Key, rfc3339
 
@@ -19,7 +20,7 @@ from .composition import Clause, CompositeEvaluation, Composition
 from .freezes import MEMBER_WARNINGS, frozen_members, inverted_freezes
 from .lookahead import MEMBER_LATE, Lookahead, Specs
 from .member_end import calendar_end
-from .members import LATE_SECONDS, Members, wait_for
+from .members import LATE_SECONDS, Member, Members, wait_for
 from .outlook import NEVER, Outlook, verdict_at
 from .spec import CompositeScheduleSpec, CompositeScheduleStatus, prepare
 
@@ -56,7 +57,8 @@ def decide(rule: Composition, at: datetime, context: Context, *, specs: Specs) -
     lookahead = Lookahead(specs, at, context.monotonic)
     lookahead.interruptible = context.undecided_for < _INTERRUPTIBLE_SECONDS
     members = Members(graph, lookahead, waited=context.undecided_for)
-    outlooks = {reference: members.get(target).outlook for reference, target in targets.items()}
+    found = {reference: members.get(target) for reference, target in targets.items()}
+    outlooks = {reference: member.outlook for reference, member in found.items()}
     evaluation = rule.evaluate(outlooks, context.status, at)
     state, until = evaluation.outlook(at)
     late = next((target for target in targets.values() if members.get(target).late), None)
@@ -70,7 +72,9 @@ def decide(rule: Composition, at: datetime, context: Context, *, specs: Specs) -
             context.reader.wake_only_for(Key(namespace, target.name) for target in targets.values())
         raise wait_for(late)
     if state is None:
-        _require_members(rule, outlooks, at, context)
+        if (failure := _missing_member(rule, outlooks, at, context)) is not None:
+            lookahead.interruptible = False
+            raise no_verdict(MEMBER_UNRESOLVED, *failure, _doubt(rule, found, at, context))
         if lookahead.timed_out and context.active and context.undecided_for < _RETRIED_SECONDS:
             # The process may have been held up, which must not end a lead time.
             raise NoVerdict(MEMBER_LATE, "looking ahead took too long", patience=LATE_SECONDS, retry=2.0)
@@ -80,26 +84,44 @@ def decide(rule: Composition, at: datetime, context: Context, *, specs: Specs) -
     ending = calendar_end(rule, outlooks, at, context)
     # Overrides ask the outlook after the decision has returned.
     lookahead.interruptible = False
+    incomplete = lookahead.timed_out or lookahead.withheld or evaluation.withheld is not None
+    in_doubt = incomplete or any(member.doubt is not None for member in found.values())
     return replace(
         verdict,
         reason=_reason(rule, evaluation, verdict.active, at),
-        message=_message(rule, outlooks, at, frozen_members(rule, context)),
+        message=_message(rule, found, at, frozen_members(rule, context)),
         conditions=inverted_freezes(rule, graph, namespace),
         again=at + timedelta(seconds=LATE_SECONDS) if late is not None or lookahead.timed_out else verdict.again,
         foreseen=False,
         status=status,
         calendar_end=ending,
         rule=partial(verdict_at, evaluation.outlook),
+        doubt=_doubt(rule, found, at, context) if in_doubt else None,
     )
 
 
-def _require_members(rule: Composition, outlooks: Mapping[Reference, Outlook], at: datetime, context: Context) -> None:
-    """Raise the failure of a member without a verdict, from a clause that is undecided if there is one."""
+def _doubt(rule: Composition, members: Mapping[Reference, Member], at: datetime, context: Context) -> Doubt:
+    """Return what is certain of the result, and the first change in doubt that would work towards a close."""
+    closing = [
+        member.announced + rule.lag
+        for clause in rule.clauses
+        for member in map(members.__getitem__, clause.members)
+        if member.announced is not None and member.outlook(at).state is clause.active
+    ]
+    certain = {reference: member.certain for reference, member in members.items()}
+    return Doubt(rule.evaluate(certain, context.status, at).outlook, min(closing, default=None))
+
+
+def _missing_member(
+    rule: Composition, outlooks: Mapping[Reference, Outlook], at: datetime, context: Context
+) -> tuple[str, Unresolved | Unreadable] | None:
+    """Return a member without a verdict, from a clause that is undecided if there is one."""
     for clause in sorted(rule.clauses, key=lambda clause: clause.span(outlooks, at).state is not None):
         for position, member in enumerate(clause.members):
             resolution = context.schedule(member.kind, member.name, field=f"spec.{clause.field}[{position}]")
             if not isinstance(resolution, Resolved):
-                raise no_verdict(MEMBER_UNRESOLVED, str(member), resolution)
+                return str(member), resolution
+    return None
 
 
 def _reason(rule: Composition, evaluation: CompositeEvaluation, active: bool, at: datetime) -> str:
@@ -111,9 +133,10 @@ def _reason(rule: Composition, evaluation: CompositeEvaluation, active: bool, at
 
 
 def _message(
-    rule: Composition, outlooks: Mapping[Reference, Outlook], at: datetime, frozen: Collection[Reference]
+    rule: Composition, members: Mapping[Reference, Member], at: datetime, frozen: Collection[Reference]
 ) -> str:
     """Name the members that decide: those of the first clause that fails, else of all clauses."""
+    outlooks = {reference: member.outlook for reference, member in members.items()}
     failed = [clause for clause in rule.clauses if clause.span(outlooks, at).state is False]
 
     def deciding(clause: Clause) -> str:
@@ -125,7 +148,8 @@ def _message(
         return "; ".join(filter(None, (_listed(in_force, "frozen"), _listed(others, "inactive"))))
 
     unresolved = [member for member, outlook in outlooks.items() if outlook(at).state is None]
-    parts = [*map(deciding, failed[:1] or rule.clauses), _listed(unresolved, "unresolved")]
+    silent = [reference for reference, member in members.items() if member.silent]
+    parts = [*map(deciding, failed[:1] or rule.clauses), _listed(unresolved, "unresolved"), _listed(silent, "overdue")]
     return "; ".join(filter(None, parts))
 
 
@@ -142,7 +166,8 @@ def _status(rule: Composition, evaluation: CompositeEvaluation, at: datetime) ->
     result = verdict_at(evaluation.result, at)
     if result is None:
         return {}
-    times = {"closingTime": evaluation.closed} | {"closingTime" if result.active else "openingTime": result.until}
+    times = {"closingTime": evaluation.closed, "announcementTime": evaluation.withheld}
+    times["closingTime" if result.active else "openingTime"] = result.until
     return {"result": {"active": result.active, **{name: rfc3339(time) for name, time in times.items() if time}}}
 
 

@@ -70,6 +70,8 @@ class MembersResult(ApiModel):
     """Time at which they ceased to hold, or are expected to; lagTime counts from it."""
     opening_time: Timestamp | None = None
     """Time from which they are expected to hold again, so that a window during downtime gets its lagTime."""
+    announcement_time: Timestamp | None = None
+    """After a closing that was not expected, the time at which the end of lagTime will be announced."""
 
 
 class CompositeScheduleStatus(ScheduleStatus):

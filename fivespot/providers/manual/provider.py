@@ -10,7 +10,7 @@ from typing import Final
 from fivespot.api.names import PROVIDER_GROUP, PROVIDER_VERSION
 from fivespot.api.types import ApiModel
 from fivespot.providers.composite.lookahead import Specs
-from fivespot.providers.composite.members import follow
+from fivespot.providers.composite.members import doubt_of, follow
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.references import LONGEST_CHAIN, LocalReference, Target, no_verdict, targets_of
 from fivespot.providers.sdk import (
@@ -82,20 +82,20 @@ def decide(spec: ManualScheduleSpec, at: datetime, context: Context, *, specs: S
         return Verdict(on, None, "Enabled" if on else "Disabled", f"switched {'on' if on else 'off'} by spec.enabled")
     _check_chain(base, context)
     reading = context.schedule(base.kind, base.name, field="spec.base")
-    if not isinstance(reading, Resolved):
-        raise no_verdict(BASE_UNRESOLVED, f"{base.kind}/{base.name}", reading)
     root, target = Target(context.namespace, KIND, context.name), Target(context.namespace, base.kind, base.name)
     try:
         graph = ReferenceGraph(context.reader, root, [target], cycle=BASE_CYCLE)
     except NoVerdict:
         # The limits of composites do not apply to a base: beyond them, its status is all that is read.
         graph = ReferenceGraph(context.reader, root, [], cycle=BASE_CYCLE)
+    if not isinstance(reading, Resolved):
+        raise no_verdict(BASE_UNRESOLVED, str(target), reading, doubt_of(target, graph, at, context, specs=specs))
     verdict = follow(target, reading, graph, at, context, specs=specs)
     says = "active" if verdict.active else "inactive"
     return replace(
         verdict,
         reason=f"Base{says.capitalize()}",
-        message=f"{target} is {says}",
+        message=f"{target} is {says}{verdict.message}",
         calendar_end=reading.calendar_end and reading.calendar_end.of(f"{base.kind}/{base.name}"),
     )
 

@@ -11,7 +11,7 @@ from pydantic import Field
 
 from fivespot.api.types import ScheduleStatus
 from fivespot.providers.composite.lookahead import Specs
-from fivespot.providers.composite.members import follow
+from fivespot.providers.composite.members import doubt_of, follow
 from fivespot.providers.grants import is_granted
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.references import LocalReference, Target, no_verdict
@@ -76,13 +76,13 @@ def decide(spec: MirroredScheduleSpec, at: datetime, context: Context, *, specs:
     graph = ReferenceGraph(context.reader, Target(context.namespace, KIND, context.name), [source], cycle=MIRROR_CYCLE)
     resolution = context.reader.schedule(source.namespace, source.reference, "spec.source")
     if not isinstance(resolution, Resolved):
-        raise no_verdict(SOURCE_UNRESOLVED, named, resolution)
+        raise no_verdict(SOURCE_UNRESOLVED, named, resolution, doubt_of(source, graph, at, context, specs=specs))
     verdict = follow(source, resolution, graph, at, context, specs=specs)
     state = "active" if verdict.active else "inactive"
     return replace(
         verdict,
         reason=f"Source{state.capitalize()}",
-        message=f"{named} is {state}",
+        message=f"{named} is {state}{verdict.message}",
         status={"hops": graph.depth},
         calendar_end=resolution.calendar_end and resolution.calendar_end.of(named),
     )

@@ -23,7 +23,7 @@ from .long_turns import TurnAwaited
 from .override_spec import read_overrides
 from .overrides import Override, Rule
 from .status import DECISION_FAILED, INVALID_SPEC
-from .verdict import EventNote, NoVerdict, Verdict
+from .verdict import Doubt, EventNote, NoVerdict, Verdict
 
 __all__ = ["DECISION_TIMED_OUT", "Decider", "DecisionFailure", "PreparedSpec"]
 
@@ -52,6 +52,7 @@ class DecisionFailure:
     patience: float = 0.0
     retry: float | None = None
     status: Mapping[str, Any] | None = None
+    doubt: Doubt | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -250,7 +251,9 @@ def _failed(what: str, error: BaseException) -> DecisionFailure:
         error = error.exceptions[0]
     if isinstance(error, NoVerdict):
         message = _encodable(error.message)
-        return DecisionFailure(error.reason, message, error.ready, error.patience, error.retry, error.status)
+        return DecisionFailure(
+            error.reason, message, error.ready, error.patience, error.retry, error.status, error.doubt
+        )
     return DecisionFailure(DECISION_FAILED, _encodable(f"{what} failed: {type(error).__name__}: {error}"))
 
 

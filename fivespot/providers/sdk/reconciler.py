@@ -26,7 +26,7 @@ from fivespot.runtime import (
 )
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.errors import ProtocolError, StaleReadError
-from fivespot.runtime.objects import decode, members
+from fivespot.runtime.objects import decode, members, rfc3339
 from fivespot.runtime.status_writer import StatusRules, StatusWriter, Written
 from fivespot.runtime.turn_budget import TurnBudget
 from fivespot.schedule.work import SliceOver, work_slice
@@ -38,6 +38,7 @@ from .definition import Provider
 from .dependencies import Dependencies
 from .due_batch import DueBatch
 from .events import ScheduleEvents, with_setter, with_switch
+from .held_close import NOTHING_KNOWN, held_close, with_held_close
 from .object_state import Decision, ObjectState
 from .override_spec import read_records
 from .overrides import OverrideOutcome, apply_overrides
@@ -310,8 +311,9 @@ class ProviderReconciler(Generic[Spec]):
     ) -> bool:
         """Report a verdict; False if the object has changed since it was read."""
         key, generation, prepared = obj.key, obj.head.generation, state.prepared
+        announced = with_held_close(status, verdict, base, outcome.records, now)
         wanted = decided_status(
-            status, verdict, generation=generation, now=now, records=outcome.records, advice=prepared.advice
+            status, announced, generation=generation, now=now, records=outcome.records, advice=prepared.advice
         )
         base = with_calendar_end(base, outcome.records) if isinstance(base, Verdict) else base
         conditions = base.conditions if isinstance(base, Verdict) else ()
@@ -359,8 +361,11 @@ class ProviderReconciler(Generic[Spec]):
             ready=failure.ready,
             records=outcome.records if outcome is not None else None,
         )
-        wanted = with_conditions(wanted, self._provider.conditions, (), now)
-        wanted = {**wanted, **(failure.status or {})}
+        close = None
+        if self._provider.reads_schedules and stored_active(status):
+            close = held_close(status, failure.doubt or NOTHING_KNOWN, outcome.records if outcome else (), now)
+        wanted = with_conditions(wanted, self._provider.conditions, close.conditions if close else (), now)
+        wanted = {**wanted, "nextTransitionTime": close and rfc3339(close.time), **(failure.status or {})}
         written = await self._write(obj, state, status, wanted)
         if written is None:
             return False

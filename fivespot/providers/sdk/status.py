@@ -14,6 +14,7 @@ from typing import Any, Final, Literal
 from fivespot._deprecated import renamed
 from fivespot.api.names import ConditionType
 from fivespot.contract import clean
+from fivespot.contract.provider import CLOSE_CERTAIN
 from fivespot.runtime import Condition, find_condition, merge_diff, set_conditions
 from fivespot.runtime.objects import parse_rfc3339, rfc3339
 
@@ -141,6 +142,8 @@ def with_conditions(
 
     A stored ``calendarEnd`` is removed, for the verdict's own to take its place.
     """
+    if find_condition(status["conditions"], CLOSE_CERTAIN):
+        types = (*types, CLOSE_CERTAIN)
     if "calendarEnd" in status or conditions:
         status, types = {**status, "calendarEnd": None}, (*types, ConditionType.CALENDAR_ENDING)
     if not types:

@@ -4,14 +4,28 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
-from typing import Any, Literal
+from datetime import UTC, datetime
+from typing import Any, Final, Literal, NamedTuple
 
 from fivespot.contract import CalendarEnd
 from fivespot.runtime import Condition
 from fivespot.runtime.telemetry import EventNote
 
 __all__ = ["EventNote", "NoVerdict", "SpecError", "Verdict"]
+
+NEVER: Final = datetime(9000, 1, 1, tzinfo=UTC)
+"""The end of a span that does not end: after every instant that a spec can name, with room to add a lag time."""
+
+
+class Doubt(NamedTuple):
+    """What is known of a schedule's future while another one that it builds on has failed.
+
+    :param outlook: returns the state that is certain at an instant, or None, and the instant up to which that holds.
+    :param close: the close that follows from the other one's last announcement.
+    """
+
+    outlook: Callable[[datetime], tuple[bool | None, datetime]]
+    close: datetime | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +51,7 @@ class Verdict:
         appears or its message changes.
     :param calendar_end: set while the end of a calendar that the verdict depends on is near. It becomes
         ``status.calendarEnd`` and condition CalendarEnding, and reaches the machines.
+    :param doubt: set by the included kinds that build on other schedules, so that a failure of those moves no close.
     """
 
     active: bool
@@ -51,6 +66,7 @@ class Verdict:
     status: Mapping[str, Any] | None = None
     conditions: tuple[Condition, ...] = ()
     calendar_end: CalendarEnd | None = None
+    doubt: Doubt | None = field(default=None, compare=False, repr=False)
 
     def __post_init__(self) -> None:
         """:raises ValueError: an instant is not aware, which would be read in whatever zone the process has."""
@@ -76,6 +92,7 @@ class NoVerdict(Exception):
     :param patience: seconds that this has to last before it is told at all, so that a restart or a hiccup is not.
     :param retry: seconds until the next try; None leaves it to the back-off.
     :param status: as :attr:`Verdict.status`.
+    :param doubt: as :attr:`Verdict.doubt`.
     """
 
     def __init__(
@@ -87,6 +104,7 @@ class NoVerdict(Exception):
         patience: float = 0.0,
         retry: float | None = None,
         status: Mapping[str, Any] | None = None,
+        doubt: Doubt | None = None,
     ) -> None:
         super().__init__(message)
         # Converted here, where a wrong type fails the decision and not the report of it.
@@ -96,3 +114,4 @@ class NoVerdict(Exception):
         self.patience = float(patience)
         self.retry = None if retry is None else float(retry)
         self.status = status
+        self.doubt = doubt

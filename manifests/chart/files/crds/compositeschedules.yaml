@@ -357,6 +357,12 @@ spec:
                     type: string
                     format: date-time
                     maxLength: 64
+                  announcementTime:
+                    description: After a closing that was not expected, the time at which the end of lagTime will
+                      be announced.
+                    type: string
+                    format: date-time
+                    maxLength: 64
                 required:
                 - active
               overrides:

@@ -1,0 +1,92 @@
+"""The close that a schedule announces while something that it builds on has failed (contract C16). Pure.
+
+A failure makes a part of the future unknown. A close that was announced stays where it is unless what is still known
+contradicts it, because a machine takes a close that disappears for one that was called off.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Any, Final, NamedTuple
+
+from fivespot.contract.provider import CLOSE_CERTAIN
+from fivespot.runtime import Condition
+from fivespot.runtime.objects import rfc3339
+
+from .decider import DecisionFailure
+from .overrides import OverrideRecord
+from .status import stored_active, stored_instant, stored_since
+from .verdict import NEVER, Doubt, Verdict
+
+NOTHING_KNOWN: Final = Doubt(lambda at: (None, NEVER))
+
+_STEPS: Final = 64
+_SECOND: Final = timedelta(seconds=1)
+
+
+class Close(NamedTuple):
+    """:param certain: the schedule is inactive then, whatever has failed."""
+
+    time: datetime
+    certain: bool = False
+
+    @property
+    def conditions(self) -> tuple[Condition, ...]:
+        """What tells machines to go by it although the schedule is not Ready."""
+        message = f"it is inactive at {rfc3339(self.time)}, whatever the schedules without a verdict say"
+        return (Condition(CLOSE_CERTAIN, "True", CLOSE_CERTAIN, message),) if self.certain else ()
+
+
+def with_held_close(
+    status: Mapping[str, Any],
+    verdict: Verdict,
+    base: Verdict | DecisionFailure,
+    records: Sequence[OverrideRecord],
+    now: datetime,
+) -> Verdict:
+    """Return the verdict in force with the change that status announces.
+
+    :param base: the result of the schedule itself, under its overrides.
+    """
+    doubt = base.doubt or (NOTHING_KNOWN if isinstance(base, DecisionFailure) else None)
+    close = held_close(status, doubt, records, now) if doubt is not None and verdict.active else None
+    return verdict if close is None else replace(verdict, until=min(close.time, verdict.until or NEVER))
+
+
+def held_close(
+    status: Mapping[str, Any], doubt: Doubt, records: Sequence[OverrideRecord], now: datetime
+) -> Close | None:
+    """Return the close of an active schedule. It is in the past if it is overdue.
+
+    That is the first instant at which the schedule is certainly inactive or, from the announced close on, is not
+    certainly active.
+    """
+    was_active = stored_active(status) is True
+    announced = (stored_instant(status, "nextTransitionTime") if was_active else None) or doubt.close
+    at = now
+    for _ in range(_STEPS):
+        state, until = _span(doubt, records, at)
+        if state is False and at > now:
+            return Close(at, certain=True)
+        if not state and announced is not None and announced < until:
+            # Readers take an announcement that is not after the last change for one that was kept.
+            since = (stored_since(status) if was_active else None) or now.replace(microsecond=0)
+            return Close(max(announced, at if at > now else min(since, now) + _SECOND))
+        if until >= NEVER:
+            return None
+        at = until
+    return Close(max(announced, at)) if announced is not None else None
+
+
+def _span(doubt: Doubt, records: Sequence[OverrideRecord], at: datetime) -> tuple[bool | None, datetime]:
+    """Return what is certain at an instant under the overrides, and up to when."""
+    edges = [edge for record in records for edge in (record.start, record.end) if edge is not None and edge > at]
+    decider = max((each for each in records if each.live(at)), key=lambda each: (each.start, each.name), default=None)
+    if decider is None:
+        state, until = doubt.outlook(at)
+        return state, min([until, *edges])
+    # One that lasts until the schedule's next change may end at any time.
+    endless = decider.active and decider.end is None and not decider.open_ended
+    return None if endless else decider.active, min([NEVER, *edges])
