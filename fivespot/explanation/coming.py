@@ -9,6 +9,7 @@ from datetime import datetime
 from fivespot.api import Phase, Reason
 from fivespot.api.names import ProviderReason
 from fivespot.contract import Resolved, Unresolved
+from fivespot.contract.handback import announced_close
 from fivespot.controllers.scheduledmachine import Snapshot, Want, deletion_limit, grace_period, read_instant
 from fivespot.explanation.judge import Evaluated
 
@@ -29,12 +30,12 @@ def coming(j: Evaluated) -> list[Next]:
     found = []
     if s.own_pause is not None and s.own_pause.until is not None:
         found.append(Next(s.own_pause.until, "the hold ends"))
-    # Nothing is created or deleted during a pause.
-    if not plan.paused or plan.want is Want.KILLED:
+    # Nothing is created or deleted during a pause or the administrator's stop.
+    if not (plan.paused or plan.stopped) or plan.want is Want.KILLED:
         found += _by_the_plan(j)
         if plan.want.by_schedule and not s.head.deleting:
             found += _by_the_schedule(j)
-    if more := [*_by_the_deadline(j), *_by_the_reclaim(j)]:
+    if more := [*_by_the_deadline(j), *_after_an_extension(j), *_by_the_reclaim(j)]:
         return sorted([*found, *more], key=lambda each: each.at or s.now)
     return found
 
@@ -97,6 +98,21 @@ def _by_the_deadline(j: Evaluated) -> Iterator[Next]:
         yield Next(start, "the drain begins: the node takes no new Pods")
     if deadline is not None and deadline > s.now:
         yield Next(deadline, "the machine must be gone (spec.handback.deadline)")
+
+
+def _after_an_extension(j: Evaluated) -> Iterator[Next]:
+    """B11.5: a machine that went for a close comes back at that close, if the schedule has moved it meanwhile."""
+    s, plan, resolution = j.snapshot, j.plan, j.snapshot.world.resolution
+    close, handback = read_instant(j.status.get("handbackClose")), s.spec.handback
+    if plan.want is not Want.HANDING_BACK or plan.paused or plan.stopped or s.head.deleting:
+        return
+    if handback is None or close is None or close <= s.now or not isinstance(resolution, Resolved):
+        return
+    moved = announced_close(resolution, s.now)
+    if resolution.until is None or (
+        moved and close < handback.unwanted_from(moved, s.spec.drain_timeout, s.shortest_grace)
+    ):
+        yield Next(close, f"the machine is created again: {s.spec.schedule} moved this close after the drain had begun")
 
 
 def _by_the_reclaim(j: Evaluated) -> Iterator[Next]:

@@ -80,6 +80,7 @@ class Outcome:
 
     :param claim: the hold or reclaim that was set, or the one that stood in the way.
     :param next: what will happen, and when if that is known.
+    :param warning: why the change may not have the effect that was asked for.
     """
 
     machine: Key
@@ -87,6 +88,7 @@ class Outcome:
     claim: Claim | None = None
     failed: bool = False
     next: Sequence[tuple[datetime | None, str]] = ()
+    warning: str = ""
 
     def to_json(self, noun: str) -> dict[str, Any]:
         """:param noun: the name of the claim's field."""
@@ -97,6 +99,7 @@ class Outcome:
             "message": self.message,
             noun: claim and {"by": claim.by, "until": claim.until and rfc3339(claim.until), "reason": claim.reason},
             "next": [{"at": at and rfc3339(at), "what": what} for at, what in self.next],
+            **({"warning": self.warning} if self.warning else {}),
         }
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import sys
 from collections.abc import Awaitable, Callable
-from typing import Any
+from typing import Any, Final
 
 import click
 
@@ -23,6 +23,10 @@ from .reclaims import end_reclaims, set_reclaims
 __all__ = ["hold", "reclaim", "release"]
 
 _Work = Callable[[Annotator], Awaitable[list[Outcome]]]
+_FORCE: Final = {
+    "hold": "Also change holds that somebody else has set.",
+    "reclaim": "Also shorten reclaims, and change those that somebody else has set.",
+}
 
 
 def _on_machines(noun: str) -> Callable[[Callable[..., _Work]], Callable[..., None]]:
@@ -31,7 +35,7 @@ def _on_machines(noun: str) -> Callable[[Callable[..., _Work]], Callable[..., No
     def decorate(prepare: Callable[..., _Work]) -> Callable[..., None]:
         @click.argument("names", metavar="[NAMESPACE/][KIND/]NAME...", nargs=-1, shell_complete=complete_objects)
         @selection_options
-        @click.option("--force", is_flag=True, help=f"Also change {noun}s that somebody else has set.")
+        @click.option("--force", is_flag=True, help=_FORCE[noun])
         @click.option("--dry-run", is_flag=True, help="Have the server check the change, and store nothing.")
         @output_option
         @cluster_options
@@ -70,6 +74,8 @@ def _on_machines(noun: str) -> Callable[[Callable[..., _Work]], Callable[..., No
 def _print(results: list[Outcome], *, dry_run: bool) -> None:
     for result in results:
         click.echo(f"{result.machine} {result.message}{' (dry run)' if dry_run else ''}", err=result.failed)
+        if result.warning:
+            click.secho(f"  warning: {result.warning}", fg="yellow")
         for at, what in result.next:
             click.echo(f"  {rfc3339(at)}: {what}" if at else f"  {what}")
 
@@ -131,6 +137,7 @@ def reclaim(
     Sets the annotation 5spot.finos.org/reclaim with your name and the end. The machine gets its grace period, is
     drained and deleted, and is not created again before that end. The manager's limit on deletions applies to
     machines that -l, --all or the name of a schedule chooses. --end also ends an emergency reclaim.
+    It warns if a pause or the administrator's stop keeps the machine, or if the drain may outlast the reclaim.
 
     \b
     fivespot reclaim web-1 --for 4h --reason "replacing a disk"

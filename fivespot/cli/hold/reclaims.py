@@ -27,6 +27,7 @@ from fivespot.explanation.live import LiveInputs
 from fivespot.runtime import Clock, ConfigError, FivespotError, Key, Object
 
 from .annotation import Annotator, Outcome, Terms
+from .caveats import caveat
 
 __all__ = ["end_reclaims", "set_reclaims"]
 
@@ -65,6 +66,8 @@ async def set_reclaims(run: Annotator, terms: Terms | None, *, at_once: bool) ->
             reclaim = replace(before, now=True, limited=before.limited and obj.key in in_bulk)
         elif run.in_the_way(before):
             return Outcome(obj.key, f"is {before}; --force replaces a reclaim that is not yours", before, failed=True)
+        elif before is not None and _shortens(ends[obj.key], before) and not run.force:
+            return Outcome(obj.key, f"is {before}; --force shortens a reclaim", before, failed=True)
         else:
             limited = obj.key in in_bulk
             reclaim = Reclaim(run.user, ends[obj.key], terms.reason, now=at_once, limited=limited, node=summary.node)
@@ -73,6 +76,10 @@ async def set_reclaims(run: Annotator, terms: Terms | None, *, at_once: bool) ->
 
     changed: dict[Key, Object] = {}
     return await _with_consequences(run, await run.each(write), changed)
+
+
+def _shortens(until: datetime | None, before: Reclaim) -> bool:
+    return until is not None and before.in_force(until)
 
 
 async def end_reclaims(run: Annotator) -> list[Outcome]:
@@ -88,6 +95,9 @@ async def end_reclaims(run: Annotator) -> list[Outcome]:
         if emergency is not None and obj.key in in_bulk and run.in_the_way(emergency):
             # Somebody may be working at that host.
             return Outcome(obj.key, f"is {emergency}; name it, or add --force", emergency, failed=True)
+        if before is not None and before.until is None and not before.limited and obj.key in in_bulk and not run.force:
+            # It was taken out by name and for good, which the end of a rack's maintenance does not undo.
+            return Outcome(obj.key, f"is {before}; name it, or add --force", before, failed=True)
         ended = dict.fromkeys((ANNOTATION_RECLAIM, ANNOTATION_EMERGENCY))
         changed[obj.key] = await run.annotate(obj, ended, field_manager=_FIELD_MANAGER)
         return Outcome(obj.key, "is no longer reclaimed")
@@ -99,6 +109,7 @@ async def end_reclaims(run: Annotator) -> list[Outcome]:
 async def _with_consequences(run: Annotator, outcomes: list[Outcome], changed: dict[Key, Object]) -> list[Outcome]:
     """Add what follows for each changed object. This comes after all writes, and its failure does not hide them."""
     foreseen: dict[Key, _Events] = {key: [(None, f"to see what follows: fivespot why {key}")] for key in changed}
+    warnings: dict[Key, str] = {}
     with suppress(FivespotError, TimeoutError):
         async with asyncio.timeout(_LOOK_AHEAD):
             client, clock = run.session.snapshot, await server_clock(run.session.connection)
@@ -106,12 +117,21 @@ async def _with_consequences(run: Annotator, outcomes: list[Outcome], changed: d
             for number, (key, obj) in enumerate(changed.items()):
                 run.step(f"looking ahead for {number} of {len(changed)} machines")
                 inputs = LiveInputs(client, None)
-                found = explain(await judge_object(client, clock, obj, inputs, capi_version=None, answers=Answers()))
+                judged = await judge_object(client, clock, obj, inputs, capi_version=None, answers=Answers())
+                found, s, status = explain(judged), judged.snapshot, judged.status
                 if found.settled is not Settled.CANNOT_TELL:
                     foreseen[key] = [*_state(found), *((each.at, each.what) for each in found.next)]
-                elif not run.dry_run and (message := await _reported(run, obj, clock, patience)):
-                    foreseen[key] = [(None, f"now: {message}")]
-    return [replace(each, next=foreseen.get(each.machine, ())) for each in outcomes]
+                elif not run.dry_run and (answer := await _reported(run, obj, clock, patience)):
+                    summary, status = summarize_machine(answer), answer.decode(truncate=True).get("status") or {}
+                    foreseen[key] = [
+                        (None, f"now: {_DOWN if summary.message == summary.taken_back else summary.message}")
+                    ]
+                else:
+                    continue
+                warnings[key] = caveat(s.reclaim, s.spec, status, s.now) if s.reclaim is not None else ""
+    return [
+        replace(each, next=foreseen.get(each.machine, ()), warning=warnings.get(each.machine, "")) for each in outcomes
+    ]
 
 
 def _state(found: Explanation) -> _Events:
@@ -121,13 +141,12 @@ def _state(found: Explanation) -> _Events:
     return [(None, f"now: {_DOWN if found.message == str(found.reclaim) else found.message}")]
 
 
-async def _reported(run: Annotator, written: Object, clock: Clock, patience: float) -> str:
-    """Return the controller's answer to a write, for a user who may not read Machines; "" if it gives none in time."""
+async def _reported(run: Annotator, written: Object, clock: Clock, patience: float) -> Object | None:
+    """Return the controller's answer to a write, for a user who may not read Machines; None if it is late."""
     while True:
         obj = await run.session.client.get(SCHEDULED_MACHINE.resource, written.key)
         if obj.head.version != written.head.version:
-            summary = summarize_machine(obj)
-            return _DOWN if summary.message == summary.taken_back != "" else summary.message
+            return obj if summarize_machine(obj).message else None
         if clock.monotonic() >= patience:
-            return ""
+            return None
         await asyncio.sleep(_CONTROLLER / 10)

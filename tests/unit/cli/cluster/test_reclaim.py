@@ -6,12 +6,15 @@ import asyncio
 
 import pytest
 
+from fivespot.api.names import ANNOTATION_PAUSED
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.session import Session
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Emergency, Reclaim, read_reclaim
+from fivespot.controllers.scheduledmachine import Holds
 from fivespot.runtime import Cache, Key
 from fivespot.runtime.clock import system_random
+from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
 from simulation.fleet import SCHEDULED_MACHINES
 from unit.cli.cluster.terminal import Terminal
 
@@ -115,6 +118,71 @@ def test_the_reclaim_of_somebody_else_changes_only_by_force(terminal: Terminal, 
     assert (terminal.run(command).exit_code, stored(terminal)) == (1, Reclaim("bob"))
     assert terminal.run(f"{command} --force").exit_code == 0
     assert stored(terminal) != Reclaim("bob")
+
+
+@pytest.mark.parametrize("first", ["--until forever", "--for 3d"])
+@pytest.mark.parametrize("choice", ["web", "--all"])
+def test_ones_own_reclaim_is_shortened_only_by_force(terminal: Terminal, first: str, choice: str) -> None:
+    terminal.run(f"reclaim web {first} --reason 'bad memory'")
+    before = stored(terminal)
+    assert (terminal.run(f"reclaim {choice} --for 2h").exit_code, stored(terminal)) == (1, before)
+    assert terminal.run(f"reclaim {choice} --for 2h --force").exit_code == 0
+    shortened = stored(terminal)
+    assert terminal.run(f"reclaim {choice} --for 3h").exit_code == 0
+    assert shortened.until < stored(terminal).until
+
+
+def test_ending_the_reclaims_of_a_group_leaves_a_machine_that_was_taken_out_for_good(terminal: Terminal) -> None:
+    terminal.add_machine("db")
+    terminal.run("reclaim web --until forever")
+    terminal.run("reclaim --all --for 2h")
+    assert terminal.run("reclaim --all --end").exit_code == 1
+    assert (stored(terminal, "db"), stored(terminal).until) == (None, None)
+    assert (terminal.run("reclaim --all --end --force").exit_code, stored(terminal)) == (0, None)
+
+
+@pytest.mark.parametrize(
+    ("terms", "warned"),
+    [
+        ("--for 5m", True),
+        ("--for 70m", True),
+        ("--for 70m --now", False),
+        ("--for 50m --now", True),
+        ("--for 2h", False),
+    ],
+)
+def test_it_warns_of_an_end_that_grace_and_drain_may_use_up(terminal: Terminal, terms: str, warned: bool) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={"gracefulShutdownTimeout": "15m", "nodeDrainTimeout": "1h"})
+    [result] = terminal.json(f"reclaim web {terms} --dry-run")
+    assert ("warning" in result) is warned
+    assert ("warning" in terminal.run(f"reclaim web {terms}").output) is warned
+
+
+def test_a_machine_that_is_down_uses_nothing_up(terminal: Terminal) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={"enabled": False})
+    terminal.wait(60)
+    assert "warning" not in terminal.json("reclaim web --for 1m")[0]
+
+
+@pytest.mark.contract("B13.2")
+@pytest.mark.parametrize("obstacle", ["Cluster", "Machine", "stop"])
+def test_it_says_what_keeps_the_machine_and_promises_no_deletion(
+    terminal: Terminal, obstacle: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={"gracefulShutdownTimeout": "2m"})
+    if obstacle == "Cluster":
+        terminal.patch(CLUSTERS, terminal.machine()["spec"]["clusterName"], spec={"paused": True})
+    elif obstacle == "Machine":
+        terminal.patch(MACHINES, "web", metadata={"annotations": {ANNOTATION_PAUSED: ""}})
+    else:
+        monkeypatch.setattr(Holds, "stopped", property(lambda _: "stopped for an audit"), raising=False)
+        terminal.patch(SCHEDULED_MACHINES, "web", spec={"gracefulShutdownTimeout": "3m"})
+    terminal.wait(5)
+    [result] = terminal.json("reclaim web --for 5h")
+    assert obstacle in result["warning"]
+    assert [each["at"] for each in result["next"] if each["at"]] == [result["reclaim"]["until"]]
+    terminal.wait(300)
+    assert terminal.machine()["status"]["ready"]
 
 
 def test_nothing_is_written_after_a_mistake(terminal: Terminal) -> None:
