@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
@@ -60,21 +60,42 @@ class Lending:
 
 
 def lendings(
-    terms: ShutdownTerms, forecast: Forecast, period: Period, *, not_before: datetime | None = None, up: bool = False
+    terms: ShutdownTerms,
+    forecast: Forecast,
+    period: Period,
+    *,
+    not_before: datetime | None = None,
+    up: bool = False,
+    going: Lending | None = None,
+    missed: Callable[[datetime, datetime], bool] = lambda unwanted, close: False,
 ) -> list[Lending]:
     """Return what becomes of a machine in each window of a period.
 
     :param not_before: the end of a time in which the machine does not follow its schedule.
     :param up: it is kept up in that time, rather than down.
+    :param going: the lending whose drain has begun ahead of its close. The machine stays down until then, even if the
+        schedule no longer closes.
+    :param missed: whether no machine was created for a close whose hand-back came due at an instant, for a reason that
+        the period does not show.
     """
-    found: list[Lending] = []
-    windows = list(_windows(terms, forecast, period, None if up else not_before))
+    if going and going.close and going.shutdown and period.start < going.close and going.shutdown.drain < period.end:
+        drain = going.shutdown.drain
+        begun = [each for each in _windows(terms, forecast, period, None, missed) if (each.start or drain) <= drain]
+        *earlier, current = _merged(begun) or [going]
+        later = _windows(terms, forecast, period, max(going.close, not_before or going.close), missed)
+        return [*earlier, replace(going, start=current.start), *_merged(list(later))]
+    windows = list(_windows(terms, forecast, period, None if up else not_before, missed))
     if up and not_before is not None and period.start < not_before:
         # It goes for the last close that the hold reaches; one before the period is taken to be at its start.
         reached = [each for each in windows if (each.start or period.start) <= not_before]
         close = reached[-1].close if reached else period.start
         kept = Lending(None, close, terms.shutdown(close, held=not_before) if close else None)
         windows = [kept, *windows[len(reached) :]] if not_before < period.end else []
+    return _merged(windows)
+
+
+def _merged(windows: list[Lending]) -> list[Lending]:
+    found: list[Lending] = []
     for lending in windows:
         before = found[-1].shutdown if found and not found[-1].too_short else None
         if before is None or lending.start is None or lending.start > before.drain or lending.too_short:
@@ -86,7 +107,11 @@ def lendings(
 
 
 def _windows(
-    terms: ShutdownTerms, forecast: Forecast, period: Period, not_before: datetime | None
+    terms: ShutdownTerms,
+    forecast: Forecast,
+    period: Period,
+    not_before: datetime | None,
+    missed: Callable[[datetime, datetime], bool],
 ) -> Iterator[Lending]:
     intervals = forecast.intervals(period)
     announced = {verdict.until for _, verdict in forecast.verdicts if verdict.active}
@@ -99,4 +124,5 @@ def _windows(
             yield Lending(start)
         else:
             shutdown = terms.shutdown(close, announced=close in announced)
-            yield Lending(start, close, shutdown, too_short=start is not None and start >= shutdown.unwanted)
+            too_short = (start is not None and start >= shutdown.unwanted) or missed(shutdown.unwanted, close)
+            yield Lending(start, close, shutdown, too_short)

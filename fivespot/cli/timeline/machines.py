@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 from typing import Any, Final
 
 import click
 
-from fivespot.api import names
+from fivespot.api import ConditionType, Reason, names
 from fivespot.cli.cluster.summaries import text_at, value_at
 from fivespot.cli.console import count
 from fivespot.cli.timeline.formats import length, moment
 from fivespot.contract.reclaim import Reclaim, reclaim_in_force
-from fivespot.controllers.scheduledmachine import Pause, read_pause, read_shortest_grace, read_spec
+from fivespot.controllers.scheduledmachine import Pause, read_instant, read_pause, read_shortest_grace, read_spec
 from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.lending import Lending, ShutdownTerms, lendings
 from fivespot.forecast.schedules import Schedule
 from fivespot.providers.references import section
-from fivespot.runtime import ConfigError
+from fivespot.runtime import ConfigError, find_condition
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.schedule import Zone
 
@@ -39,6 +40,8 @@ class _Situation:
     :param off: the field that keeps it down.
     :param set_name: the set that it is a member of.
     :param up: a hold keeps it up.
+    :param going: the lending whose drain has begun ahead of its close.
+    :param skipped: its hand-back is due, and it had no machine to hand back.
     """
 
     terms: ShutdownTerms
@@ -46,6 +49,8 @@ class _Situation:
     off: str
     set_name: str = ""
     up: bool = False
+    going: Lending | None = None
+    skipped: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,10 +106,16 @@ class MachineTimeline:
 
 
 def machine_timelines(
-    objects: Sequence[Mapping[str, Any]], schedule: Schedule, forecast: Forecast, period: Period, now: datetime
+    objects: Sequence[Mapping[str, Any]],
+    schedule: Schedule,
+    forecast: Forecast,
+    period: Period,
+    now: datetime,
+    open_before: Callable[[datetime], bool],
 ) -> list[MachineTimeline]:
     """Return the timelines of the objects that follow a schedule and have a deadline, a reclaim or a set.
 
+    :param open_before: whether the window in which the period begins had opened before an instant.
     :raises ConfigError: a deadline is invalid.
     """
     alike: dict[_Situation, list[str]] = {}
@@ -119,9 +130,33 @@ def machine_timelines(
             openings = (interval.start for interval in forecast.intervals(period))
             until = next((at for at in openings if at > max(now, period.start)), None)
         never = situation.off or (away is not None and until is None)
-        windows = [] if never else lendings(situation.terms, forecast, period, not_before=until, up=situation.up)
+        missed = partial(_missed, now if situation.skipped else None, period.start, open_before)
+        windows = (
+            []
+            if never
+            else lendings(
+                situation.terms,
+                forecast,
+                period,
+                not_before=until,
+                up=situation.up,
+                going=situation.going,
+                missed=missed,
+            )
+        )
         found.append(MachineTimeline(members, situation, windows))
     return found
+
+
+def _missed(
+    skipped: datetime | None,
+    start: datetime,
+    open_before: Callable[[datetime], bool],
+    unwanted: datetime,
+    close: datetime,
+) -> bool:
+    """Whether a window had no machine: status shows none at ``skipped``, or it opened too late before the period."""
+    return (skipped is not None and unwanted <= skipped < close) or (unwanted <= start and not open_before(unwanted))
 
 
 def _follows(body: Mapping[str, Any], schedule: Schedule) -> bool:
@@ -148,7 +183,19 @@ def _situation(body: Mapping[str, Any], now: datetime) -> _Situation | None:
     off = off or ("" if spec.enabled else "down while spec.enabled is false")
     claims = [each for each in (reclaim, pause) if each is not None and each.in_force(now)]
     away = max(claims, key=lambda each: (each.until is None, each.until or now), default=None)
-    return _Situation(terms, away, off, owner, up=claims == [pause] and value_at(body, "status", "ready") is True)
+    status = section(body, "status")
+    due = (find_condition(status.get("conditions"), ConditionType.SCHEDULED) or {}).get("reason") == Reason.HANDING_BACK
+    up, skipped = claims == [pause] and status.get("ready") is True, due and not status.get("handbackClose")
+    return _Situation(terms, away, off, owner, up, _going(terms, status, now), skipped)
+
+
+def _going(terms: ShutdownTerms, status: Mapping[str, Any], now: datetime) -> Lending | None:
+    start, close = (read_instant(status.get(name)) for name in ("handbackStart", "handbackClose"))
+    if start is None or close is None or not start <= now < close:
+        return None
+    planned = terms.shutdown(close, held=start)
+    # An earlier drain had another cause, such as a reclaim, and keeps nothing down until the close.
+    return Lending(None, close, planned) if planned.unwanted <= start else None
 
 
 def _row(lending: Lending, zone: Zone) -> str:

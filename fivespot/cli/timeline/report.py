@@ -74,11 +74,20 @@ class TimelineReport:
                 schedules[inputs.schedules.index(schedule)]
             )
 
+        def open_before(instant: datetime) -> bool:
+            before = Period(instant - timedelta(seconds=1), period.start)
+            with suppress(ConfigError):
+                earlier = inputs.simulate(inputs.schedules, before.start).forecast(schedule)
+                return earlier.initial and not earlier.changes(before.end)
+            return True
+
         self._schedule, self._period, self._zone = schedule, period, zone
         self._simulation = _simulation(inputs, schedule, period.start)
         self._forecast = self._simulation.forecast(schedule)
         self._forecast.changes(period.end)
-        self._machines = machine_timelines(inputs.objects, schedule, self._forecast, period, now or period.start)
+        self._machines = machine_timelines(
+            inputs.objects, schedule, self._forecast, period, now or period.start, open_before
+        )
         self._core = variant(without_margins(inputs.schedules))
         self._overridden = NOT_OVERRIDDEN
         # A schedule may have no verdict but that of its override; then there is nothing to compare with.

@@ -70,6 +70,38 @@ def test_why_timeline_and_the_page_foresee_the_drain_that_then_begins(terminal: 
     assert [rung["name"] for rung in why["wanted"]["precedence"] if rung["decides"]] == ["spec.handback"]
 
 
+@pytest.mark.contract("C15", "B11.5")
+@pytest.mark.parametrize(("minutes", "returns"), [(40, True), (None, True), (2, False), (0, False)])
+def test_after_a_late_extension_the_previews_show_the_return_that_then_happens(
+    terminal: Terminal, minutes: int | None, returns: bool
+) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec=DEADLINE)
+    close = close_in(terminal, 5)
+    terminal.wait(150)
+    until = "forever" if minutes is None else rfc3339(close + timedelta(minutes=minutes))
+    terminal.patch(SWITCHES, "hours", spec={"overrides": [{"name": "night", "active": True, "until": until}]})
+    terminal.wait(15)
+    expected = [rfc3339(close)] if returns else []
+    assert [each["at"] for each in terminal.json("why web")["next"] if "created" in each["what"]] == expected
+    gone, *later = terminal.json("timeline web")["machines"][0]["windows"]
+    assert (gone["drainStart"], gone["goneBy"]) == (rfc3339(close - timedelta(minutes=3)), rfc3339(close))
+    assert [each["start"] for each in later if not each["tooShort"]] == expected
+    terminal.wait((close - now(terminal)).total_seconds() - 1)
+    assert "machineRef" not in terminal.machine()["status"]
+    terminal.wait(3)
+    assert ("machineRef" in terminal.machine()["status"]) is returns
+
+
+@pytest.mark.contract("C15")
+def test_a_machine_that_came_too_late_for_its_window_is_not_shown_as_lent(terminal: Terminal) -> None:
+    close_in(terminal, 4)
+    terminal.wait(60)
+    terminal.add_machine("latecomer", **DEADLINE)
+    terminal.wait(10)
+    assert "machineRef" not in terminal.machine("latecomer")["status"]
+    assert [each["tooShort"] for each in terminal.json("timeline latecomer")["machines"][0]["windows"]] == [True]
+
+
 def test_a_hold_is_a_risk_before_the_deadline_and_late_after_it(terminal: Terminal) -> None:
     terminal.patch(SCHEDULED_MACHINES, "web", spec=DEADLINE)
     close_in(terminal, 4)

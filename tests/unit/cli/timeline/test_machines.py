@@ -81,6 +81,13 @@ def test_a_window_that_is_too_short_is_not_used() -> None:
     assert timeline([member()], *windows, flags="").count("too short") == 1
 
 
+@pytest.mark.parametrize(("opens", "expected"), [("23:55", (None, None, None)), ("23:00", (None, "23:48", "00:10"))])
+def test_a_window_in_which_the_period_begins_is_judged_by_its_whole_length(
+    opens: str, expected: tuple[str | None, ...]
+) -> None:
+    assert rows(member(), (opens, "00:10"))[0] == expected
+
+
 def test_the_shortest_grace_of_the_manager_comes_before_the_drain() -> None:
     body = member() | {"status": {"shortestGraceSeconds": 900}}
     assert rows(body, ("01:00", "01:30"), ("02:00", "07:00")) == [("01:00", None, None), ("02:00", "06:38", "07:00")]
