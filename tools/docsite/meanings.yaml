@@ -16,6 +16,7 @@ conditions:
   ChildClusterReachable: The manager can read the Nodes of the workload cluster. Comes with a Warning event when it cannot.
   NodeTainted: The running Node has `spec.nodeTaints`.
   KataConfigured: The source of `spec.kata` is copied, and new machines get it.
+  CloseCertain: The schedule gives no verdict, but is inactive at `nextTransitionTime` in any case. Machines with a deadline go for that close.
   OverrideHeld: The value of `active` is left over from an override, because the schedule gives no verdict.
   SpecWarnings: A part of the spec has no effect, or is probably a mistake.
   CalendarEnding: A calendar that the schedule or machine depends on ends within 60 days; the message says what machines do then. Comes with a Warning event.
