@@ -113,7 +113,8 @@ def machine(
         names.ANNOTATION_SCHEDULE_REF: str(HOURS),
         names.ANNOTATION_TEMPLATE_HASH: HASH,
     }
-    owner = controller("ScheduledMachine", UID if ours else "other-uid", api_version=names.API_VERSION)
+    owner = controller("ScheduledMachine", UID, api_version=names.API_VERSION)
+    owner = owner if ours else controller("MachineSet", "other-uid")
     found = Head(
         NAMESPACE,
         NAME,

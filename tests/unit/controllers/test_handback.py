@@ -137,11 +137,10 @@ def test_another_schedule_that_closed_long_ago_closes_for_this_machine_now():
 
 @pytest.mark.contract("B11.3")
 @pytest.mark.parametrize("change", [{"enabled": False}, {"head": head(deleted=shown(0))}], ids=["disabled", "deleted"])
-def test_a_machine_that_a_person_removes_keeps_its_whole_drain(change):
-    s = lent(DOWN, **change)
-    plan, _ = judged(s)
-    assert [type(step) for step in plan.steps] == [DeleteMachine]
-    assert judged(later(s, 9, machine=draining(0)))[0].steps == ()
+def test_no_drain_runs_past_the_deadline_whatever_began_it(change):
+    s = lent(closing(8), **change)
+    assert drains(judged(s)[0]) == [360]
+    assert drains(judged(later(s, 6, machine=draining(0, 360)))[0]) == [0]
 
 
 @pytest.mark.contract("B11.4")
@@ -203,12 +202,14 @@ def test_disabling_a_machine_for_a_moment_does_not_erase_that_it_went_early(disa
 
 
 @pytest.mark.contract("B11.1")
-def test_an_announced_close_that_does_not_come_is_dropped_from_status():
+def test_an_announced_close_that_does_not_come_stays_until_the_schedule_speaks():
     s = lent(closing(60), deadline=30)
     assert judged(s)[0].wake == minute(60)
     due = later(s, 60)
     assert judged(replace(due, due_wait=30.0))[0].wake == minute(60.5)
-    assert "handbackClose" not in judged(later(s, 60.5))[1]
+    silent = later(s, 60.5)
+    assert judged(silent)[1]["handbackDeadline"] == shown(90)
+    assert judged(later(silent, 61, closing(200)))[1]["handbackDeadline"] == shown(230)
 
 
 @pytest.mark.contract("B11.5")

@@ -62,9 +62,16 @@ def test_a_start_is_late_although_an_older_definition_drops_its_time():
 
 @pytest.mark.contract("B12.2")
 def test_a_machine_that_is_stuck_in_its_deletion_is_late_although_it_says_ready():
-    s = later(snapshot(UP, machine=ready_machine()), 1, machine=draining(1))
+    s = later(later(snapshot(DOWN, machine=ready_machine()), 5, machine=draining(5)), 6, UP)
     assert late(s) is None
-    assert late(later(s, 31)) == "NotReadyInTime"
+    assert late(later(s, 36)) == "NotReadyInTime"
+
+
+@pytest.mark.contract("B12.3")
+@pytest.mark.parametrize("left", [{"machine": draining(1)}, GONE], ids=["going", "gone"])
+def test_a_ready_machine_that_somebody_else_deletes_is_lost(left):
+    s = later(snapshot(UP, machine=ready_machine()), 1, **left)
+    assert late(replace(s, answers=replace(s.answers, gone=frozenset({"m-1"})))) == "NodeLost"
 
 
 @pytest.mark.contract("B12.3")

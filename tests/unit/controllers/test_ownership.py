@@ -81,8 +81,12 @@ def test_an_object_of_5_spot_is_ours_if_our_machine_refers_to_it() -> None:
 
 
 @pytest.mark.contract("B2.2")
-def test_the_mark_of_another_scheduled_machine_beats_our_label() -> None:
-    assert not ours(child(labels=LABEL, marks={names.ANNOTATION_UID: "theirs"}), machine())
+def test_an_object_with_the_uid_of_an_earlier_owner_is_ours_only_while_our_machine_refers_to_it() -> None:
+    restored = child(labels=LABEL, marks={names.ANNOTATION_UID: "theirs"})
+    assert ours(restored, machine())
+    assert not ours(restored, machine(infrastructure=None))
+    assert not ours(restored, machine(ours=False))
+    assert not ours(restored, None)
 
 
 @pytest.mark.contract("B2.2")

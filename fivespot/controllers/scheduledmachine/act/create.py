@@ -110,7 +110,7 @@ class Creation:
         """B15.2: note the server on an object, since the spec may name another before the object is gone."""
         server = self._s.spec.server
         mark = leftover.head.annotations.get(names.ANNOTATION_SERVER) if leftover is not None else None
-        if mark := mark or (server and server.encode()):
+        if mark := mark or (server.encode() if server is not None else None):
             body["metadata"]["annotations"][names.ANNOTATION_SERVER] = mark
         return body
 

@@ -64,7 +64,8 @@ def goes_early(s: Snapshot) -> bool:
 
 def no_verdict(s: Snapshot) -> bool:
     """Whether the schedule neither confirms nor withdraws what it has announced."""
-    return isinstance(s.world.resolution, Unresolved) or _no_news(s)
+    resolution = s.world.resolution
+    return announced_close(resolution, s.now) is None if isinstance(resolution, Unresolved) else _no_news(s)
 
 
 def went_early(s: Snapshot) -> bool:
