@@ -79,6 +79,15 @@ class Replacements(ApiModel):
     """Uid of the Machine that was counted last, so that each is counted once."""
 
 
+class KubeconfigReference(ApiModel):
+    """A kubeconfig in a Secret of the same namespace."""
+
+    name: str | None = None
+    """Name of the Secret."""
+    key: str | None = None
+    """Key of the kubeconfig in the Secret."""
+
+
 class ScheduledMachineStatus(ApiModel):
     """The observed state of the machine, and the reason for it."""
 
@@ -132,3 +141,6 @@ class ScheduledMachineStatus(ApiModel):
     """The last periods and monthly totals, which fivespot report prints."""
     kata_hash: str | None = None
     """Hash of the Kata configuration that the next machine gets."""
+    kubeconfig: KubeconfigReference | None = None
+    """The kubeconfig by which the workload cluster is reached. It stays in use until the Machine is gone, also when
+    the spec no longer asks for access."""

@@ -835,6 +835,17 @@ spec:
               kataHash:
                 description: Hash of the Kata configuration that the next machine gets.
                 type: string
+              kubeconfig:
+                description: The kubeconfig by which the workload cluster is reached. It stays in use until the
+                  Machine is gone, also when the spec no longer asks for access.
+                type: object
+                properties:
+                  name:
+                    description: Name of the Secret.
+                    type: string
+                  key:
+                    description: Key of the kubeconfig in the Secret.
+                    type: string
         required:
         - spec
         x-kubernetes-validations:

@@ -102,7 +102,7 @@ def test_the_machine_status_holds_the_memory_of_a_reconcile() -> None:
     members = status["properties"]
     assert set(members) == {
         *("phase", "message", "conditions", "inSchedule", "ready", "providerID", "nodeRef", "machineRef"),
-        *("launchCheckHash", "kataHash"),
+        *("launchCheckHash", "kataHash", "kubeconfig"),
         *("bootstrapRef", "infrastructureRef", "observedGeneration", "lastScheduledTime", "nextCleanup"),
         *("shutdownRequestedTime", "spotSchedule", "replacements", "shortestGraceSeconds"),
         *("startRequestedTime", "handbackClose", "handbackStart", "handbackDeadline", "history"),

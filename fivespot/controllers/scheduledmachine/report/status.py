@@ -58,6 +58,7 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness | None = None) -> di
         "spotSchedule": _spot_schedule(s, plan),
         "launchCheckHash": status_inputs(s, plan),
         "kataHash": s.stored.raw.get("kataHash") if s.spec.access else None,
+        "kubeconfig": s.stored.raw.get("kubeconfig") if s.spec.access else None,
     }
     if machine is not None:
         status["machineRef"] = {
