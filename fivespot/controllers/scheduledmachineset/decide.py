@@ -138,7 +138,8 @@ def _listed(s: Snapshot, host: Host, *, free: bool) -> Iterator[Step]:
         yield Step(Action.STOP, host.name, missing)
     if member.gated == free:
         yield Step(Action.TURN if free else Action.GATE, host.name)
-    if member.applied.revision != host.revision or not s.spec.stops.issuperset(member.applied.stops):
+    current = (member.applied.revision, member.admission) == (host.revision, s.spec.admission)
+    if not current or not s.spec.stops.issuperset(member.applied.stops):
         yield Step(Action.UPDATE, host.name)
 
 

@@ -100,6 +100,11 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
         return self.obj.head.name
 
     @property
+    def admission(self) -> str:
+        """That of the set which last wrote it. A set that was moved or restored has another."""
+        return self.obj.head.annotations.get(names.ANNOTATION_SET_ADMISSION, "")
+
+    @property
     def edited(self) -> bool:
         """Whether somebody has changed its spec since the set wrote it; stops do not count."""
         return self.applied.spec not in ("", self.spec_hash)

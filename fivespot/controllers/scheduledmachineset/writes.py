@@ -67,17 +67,31 @@ def patch(spec: SetSpec, step: Step, member: Member) -> dict[str, Any]:
 def _update(spec: SetSpec, member: Member) -> dict[str, Any]:
     host, before = spec.hosts[member.name], member.applied
     annotations: dict[str, str | None] = {
-        names.ANNOTATION_SET_APPLIED: _applied(host, spec.stops.intersection(before.stops)).encode()
+        names.ANNOTATION_SET_APPLIED: _applied(host, spec.stops.intersection(before.stops)).encode(),
+        names.ANNOTATION_SET_ADMISSION: spec.admission,
     }
     change: dict[str, Any] = {"metadata": {"annotations": annotations}, "spec": {}}
     if before.revision != host.revision:
         annotations |= _replacing(before.annotations, host.annotations)
-        annotations[names.ANNOTATION_SET_ADMISSION] = spec.admission
+        if _ends_access_unchecked(spec, host, member):
+            annotations[names.ANNOTATION_SET_ADMISSION] = names.SET_UNCHECKED
         change["metadata"]["labels"] = _replacing(before.labels, host.labels)
         change["spec"] = merge_diff(without_stops(member.obj.decode(truncate=True)["spec"]), host.spec)
     # D4
     change["spec"] |= {field: not STOPS[field] for field in STOPS if field in before.stops and field not in spec.stops}
     return change
+
+
+def _ends_access_unchecked(spec: SetSpec, host: Host, member: Member) -> bool:
+    """F3: whether the host's spec removes the last fields of access, and this set may not have written them.
+
+    The author of a template without such fields was judged only if it had them before.
+    """
+    before = member.obj.decode(truncate=True)["spec"]
+    if any(map(host.spec.get, names.ACCESS_FIELDS)) or not any(map(before.get, names.ACCESS_FIELDS)):
+        return False
+    same_set = member.admission.partition(" ")[0] == spec.admission.partition(" ")[0]
+    return not (same_set and member.applied.spec == member.spec_hash)
 
 
 def _applied(host: Host, stops: Iterable[str]) -> Applied:
