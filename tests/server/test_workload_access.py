@@ -63,12 +63,12 @@ def client(plane, namespace, account):
 
 @pytest.fixture(scope="module")
 def tenant(plane):
-    """May write ScheduledMachines in both namespaces, and get no Secret but ``own``."""
+    """May write ScheduledMachines in both namespaces, and get no Secret but ``own`` and that of Cluster ``mine``."""
     plane.api.create({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "tenant", "namespace": ON}})
     groups = ["cluster.x-k8s.io", "bootstrap.cluster.x-k8s.io", "infrastructure.cluster.x-k8s.io"]
     rules = [
-        {"apiGroups": ["5spot.finos.org", *groups], "resources": ["*"], "verbs": ["get", "create", "patch"]},
-        {"apiGroups": [""], "resources": ["secrets"], "resourceNames": ["own"], "verbs": ["get"]},
+        {"apiGroups": ["5spot.finos.org", *groups], "resources": ["*"], "verbs": ["get", "create", "patch", "delete"]},
+        {"apiGroups": [""], "resources": ["secrets"], "resourceNames": ["own", "mine-kubeconfig"], "verbs": ["get"]},
     ]
     head = {"apiVersion": f"{RBAC}/v1", "metadata": {"name": "tenant"}}
     binding = {
@@ -168,6 +168,63 @@ def test_the_author_of_a_set_is_judged_in_place_of_its_controller(plane, tenant)
     member["metadata"]["labels"] = {"5spot.finos.org/set": "rack"}
     with client(plane, SYSTEM_NAMESPACE, "5spot-fleet") as api:
         assert refused(api.create, member, dry_run=True) == ""
+    plane.api.delete(*SETS, "theirs", ON)
+
+
+@pytest.mark.contract("F3")
+def test_the_kubeconfig_that_outlasts_the_fields_is_judged_too(plane, tenant):
+    def name_in_status(name):
+        return refused(tenant.patch_status, *MACHINE, "lingering", ON, {"kubeconfig": {"name": name}})
+
+    # The tenant may get the default Secret of this Cluster.
+    plane.api.create(machine("lingering", ON, clusterName="mine", kubeconfigSecretRef={"name": "other"}))
+    assert "Secret other " in refused(tenant.patch, *MACHINE, "lingering", ON, {"spec": {"kubeconfigSecretRef": None}})
+    assert name_in_status("other")
+    assert name_in_status("own") == ""
+
+
+@pytest.mark.contract("F3", "D8")
+def test_a_set_removes_no_field_of_access_that_its_author_could_not(plane, tenant):
+    api, armed = plane.api, {field: FEATURES[field] for field in ("killIfCommands", "nodeTaints")}
+
+    def a_set(name, *hosts, adopt=False, **fields):
+        spec = {"template": {"spec": machine("", ON, **fields)["spec"]}, "hosts": [{"name": host} for host in hosts]}
+        metadata = {"name": name, "namespace": ON}
+        return {"apiVersion": SETS[0], "kind": SETS[1], "metadata": metadata, "spec": spec | {"adopt": adopt}}
+
+    def fields(name):
+        spec = (api.find(*MACHINE, name, ON) or {}).get("spec", {})
+        return {field: spec[field] for field in armed if spec.get(field)}
+
+    def is_refused(name, host):
+        trouble = api.get(*SETS, name, ON)["status"].get("trouble", ())
+        return any(each["name"] == host and "that it has not written" in each["message"] for each in trouble)
+
+    def member_of(name):
+        return (api.find(*MACHINE, name, ON) or {}).get("metadata", {}).get("labels", {}).get("5spot.finos.org/set")
+
+    api.create(machine("taken", ON, **armed))
+    api.create(machine("plain", ON))
+    orphan = machine("orphan", ON, **armed)
+    orphan["metadata"]["labels"] = {"5spot.finos.org/set": "grab"}
+    api.create(orphan)
+    api.create(a_set("admins", "listed", **armed))
+    assert refused(tenant.patch, *SETS, "admins", ON, {"spec": {"adopt": True}})
+    with ManagerProcess(plane, "--controllers=scheduledmachineset", f"--namespaces={ON}", account="5spot-fleet"):
+        eventually(lambda: fields("listed") == armed, what="the administrator's set has written its member")
+        tenant.create(a_set("grab", "taken", "plain", "orphan", "edited", adopt=True))
+        eventually(lambda: member_of("plain") == member_of("edited") == "grab", what="the others are members")
+        api.patch(*MACHINE, "edited", ON, {"spec": armed})
+        tenant.patch(*SETS, "grab", ON, {"spec": {"template": {"spec": {"priority": 9}}}})
+        for host in ("taken", "orphan", "edited"):
+            eventually(partial(is_refused, "grab", host), what=f"the write to {host} is refused")
+            assert fields(host) == armed
+
+        api.patch(*SETS, "admins", ON, {"spec": {"template": {"spec": dict.fromkeys(armed)}}})
+        eventually(lambda: not fields("listed"), what="a set removes what it wrote")
+        api.patch(*MACHINE, "taken", ON, {"spec": dict.fromkeys(armed)})
+        tenant.patch(*SETS, "grab", ON, {"spec": {"maxStarting": 9}})
+        eventually(lambda: member_of("taken") == "grab", what="the remedy works")
 
 
 @pytest.mark.contract("F7")

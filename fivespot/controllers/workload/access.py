@@ -49,7 +49,7 @@ from .contents import SECRETS
 from .links import Connect, Link, LinkId, NoTurn
 from .nodes import node_spec
 from .settings import WorkloadSettings
-from .wishes import Spec
+from .wishes import SecretRef
 
 __all__ = ["WorkloadAccess", "WorkloadNode"]
 
@@ -169,11 +169,15 @@ class WorkloadAccess:
         """Whether the Nodes of a ScheduledMachine's cluster can be read, so that one that is not found is not there."""
         return key in self._link_of and self._link_of[key].reachable
 
+    def kubeconfig_of(self, key: Key) -> SecretRef | None:
+        """Return the kubeconfig with which a ScheduledMachine has been admitted to a connection."""
+        return self._link_of[key].id.secret if key in self._link_of else None
+
     def cluster_paused(self, namespace: str, name: str) -> bool:
         cluster = self._cluster(namespace, name)
         return cluster is not None and cluster.paused
 
-    async def connect(self, obj: Object, spec: Spec) -> Link | None:
+    async def connect(self, obj: Object, cluster_name: str, kubeconfig: SecretRef) -> Link | None:
         """Give a ScheduledMachine its access. None means that an input has not been read yet; it is woken then.
 
         :raises Problem: it gets none.
@@ -182,13 +186,13 @@ class WorkloadAccess:
         try:
             if not self._admission.admits(obj.head) or not _readable(secrets):
                 return None
-            if (cluster := self._cluster(namespace, spec.cluster_name)) is None:
-                raise Problem(Reason.CLUSTER_NOT_FOUND, f"there is no Cluster {spec.cluster_name} in {namespace}")
+            if (cluster := self._cluster(namespace, cluster_name)) is None:
+                raise Problem(Reason.CLUSTER_NOT_FOUND, f"there is no Cluster {cluster_name} in {namespace}")
         except Problem:
             self.disconnect(obj.key)
             raise
-        link = self._join(obj.key, LinkId(namespace, spec.cluster_name, spec.secret))
-        secret = secrets.get(Key(namespace, spec.secret.name))
+        link = self._join(obj.key, LinkId(namespace, cluster_name, kubeconfig))
+        secret = secrets.get(Key(namespace, kubeconfig.name))
         servers = (*_endpoint(cluster.control_plane_endpoint), *self.settings.servers)
         await link.follow(secret.head.version if secret is not None else None, servers, self._connect)
         return link

@@ -6,6 +6,8 @@ import asyncio
 from collections.abc import Collection, Sequence
 from typing import Final
 
+import msgspec
+
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.runtime import (
     ApiError,
@@ -68,14 +70,17 @@ class Reporter:
         self._writers = asyncio.Semaphore(_WRITERS)
 
     async def write(
-        self, obj: Object, stored: Status, wanted: Sequence[Condition], absent: Collection[str], kata_hash: str | None
+        self, obj: Object, stored: Status, wanted: Sequence[Condition], absent: Collection[str], **fields: object
     ) -> None:
-        """Write what differs from ``stored``. Conditions that are neither wanted nor absent stay as they are."""
+        """Write what differs from ``stored``. Conditions that are neither wanted nor absent stay as they are.
+
+        :param fields: new values for other fields of :class:`Status`.
+        """
         absent = [type_ for type_ in absent if all(type_ != each.type for each in wanted)]
         now = self._context.clock.now()
         conditions = set_conditions(stored.conditions, wanted, absent=absent, generation=obj.head.generation, now=now)
-        before = {"conditions": stored.conditions, "kataHash": stored.kata_hash}
-        change = merge_diff(before, {"conditions": conditions, "kataHash": kata_hash})
+        after = msgspec.structs.replace(stored, conditions=conditions, **fields)
+        change = merge_diff(msgspec.to_builtins(stored), msgspec.to_builtins(after))
         if not change or self._context.settings.dry_run:
             return
         try:

@@ -165,8 +165,7 @@ class EmergencyReconciler:
     async def _report(
         self, obj: Object, wishes: Wishes, condition: Condition | None, again: float | None = None
     ) -> Result:
-        status = wishes.status
-        await self._reporter.write(obj, status, [condition] if condition else [], [_ARMED], status.kata_hash)
+        await self._reporter.write(obj, wishes.status, [condition] if condition else [], [_ARMED])
         return Result(requeue_after=again)
 
     def _dropped(self, key: Key, record: _Record) -> None:

@@ -1,6 +1,6 @@
 """The ``workload`` controller: connects, keeps taints and the Kata configuration, and reports on all three.
 
-It writes three conditions and ``status.kataHash``; the rest of the status is the machine controller's.
+It writes three conditions, ``status.kataHash`` and ``status.kubeconfig``; the rest is the machine controller's.
 """
 
 from __future__ import annotations
@@ -21,7 +21,6 @@ from fivespot.runtime import (
     NotFoundError,
     Object,
     Result,
-    find_condition,
     merge_patch,
 )
 from fivespot.runtime.errors import NotLeaderError
@@ -32,7 +31,7 @@ from .kata import KataCopies
 from .links import Link, NoTurn
 from .nodes import NODES, node_spec
 from .taints import plan_taints
-from .wishes import Kata, Spec, Wishes, read_wishes
+from .wishes import Kata, SecretRef, Spec, Wishes, read_wishes
 
 __all__ = ["build"]
 
@@ -61,6 +60,7 @@ class _Report:
     absent: list[str] = field(default_factory=list)
     again: float | None = None
     no_access: Problem | None = None
+    kubeconfig: SecretRef | None = None
 
     def fail(self, type_: str, problem: Problem) -> None:
         self.conditions.append(Condition(type_, "False", problem.reason, problem.message))
@@ -83,9 +83,11 @@ class WorkloadReconciler:
         spec = wishes.spec
         has_machine = self._access.machine_of(obj) is not None
         # Access outlasts the last field that needs it, so that what that field did to the Node can be undone.
-        lingers = has_machine and find_condition(wishes.status.conditions, _REACHABLE) is not None
-        if spec.needs_access or lingers:
-            link = await self._connect(obj, spec, report)
+        # It keeps the kubeconfig that was judged: a spec without such fields stands for no right on the default one.
+        judged = self._access.kubeconfig_of(key) or wishes.status.kubeconfig
+        if (kubeconfig := spec.secret if spec.needs_access else judged if has_machine else None) is not None:
+            link = await self._connect(obj, spec, kubeconfig, report)
+            report.kubeconfig = self._access.kubeconfig_of(key) or judged
         else:
             link = None
             self._access.disconnect(key)
@@ -117,10 +119,10 @@ class WorkloadReconciler:
         paused = self._access.cluster_paused(obj.head.namespace, spec.cluster_name)
         return not (paused or obj.head.deleting or self._context.settings.dry_run)
 
-    async def _connect(self, obj: Object, spec: Spec, report: _Report) -> Link | None:
+    async def _connect(self, obj: Object, spec: Spec, kubeconfig: SecretRef, report: _Report) -> Link | None:
         """Return the link if the cluster can be read."""
         try:
-            link = await self._access.connect(obj, spec)
+            link = await self._access.connect(obj, spec.cluster_name, kubeconfig)
             if link is None or link.nodes is None:
                 return None
             if link.reachable:
@@ -193,4 +195,6 @@ class WorkloadReconciler:
             kata_hash = None
         elif self._access.secrets[obj.head.namespace].synced:
             kata_hash = self._copies.hash_of(obj)
-        await self._reporter.write(obj, wishes.status, report.conditions, report.absent, kata_hash)
+        await self._reporter.write(
+            obj, wishes.status, report.conditions, report.absent, kata_hash=kata_hash, kubeconfig=report.kubeconfig
+        )

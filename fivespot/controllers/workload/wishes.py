@@ -9,11 +9,11 @@ import msgspec
 from fivespot.api import names
 from fivespot.runtime import Object
 
-__all__ = ["Kata", "Spec", "Status", "Wishes", "read_wishes"]
+__all__ = ["Kata", "SecretRef", "Spec", "Status", "Wishes", "read_wishes"]
 
 
 class SecretRef(msgspec.Struct, frozen=True):
-    name: str
+    name: str = ""
     key: str = "value"
 
 
@@ -61,6 +61,7 @@ class _Verdict(msgspec.Struct, frozen=True):
 class Status(msgspec.Struct, frozen=True, rename="camel"):
     conditions: list[dict[str, Any]] = []
     kata_hash: str | None = None
+    kubeconfig: SecretRef | None = None
     spot_schedule: _Verdict = _Verdict()
 
 

@@ -33,21 +33,21 @@ spec:
       - apiGroups: [5spot.finos.org]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE]
-        resources: [scheduledmachines, scheduledmachinesets]
+        resources: [scheduledmachines, scheduledmachines/status, scheduledmachinesets]
       - apiGroups: [""]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE, DELETE]
         resources: [secrets]
   matchConditions:
-    # Of a set's ScheduledMachines, the set's author is judged and not its controller.
+    # The manager is judged for Secrets, and everybody else for the rest.
     - name: an-author-or-the-manager
       expression: >-
-        request.resource.resource == 'secrets'
-        ? request.userInfo.username == 'system:serviceaccount:{{ $account }}'
-        : !(request.userInfo.username in {{ toJson $fleet }})
+        (request.resource.resource == 'secrets') == (request.userInfo.username == 'system:serviceaccount:{{ $account }}')
   variables:
     - name: isSecret
       expression: request.resource.resource == 'secrets'
+    - name: bySet
+      expression: request.userInfo.username in {{ toJson $fleet }}
     # The object as it would be, and as it is.
     - name: states
       expression: "[dyn(object), dyn(oldObject)].filter(state, state != null)"
@@ -64,25 +64,47 @@ spec:
       expression: >-
         variables.states.map(state, ['5spot.finos.org/admitted', '5spot.finos.org/set-admission'].map(key,
         state.metadata.?annotations[?key].orValue('')))
-    # A further host is a further ScheduledMachine.
+    # A further host is a further ScheduledMachine, and so is one that the set begins to adopt.
     - name: hosts
-      expression: variables.states.map(state, state.spec.?hosts.orValue([]).map(host, host.name))
+      expression: >-
+        variables.states.map(state, [dyn(state.spec.?hosts.orValue([]).map(host, host.name)), dyn(state.spec.?adopt.orValue(false))])
     - name: judged
       expression: >-
         variables.asked.exists(fields, fields.exists(field, size(field) > 0))
         && (request.operation == 'CREATE' || variables.asked[0] != variables.asked[1]
         || variables.specs[0].clusterName != variables.specs[1].clusterName || variables.marks[0] != variables.marks[1]
         || variables.hosts[0] != variables.hosts[1])
-    - name: kubeconfig
-      expression: variables.specs[0].?kubeconfigSecretRef.?name.orValue(variables.specs[0].clusterName + '-kubeconfig')
+    # Without a field of access, the kubeconfig of the old spec is used to undo what that spec did.
+    - name: kubeconfigs
+      expression: >-
+        (variables.asked[0].exists(field, size(field) > 0) ? [variables.specs[0]] : variables.specs).map(spec,
+        spec.?kubeconfigSecretRef.?name.orValue(spec.clusterName + '-kubeconfig'))
+    - name: denied
+      expression: >-
+        variables.kubeconfigs.filter(name,
+        !authorizer.group('').resource('secrets').namespace(request.namespace).name(name).check('get').allowed())
   validations:
-    - expression: >-
-        variables.isSecret || !variables.judged || authorizer.group('').resource('secrets')
-        .namespace(request.namespace).name(variables.kubeconfig).check('get').allowed()
+    # Of a set's ScheduledMachines, the set's author is judged and not its controller.
+    - expression: variables.isSecret || variables.bySet || !variables.judged || size(variables.denied) == 0
       messageExpression: >-
-        'spec: kubeconfigSecretRef, killIfCommands, nodeTaints and kata use Secret ' + string(variables.kubeconfig)
+        'spec: kubeconfigSecretRef, killIfCommands, nodeTaints and kata use Secret ' + string(variables.denied[0])
         + ' in namespace ' + request.namespace + ', which you may not get; ask for that right, or name a Secret of your own'
       message: "spec: you may not get the Secret with the kubeconfig of the workload cluster"
+      reason: Forbidden
+    # A template without such fields passes for any author, and this rule cannot see which members it reaches. So the
+    # set's controller marks a write that would remove fields which the set did not write.
+    - expression: >-
+        variables.isSecret || !variables.bySet || !variables.judged || variables.marks[0][1] != 'unchecked'
+      message: >-
+        spec: a set does not remove a kubeconfigSecretRef, killIfCommands, nodeTaints or kata that it has not written;
+        add them to the set's template, or remove them from the ScheduledMachine itself
+      reason: Forbidden
+    - expression: >-
+        variables.isSecret || request.operation == 'CREATE' || !dyn(object).?status.?kubeconfig.hasValue()
+        || dyn(object).status.kubeconfig == dyn(oldObject).?status.?kubeconfig.orValue({})
+        || authorizer.group('').resource('secrets').namespace(request.namespace)
+        .name(dyn(object).status.kubeconfig.?name.orValue('')).check('get').allowed()
+      message: "status.kubeconfig: you may not get that Secret"
       reason: Forbidden
     # The type keeps it from being filled with a ServiceAccount's token.
     - expression: >-

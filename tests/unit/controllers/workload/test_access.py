@@ -211,6 +211,56 @@ async def test_an_admitted_object_keeps_its_access_in_a_new_set(with_sets):
     assert await with_sets.condition(REACHABLE) == UP
 
 
+@pytest.mark.contract("F3")
+@pytest.mark.parametrize("restart", [False, True])
+async def test_access_that_outlasts_its_fields_keeps_the_kubeconfig_that_was_judged(rig, restart):
+    await rig.put_secret("team", kubeconfig("team"), "config")
+    await rig.add(kubeconfigSecretRef={"name": "team", "key": "config"}, nodeTaints=[TAINT])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        if not restart:
+            await rig.edit(kubeconfigSecretRef=None, nodeTaints=None)
+            await asyncio.sleep(1)
+    await rig.edit(kubeconfigSecretRef=None, nodeTaints=None)
+    async with rig.manager():
+        await asyncio.sleep(60)
+        assert (set(rig.connected), (await rig.node())["spec"].get("taints", [])) == ({"team"}, [])
+        await rig.turn(on=False)
+        await asyncio.sleep(400)
+        assert "kubeconfig" not in await rig.status()
+
+
+@pytest.mark.contract("F3")
+async def test_an_object_that_never_had_access_gets_none_by_losing_its_fields(with_sets):
+    rig = with_sets
+    await asyncio.sleep(60)
+    rule = re.search(r"=(\S+)$", await rig.message(REACHABLE))[1]
+    await rig.edit(nodeTaints=None)
+    await rig.annotate({names.ANNOTATION_ADMITTED: rule})
+    await asyncio.sleep(10)
+    assert (await rig.condition(REACHABLE), rig.connected) == (None, [])
+
+
+@pytest.mark.contract("F3")
+@pytest.mark.parametrize("order", [1, -1], ids=["set first", "member first"])
+async def test_the_members_of_a_restored_set_follow_it_and_keep_their_edits(with_sets, order):
+    rig = with_sets
+    await edit_set(rig, "old", "a")
+    saved = [(SETS, await rig.find(SETS, "old")), (SCHEDULED_MACHINES, await rig.find(SCHEDULED_MACHINES, "a"))]
+    saved[1][1]["spec"]["priority"] = 3
+    for resource, body in saved:
+        key = Key("default", body["metadata"]["name"])
+        await rig.client.patch(resource, key, merge_patch({"metadata": {"finalizers": None}}))
+        await remove(rig, resource, key)
+        await asyncio.sleep(600)
+    for resource, body in saved[::order]:
+        metadata = {field: body["metadata"].get(field) for field in ("name", "namespace", "labels", "annotations")}
+        await rig.client.create(resource, {"metadata": metadata, "spec": body["spec"]})
+    await asyncio.sleep(60)
+    assert await rig.condition(REACHABLE, "a") == UP
+    assert (await rig.find(SCHEDULED_MACHINES, "a"))["spec"]["priority"] == 3
+
+
 @pytest.mark.contract("F1")
 async def test_turning_access_off_removes_its_conditions_and_names_the_setting(rig):
     await rig.add(killIfCommands=["trader"], nodeTaints=[TAINT])
