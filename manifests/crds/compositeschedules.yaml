@@ -6,6 +6,8 @@ metadata:
   labels:
     clusterctl.cluster.x-k8s.io: ''
     clusterctl.cluster.x-k8s.io/move: ''
+  annotations:
+    5spot.finos.org/release: 0.4.0
 spec:
   group: spotschedules.5spot.finos.org
   scope: Namespaced

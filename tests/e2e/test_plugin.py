@@ -163,7 +163,7 @@ def test_doctor_finds_a_fault_of_each_sort(own_environment: Callable[..., Enviro
         plant_faults(environment, alice)
         expected = {
             "versions": ["VersionSkew"],
-            "crds": ["CrdOutdated"],
+            "crds": ["CrdOutdated", "CrdVersionSkew"],
             "takeover": [],
             "manager": ["Stopped"],
             "namespaces": [],

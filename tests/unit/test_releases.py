@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from datetime import datetime
 from functools import cache, partial
 
@@ -70,8 +71,13 @@ todays_operations = cache(partial(operations.describe, REPOSITORY, documented_on
 PARTS = ("python", "operations", "schemas", "stored")
 
 
-def test_the_version_of_the_package_is_recorded() -> None:
-    assert __version__ in RELEASES, "run ./dev record"
+def test_every_release_in_the_changelog_is_recorded_and_work_in_progress_has_a_higher_version() -> None:
+    top, *older = re.findall(r"^## (\S+)", (REPOSITORY / "CHANGELOG.md").read_text(), re.MULTILINE)
+    if top == "Unreleased":
+        assert [*map(int, __version__.split("."))] > [*map(int, older[0].split("."))], "raise the version"
+    else:
+        assert top == __version__
+    assert {top, *older} - {"Unreleased"} == set(RELEASES), "run ./dev record"
 
 
 @pytest.mark.parametrize("part", PARTS)

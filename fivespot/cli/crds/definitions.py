@@ -8,7 +8,8 @@ from typing import Any, Final
 
 import yaml
 
-from fivespot.api import scheduledcapacity, scheduledmachine, scheduledmachineset
+from fivespot import __version__
+from fivespot.api import names, scheduledcapacity, scheduledmachine, scheduledmachineset
 from fivespot.providers.grants import grant_definition
 from fivespot.providers.registry import shipped_providers
 from fivespot.providers.sdk import Provider, rbac_manifests
@@ -33,13 +34,16 @@ def definitions(providers: Sequence[Provider[Any]] = ()) -> list[dict[str, Any]]
     """
     if providers:
         return [provider.definition() for provider in providers]
-    return [
+    ours = [
         scheduledmachine.definition(),
         scheduledcapacity.definition(),
         scheduledmachineset.definition(),
         *(provider.definition() for provider in shipped_providers()),
         grant_definition(),
     ]
+    for definition in ours:
+        definition["metadata"].setdefault("annotations", {})[names.ANNOTATION_RELEASE] = __version__
+    return ours
 
 
 def render(providers: Sequence[Provider[Any]] = ()) -> dict[str, str]:

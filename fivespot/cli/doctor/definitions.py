@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -27,13 +27,15 @@ from .installation import Installation
 __all__ = ["check_crds", "check_versions", "is_installed"]
 
 _OLDEST_KUBERNETES: Final = (1, 31)
+_FIRST_MARKED: Final = (0, 4)
+"""The definitions of earlier releases do not say which they are of."""
 _UPDATE_CRDS: Final = "fivespot crds | kubectl apply --server-side --force-conflicts -f -"
 
 
 async def check_versions(installation: Installation, result: CheckResult) -> None:
     """Check Kubernetes, Cluster API, and the manager's release against that of this program."""
     kubernetes = text_at(await installation.server_version(), "gitVersion")
-    if tuple(map(int, re.findall(r"[0-9]+", kubernetes)[:2])) < _OLDEST_KUBERNETES:
+    if _numbers(kubernetes) < _OLDEST_KUBERNETES:
         oldest = ".".join(map(str, _OLDEST_KUBERNETES))
         result.error("KubernetesTooOld", f"Kubernetes {kubernetes} is not supported", f"Upgrade to {oldest} or newer.")
     group = await served_group(installation.session.discovery, names.CLUSTER_API_GROUP)
@@ -81,9 +83,32 @@ async def check_crds(installation: Installation, result: CheckResult) -> None:
         if shipped[name]["spec"]["names"]["singular"] in needed:
             remedy = await installation.reinstall(INSTALL_CRDS)
             result.error("CrdMissing", f"{name} is not installed", *remedy, cause=Cause("", name))
-    for name in installed:
-        _check_definition(await client.get(CRDS, Key("", name)), shipped.get(name), result)
+    stored = [await client.get(CRDS, Key("", name)) for name in installed]
+    for obj in stored:
+        _check_definition(obj, shipped.get(obj.head.name), result)
+    await _check_releases(installation, [obj for obj in stored if obj.head.name in shipped], result)
     result.summary = f"{count(len(installed), 'definition')} established; ours are those of this release"
+
+
+async def _check_releases(installation: Installation, ours: Sequence[Object], result: CheckResult) -> None:
+    """Compare each manager with the definitions, whatever the release of this program is."""
+    for manager in await installation.managers():
+        if not manager.version:
+            continue
+        unmarked = manager.version if _numbers(manager.version) < _FIRST_MARKED else "0.3.0 or older"
+        releases = {obj.head.name: obj.head.annotations.get(names.ANNOTATION_RELEASE, unmarked) for obj in ours}
+        if other := [name for name, release in releases.items() if release != manager.version]:
+            more = f" and {len(other) - 1} more are" if len(other) > 1 else " is"
+            problem = (
+                f"Deployment {manager.deployment} runs fivespot {manager.version}, but {other[0]}{more} of release "
+                f"{text_at(releases[other[0]])}"
+            )
+            advice = "Finish the upgrade or the roll-back: apply the definitions and the Deployment of one release."
+            result.warning("CrdVersionSkew", problem, advice)
+
+
+def _numbers(version: str) -> tuple[int, ...]:
+    return tuple(map(int, re.findall(r"[0-9]+", version)[:2]))
 
 
 def _check_definition(obj: Object, shipped: Mapping[str, Any] | None, result: CheckResult) -> None:

@@ -14,7 +14,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.cli.doctor.checks import CHECK_NAMES, run_checks
 from fivespot.cli.doctor.installation import Installation
 from fivespot.providers.registry import REQUIRED, shipped_provider
-from fivespot.runtime import CRDS, Key, merge_patch
+from fivespot.runtime import CRDS, Key, Resource, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.system import EmbeddedSystem
 from harness.providers import provider_crd
@@ -72,6 +72,29 @@ async def test_a_definition_with_a_further_field_differs(fivespot_cluster: Embed
     schema["properties"]["spec"]["properties"]["colour"] = {"type": "string"}
     await fivespot_cluster.install(definition)
     assert await codes(fivespot_cluster, "crds", SWITCHES.plural) == ["CrdDiffers"]
+
+
+@pytest.mark.parametrize(
+    ("tag", "release", "skewed"),
+    [
+        ("0.7.1", "0.7.1", False),
+        ("0.7.1", "0.7.0", True),
+        ("0.2.0", "0.4.0", True),
+        ("0.10.0", None, True),
+        ("0.2.0", None, False),
+        ("nightly", "0.4.0", False),
+    ],
+)
+async def test_a_manager_of_another_release_than_its_definitions_is_noticed(fivespot_cluster, tag, release, skewed):
+    definition, labels = switches(), {"app.kubernetes.io/name": "fivespot"}
+    definition["metadata"]["annotations"] = {names.ANNOTATION_RELEASE: release} if release else {}
+    await fivespot_cluster.install(definition)
+    pod = {"containers": [{"name": "manager", "image": f"fivespot:{tag}", "args": ["manager"]}]}
+    spec = {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": pod}}
+    metadata = {"name": "lender", "namespace": await fivespot_cluster.namespace(names.SYSTEM_NAMESPACE)}
+    deployments = Resource("apps", "v1", "deployments", "Deployment")
+    await fivespot_cluster.client.create(deployments, {"metadata": metadata | {"labels": labels}, "spec": spec})
+    assert await codes(fivespot_cluster, "crds", "lender") == ["CrdVersionSkew"] * skewed
 
 
 async def test_an_old_version_is_outdated_and_still_stored_after_the_update(fivespot_cluster: EmbeddedCluster) -> None:
