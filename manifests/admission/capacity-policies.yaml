@@ -19,14 +19,8 @@ spec:
     - name: more-than-a-stop
       expression: >-
         oldObject == null
-        || !(object.spec.schedule == oldObject.spec.schedule
-        && object.spec.capacity == oldObject.spec.capacity
-        && object.spec.?target == oldObject.spec.?target
-        && object.spec.?scaleTargetRef == oldObject.spec.?scaleTargetRef
-        && dyn(object.spec).?template == dyn(oldObject.spec).?template
-        && object.spec.?nodeName == oldObject.spec.?nodeName
-        && object.spec.?handback == oldObject.spec.?handback
-        && object.spec.?readyTimeout == oldObject.spec.?readyTimeout
+        || !([object.spec, oldObject.spec].all(spec, spec.all(field,
+        field in ['killSwitch', 'enabled'] || object.spec[?field] == oldObject.spec[?field]))
         && (object.spec.killSwitch == oldObject.spec.killSwitch || object.spec.killSwitch)
         && (object.spec.enabled == oldObject.spec.enabled || !object.spec.enabled))
   variables:

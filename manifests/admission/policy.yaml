@@ -42,21 +42,8 @@ spec:
     - name: more-than-a-stop
       expression: >-
         oldObject == null || request.resource.resource == 'scheduledmachinesets'
-        || !(object.spec.schedule == oldObject.spec.schedule
-        && object.spec.clusterName == oldObject.spec.clusterName
-        && object.spec.bootstrapSpec == oldObject.spec.bootstrapSpec
-        && object.spec.infrastructureSpec == oldObject.spec.infrastructureSpec
-        && object.spec.?machineTemplate == oldObject.spec.?machineTemplate
-        && object.spec.?priority == oldObject.spec.?priority
-        && object.spec.?gracefulShutdownTimeout == oldObject.spec.?gracefulShutdownTimeout
-        && object.spec.?nodeDrainTimeout == oldObject.spec.?nodeDrainTimeout
-        && object.spec.?handback == oldObject.spec.?handback
-        && object.spec.?readyTimeout == oldObject.spec.?readyTimeout
-        && object.spec.?nodeTaints == oldObject.spec.?nodeTaints
-        && object.spec.?killIfCommands == oldObject.spec.?killIfCommands
-        && object.spec.?emergencyReclaim == oldObject.spec.?emergencyReclaim
-        && object.spec.?kubeconfigSecretRef == oldObject.spec.?kubeconfigSecretRef
-        && object.spec.?kata == oldObject.spec.?kata
+        || !([object.spec, oldObject.spec].all(spec, spec.all(field,
+        field in ['killSwitch', 'enabled'] || object.spec[?field] == oldObject.spec[?field]))
         && (object.spec.?killSwitch == oldObject.spec.?killSwitch || object.spec.?killSwitch.orValue(false))
         && (object.spec.?enabled == oldObject.spec.?enabled || !object.spec.?enabled.orValue(true)))
     - name: more-than-a-stop-of-a-set

@@ -13,6 +13,7 @@ from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess, 
 from harness.providers import ProviderKind, provider_crd
 from support import eventually, make_namespace
 from support.capacities import CAPACITY, MAX_SIZE, POOLS, RANGES, VM_POOLS, owning, pool, pool_crd, scaling
+from support.spec_edits import CAPACITY_EDITS
 
 pytestmark = pytest.mark.server
 
@@ -105,12 +106,11 @@ def test_an_editor_without_rights_may_stop_a_capacity_and_nothing_else(plane, au
         return refusal(editor.patch, *CAPACITY, "pool", namespace, {"spec": spec})
 
     assert "may not" in refused(capacity={"activeValue": 50})
-    assert "may not" in refused(killSwitch=True, schedule={"name": "another"})
+    for field in CAPACITY_EDITS.keys() - ({"template"} if body is scaling else set()):
+        assert "may not" in refused(killSwitch=True, **{field: CAPACITY_EDITS[field]}), field
     assert refused(killSwitch=True, enabled=False) == ""
     assert "may not" in refused(killSwitch=False)
     assert "may not" in refused(enabled=True)
-    if body is owning:
-        assert "may not" in refused(template={"image": "b"})
 
 
 @pytest.mark.contract("E8")

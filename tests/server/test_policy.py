@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 
 from controlplane import Api, ApiError, ControlPlane, read_crds
 from support import eventually
 from support.machines import MACHINE, bootstrap, infrastructure, machine, reference, taint, without_rules
+from support.spec_edits import MACHINE_EDITS
 
 pytestmark = pytest.mark.server
 
@@ -359,22 +358,11 @@ def test_a_stop_of_an_object_that_breaks_every_rule_is_allowed(plane: ControlPla
     admin.delete(*MACHINE, "stored-before", NAMESPACE)
 
 
-@pytest.mark.parametrize(
-    "change",
-    [
-        {"killSwitch": True, "clusterName": "other"},
-        {"killSwitch": True, "priority": 1},
-        {"enabled": False, "machineTemplate": {"labels": {"a": "b"}}},
-        {"killSwitch": True, "bootstrapSpec": bootstrap(kind="Other")},
-        {"enabled": False, "schedule": reference(name="other")},
-        {"killSwitch": True, "gracefulShutdownTimeout": "1s"},
-        {"killSwitch": True, "nodeTaints": [taint("a")]},
-    ],
-    ids="+".join,
-)
-def test_more_than_a_stop_is_judged(outsider: Api, existing: str, change: Json) -> None:
+@pytest.mark.parametrize("field", MACHINE_EDITS)
+@pytest.mark.parametrize("stop", [{"killSwitch": True}, {"enabled": False}], ids="".join)
+def test_more_than_a_stop_is_judged(outsider: Api, existing: str, stop: Json, field: str) -> None:
     with pytest.raises(ApiError, match="you may not create"):
-        outsider.patch(*MACHINE, existing, NAMESPACE, {"spec": change})
+        outsider.patch(*MACHINE, existing, NAMESPACE, {"spec": {**stop, field: MACHINE_EDITS[field]}})
 
 
 @pytest.mark.parametrize(
@@ -392,19 +380,6 @@ def test_starting_again_is_judged(outsider: Api, admin: Api, existing: str, stop
     admin.patch(*MACHINE, existing, NAMESPACE, {"spec": stopped})
     with pytest.raises(ApiError, match="you may not create"):
         outsider.patch(*MACHINE, existing, NAMESPACE, {"spec": start})
-
-
-def test_every_field_of_the_spec_is_compared_before_a_change_counts_as_a_stop() -> None:
-    policy = yaml.safe_load((MANIFESTS / "admission" / "policy.yaml").read_text())
-    [condition] = [found for found in policy["spec"]["matchConditions"] if found["name"] == "more-than-a-stop"]
-    [definition] = [
-        found
-        for found in read_crds(MANIFESTS / "crds")
-        if found["metadata"]["name"] == "scheduledmachines.5spot.finos.org"
-    ]
-    schema = definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
-    compared = set(re.findall(r"object\.spec\.\??(\w+) == oldObject\.spec\.\??\1\b", condition["expression"]))
-    assert compared == set(schema["properties"])
 
 
 def test_an_administrator_permits_keys_by_name_and_by_prefix(plane: ControlPlane, admin: Api) -> None:

@@ -12,6 +12,7 @@ from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
 from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess, install
 from support import eventually, make_namespace
 from support.machines import MACHINE, bootstrap, infrastructure, machine
+from support.spec_edits import HOST_EDITS, MACHINE_EDITS, SET_EDITS
 
 pytestmark = [pytest.mark.server, pytest.mark.contract("D8")]
 
@@ -96,9 +97,13 @@ def test_an_author_without_rights_can_stop_a_set_and_change_nothing_else(plane, 
         return refusal(outsider.patch, *SET, "lab", namespace, {"spec": {"template": {"spec": template or {}}, **spec}})
 
     assert "you may not" in edit(hosts=[{"name": "a"}, {"name": "b"}])
-    assert "you may not" in edit({"killSwitch": True}, hosts=[{"name": "a", "infrastructure": {"x": 1}}])
-    assert "you may not" in edit({"killSwitch": True, "priority": 1})
-    assert "you may not" in edit({"enabled": False}, maxStarting=1)
+    for field, value in HOST_EDITS.items():
+        assert "you may not" in edit({"killSwitch": True}, hosts=[{"name": "a", field: value}]), field
+    for field in MACHINE_EDITS.keys() - {"clusterName", "hostID"}:
+        assert "you may not" in edit({"killSwitch": True, field: MACHINE_EDITS[field]}), field
+    for field, value in SET_EDITS.items():
+        change = {field: value, "template": {"spec": {"enabled": False}, **(value if field == "template" else {})}}
+        assert "you may not" in refusal(outsider.patch, *SET, "lab", namespace, {"spec": change}), field
     assert edit({"killSwitch": True}) == edit({"enabled": False}) == ""
     assert "you may not" in edit({"killSwitch": False})
     assert "you may not" in edit({"enabled": True})

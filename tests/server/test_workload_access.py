@@ -16,6 +16,7 @@ from harness.workload import allow_access
 from support import eventually
 from support.machines import MACHINE, bootstrap, machine, taint
 from support.rbac import grant
+from support.spec_edits import ACCESS_EDITS, PLAIN_EDITS
 
 pytestmark = [pytest.mark.server, pytest.mark.programs]
 
@@ -23,12 +24,6 @@ ON, OFF = "with-access", "without-access"
 RBAC = "rbac.authorization.k8s.io"
 SETS = ("5spot.finos.org/v1alpha1", "ScheduledMachineSet")
 ADMITTED = "5spot.finos.org/admitted"
-FEATURES = {
-    "killIfCommands": ["trader"],
-    "nodeTaints": [taint("example.com/lent")],
-    "kata": {"kind": "ConfigMap", "name": "kata"},
-    "kubeconfigSecretRef": {"name": "other"},
-}
 
 
 @pytest.fixture(scope="module")
@@ -39,7 +34,7 @@ def plane(module_control_plane):
     for name in (ON, OFF):
         plane.api.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
     for name in ("old", "older"):
-        plane.api.create(machine(name, ON, nodeTaints=FEATURES["nodeTaints"]))
+        plane.api.create(machine(name, ON, nodeTaints=ACCESS_EDITS["nodeTaints"]))
     plane.rights_before = rights_on_secrets(plane, ON)
     plane.rule = allow_access(plane, ON)
     return plane
@@ -115,9 +110,9 @@ def test_doctor_expects_those_rights_where_the_manager_has_the_flag(plane, tmp_p
 
 
 @pytest.mark.contract("F3")
-@pytest.mark.parametrize("field", FEATURES)
+@pytest.mark.parametrize("field", ACCESS_EDITS)
 def test_whoever_uses_a_feature_must_be_allowed_to_get_its_secret(tenant, field):
-    create, spec = partial(refused, tenant.create, dry_run=True), {field: FEATURES[field]}
+    create, spec = partial(refused, tenant.create, dry_run=True), {field: ACCESS_EDITS[field]}
     secret = "other" if field == "kubeconfigSecretRef" else "prod-kubeconfig"
     assert f"Secret {secret} " in create(machine("new", ON, **spec))
     assert create(machine("new", ON, **spec | {"kubeconfigSecretRef": {"name": "own"}})) == ""
@@ -129,7 +124,7 @@ def test_whoever_uses_a_feature_must_be_allowed_to_get_its_secret(tenant, field)
 def test_without_access_an_object_with_these_fields_is_applied_again_and_edited_by_anybody(plane, tenant):
     """The values are ones that the schema has always admitted, although nothing can have these names."""
     kata = {"kind": "Secret", "name": "A b", "namespace": "kube-system", "restartService": "-x"}
-    body = machine("stored", OFF, **FEATURES | {"kata": kata, "kubeconfigSecretRef": {"name": "A b", "key": "/"}})
+    body = machine("stored", OFF, **ACCESS_EDITS | {"kata": kata, "kubeconfigSecretRef": {"name": "A b", "key": "/"}})
     stored = plane.api.create(body)
     again = tenant.patch(*MACHINE, "stored", OFF, {"spec": body["spec"]})
     assert (again["spec"], again["metadata"]["generation"]) == (stored["spec"], 1)
@@ -143,6 +138,7 @@ def test_only_edits_that_bear_on_access_are_judged(plane, tenant):
         return refused(tenant.patch, *MACHINE, "older", ON, change)
 
     assert edit(spec={"killSwitch": True}) == edit(spec={"priority": 1}) == edit(metadata={"labels": {"a": "b"}}) == ""
+    assert edit(spec=PLAIN_EDITS) == ""
     assert edit(metadata={"annotations": {ADMITTED: plane.rule}})
     assert edit(metadata={"annotations": {"5spot.finos.org/set-admission": "2999-01-01T00:00:00Z"}})
     assert edit(spec={"nodeTaints": [taint("example.com/other")]})
@@ -185,7 +181,7 @@ def test_the_kubeconfig_that_outlasts_the_fields_is_judged_too(plane, tenant):
 
 @pytest.mark.contract("F3", "D8")
 def test_a_set_removes_no_field_of_access_that_its_author_could_not(plane, tenant):
-    api, armed = plane.api, {field: FEATURES[field] for field in ("killIfCommands", "nodeTaints")}
+    api, armed = plane.api, {field: ACCESS_EDITS[field] for field in ("killIfCommands", "nodeTaints")}
 
     def a_set(name, *hosts, adopt=False, **fields):
         spec = {"template": {"spec": machine("", ON, **fields)["spec"]}, "hosts": [{"name": host} for host in hosts]}
@@ -271,7 +267,7 @@ def test_a_manager_with_these_rights_admits_connects_and_copies(plane, tmp_path)
     source = {"name": "kata", "namespace": SYSTEM_NAMESPACE}
     api.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": source, "data": {"kata-containers.toml": "one"}})
     for namespace in (ON, OFF):
-        api.create(machine("web", namespace, kata=FEATURES["kata"], bootstrapSpec=bootstrap(kind="KubeadmConfig")))
+        api.create(machine("web", namespace, kata=ACCESS_EDITS["kata"], bootstrapSpec=bootstrap(kind="KubeadmConfig")))
 
     def condition(name, type_, namespace=ON):
         conditions = api.get(*MACHINE, name, namespace)["status"].get("conditions", ())
