@@ -68,7 +68,8 @@ spec:
   validationActions: [Deny]
 ---
 # What the fleet's account may do to targets, apart from scaling them: write objects that a ScheduledCapacity of their name
-# controls, and of all others only the autoscaler's two annotations. Groups of --capacity-groups belong in the list below.
+# controls, and of all others only the autoscaler's two annotations. A restored target, which has the mark and no
+# controller, can be given the ScheduledCapacity of its name as that. Groups of --capacity-groups belong in the list below.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -98,6 +99,18 @@ spec:
       expression: object.metadata.?annotations.orValue({})
     - name: oldAnnotations
       expression: variables.judged.metadata.?annotations.orValue({})
+    - name: owners
+      expression: object.metadata.?ownerReferences.orValue([])
+    - name: oldOwners
+      expression: variables.judged.metadata.?ownerReferences.orValue([])
+    - name: adopts
+      expression: >-
+        '5spot.finos.org/template-hash' in variables.oldAnnotations
+        && !variables.oldOwners.exists(owner, owner.?controller.orValue(false))
+        && size(variables.owners) == size(variables.oldOwners) + 1
+        && variables.oldOwners.all(owner, owner in variables.owners)
+        && variables.owners.exists(owner, owner.apiVersion.startsWith('5spot.finos.org/') && owner.kind == 'ScheduledCapacity'
+        && owner.name == object.metadata.name && owner.?controller.orValue(false))
     - name: range
       expression: >-
         ['cluster.x-k8s.io/cluster-api-autoscaler-node-group-min-size',
@@ -110,7 +123,7 @@ spec:
         request.operation == 'CREATE' || variables.owned
         || (object.?spec == oldObject.?spec
         && object.metadata.?labels == oldObject.metadata.?labels
-        && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
+        && (variables.owners == variables.oldOwners || variables.adopts)
         && object.metadata.?finalizers == oldObject.metadata.?finalizers
         && variables.annotations.all(key, key in variables.range
         || variables.oldAnnotations[?key] == optional.of(variables.annotations[key]))

@@ -252,6 +252,69 @@ def test_a_machine_of_ours_cannot_be_made_another(thief: Api, admin: Api, namesp
     assert "nothing of an existing object but a Machine's marks and drain settings" in policy_message(caught.value)
 
 
+def patch_refusal(api, kind, name, namespace, change, **options):
+    try:
+        api.patch(*kind, name, namespace, change, **options)
+    except ApiError as error:
+        return policy_message(error)
+    return ""
+
+
+def test_a_restored_machine_is_adopted_and_no_other(thief, admin, namespace):
+    uid = admin.create(machine("ours", namespace))["metadata"]["uid"]
+    keeper = admin.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": namespace}})
+    other = {"apiVersion": "v1", "kind": "ConfigMap", "name": "a", "uid": keeper["metadata"]["uid"]}
+
+    def adopt(name="ours", owners=None, recorded=uid, **more):
+        owners = [other, owner(name, uid, blockOwnerDeletion=True)] if owners is None else owners
+        metadata = {"ownerReferences": owners, "annotations": {UID: recorded}}
+        return patch_refusal(thief, CAPI_MACHINE, name, namespace, {"metadata": metadata, **more})
+
+    for name, marks in {
+        "ours": {"label": "ours", "uid": "before", "owner": other},
+        "unlabelled": {"uid": "before", "owner": other},
+        "let-go": {"label": "let-go", "uid": uid, "owner": other},
+        "controlled": {"label": "controlled", "uid": "before", "owner": other | {"controller": True}},
+    }.items():
+        admin.create(child(CAPI_MACHINE, name, namespace, **marks))
+    assert adopt("unlabelled")
+    assert adopt("let-go")
+    assert adopt("controlled")
+    assert adopt(recorded="another")
+    assert adopt(recorded=None)
+    assert adopt(spec={"providerID": "cloud://other"})
+    for wrong in (owner("else", uid), owner("ours", uid, kind="MachineSet"), owner("ours", uid, controller=False)):
+        assert adopt(owners=[other, wrong])
+    assert adopt(owners=[other])
+    assert adopt(owners=[owner("ours", uid)])
+    assert adopt(owners=[other, owner("ours", uid), owner("more", controller=False)])
+    assert adopt() == ""
+    assert adopt(owners=[other, owner("ours", "next")], recorded="next")
+
+
+@pytest.mark.parametrize("kind", [BOOTSTRAP, INFRASTRUCTURE], ids=lambda kind: kind[1])
+def test_of_other_objects_with_both_marks_only_the_recorded_uid_is_changed(thief, admin, namespace, kind):
+    def change(name="ours", annotations=None, spec=None, **metadata):
+        body = {"metadata": {"annotations": {UID: "now", **(annotations or {})}, **metadata}, "spec": spec or {}}
+        return patch_refusal(thief, kind, name, namespace, body)
+
+    ours = child(kind, "ours", namespace, label="ours", uid="before")
+    ours["metadata"]["annotations"]["note"] = "theirs"
+    admin.create(ours)
+    for name, marks in {"theirs": {}, "labelled": {"label": "labelled"}, "annotated": {"uid": "before"}}.items():
+        admin.create(child(kind, name, namespace, **marks))
+        assert change(name)
+    assert change(spec={"address": "192.0.2.9"})
+    for wrong in ({UID: None}, {"note": None}, {"note": "changed"}, {"note": None, "more": ""}, {"more": ""}):
+        assert change(annotations=wrong)
+    assert change(labels={"a": "b"})
+    assert change(finalizers=["example.com/stuck"])
+    assert change(ownerReferences=[owner("ours")])
+    assert patch_refusal(thief, kind, "ours", namespace, {"status": {"ready": True}}, subresource="status")
+    assert change() == ""
+    assert admin.get(*kind, "ours", namespace)["metadata"]["annotations"] == {UID: "now", "note": "theirs"}
+
+
 def test_the_drain_of_a_machine_of_ours_can_be_set(thief: Api, admin: Api, namespace: str) -> None:
     admin.create(child(CAPI_MACHINE, "ours", namespace, label="ours", uid="u"))
     annotations = {

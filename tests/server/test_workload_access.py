@@ -179,7 +179,7 @@ def test_the_kubeconfig_that_outlasts_the_fields_is_judged_too(plane, tenant):
     assert name_in_status("own") == ""
 
 
-@pytest.mark.contract("F3", "D8")
+@pytest.mark.contract("F3.1", "D8")
 def test_a_set_removes_no_field_of_access_that_its_author_could_not(plane, tenant):
     api, armed = plane.api, {field: ACCESS_EDITS[field] for field in ("killIfCommands", "nodeTaints")}
 

@@ -74,7 +74,8 @@ PARTS = ("python", "operations", "schemas", "stored")
 def test_every_release_in_the_changelog_is_recorded_and_work_in_progress_has_a_higher_version() -> None:
     top, *older = re.findall(r"^## (\S+)", (REPOSITORY / "CHANGELOG.md").read_text(), re.MULTILINE)
     if top == "Unreleased":
-        assert [*map(int, __version__.split("."))] > [*map(int, older[0].split("."))], "raise the version"
+        ours, last = ([*map(int, re.findall("[0-9]+", each))] for each in (__version__, older[0]))
+        assert ours > last, "raise the version"
     else:
         assert top == __version__
     assert {top, *older} - {"Unreleased"} == set(RELEASES), "run ./dev record"

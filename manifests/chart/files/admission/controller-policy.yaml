@@ -8,6 +8,8 @@
 #   name alone, so Cluster API adopts and deletes no others for it.
 # - It deletes, and changes, only objects with a mark. 5-Spot sets the label alone, and the owner of a Machine counts too.
 # - A change of a Machine can prepare its drain, and restore the label; it cannot make the Machine another.
+# - After a restore it adopts a Machine with the label and without a controller: it adds the ScheduledMachine of that name as
+#   the controller, and records that one's uid. Of a bootstrap or infrastructure object with both marks it changes that uid alone.
 # - The only bootstrap data that it can give a Machine are 5spot-no-bootstrap-data, a Secret that does not exist, and only
 #   in place of none: some providers release no object before its Machine names any.
 # - A change of a ScheduledMachine can add and remove our finalizer. In a namespace with access to workload clusters it can
@@ -28,7 +30,8 @@ spec:
       - apiGroups: [cluster.x-k8s.io, bootstrap.cluster.x-k8s.io, infrastructure.cluster.x-k8s.io, k0smotron.io]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE, DELETE]
-        resources: ["*"]
+        # With subresources, which a wildcard in a role includes.
+        resources: ["*/*"]
       - apiGroups: [5spot.finos.org]
         apiVersions: ["*"]
         operations: [UPDATE]
@@ -72,11 +75,30 @@ spec:
         ['machine.cluster.x-k8s.io/exclude-node-draining',
         'machine.cluster.x-k8s.io/exclude-wait-for-node-volume-detach', '5spot.finos.org/drain-excluded-by',
         '5spot.finos.org/drain-seconds', '5spot.finos.org/infrastructure-uid']
+    - name: uid
+      expression: "'5spot.finos.org/scheduled-machine-uid'"
+    - name: owners
+      expression: object.metadata.?ownerReferences.orValue([])
+    - name: oldOwners
+      expression: oldObject.metadata.?ownerReferences.orValue([])
+    - name: adopts
+      expression: >-
+        variables.labelled && variables.uid in variables.annotations
+        && variables.annotations[?variables.uid] != variables.oldAnnotations[?variables.uid]
+        && !variables.oldOwners.exists(owner, owner.?controller.orValue(false))
+        && size(variables.owners) == size(variables.oldOwners) + 1
+        && variables.oldOwners.all(owner, owner in variables.owners)
+        && variables.owners.exists(owner, owner.apiVersion.startsWith('5spot.finos.org/') && owner.kind == 'ScheduledMachine'
+        && owner.name == object.metadata.name && owner.uid == variables.annotations[variables.uid]
+        && owner.?controller.orValue(false))
     - name: emergency
       expression: "'5spot.finos.org/emergency-reclaim'"
     - name: noData
       expression: "'5spot-no-bootstrap-data'"
   validations:
+    - expression: request.?subResource.orValue('') == ''
+      message: the manager's account writes no status or other subresource of Cluster API's objects
+      reason: Forbidden
     - expression: >-
         request.operation != 'CREATE'
         || (variables.labelled && variables.annotated && (!variables.isMachine || variables.owned))
@@ -106,9 +128,8 @@ spec:
         5spot.finos.org/scheduled-machine, equal to the name, or the annotation 5spot.finos.org/scheduled-machine-uid
       reason: Forbidden
     - expression: >-
-        request.operation != 'UPDATE' || variables.isScheduledMachine
-        || (variables.isMachine
-        && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
+        request.operation != 'UPDATE' || !variables.isMachine
+        || ((variables.owners == variables.oldOwners || variables.adopts)
         && object.metadata.?finalizers == oldObject.metadata.?finalizers
         && object.spec.clusterName == oldObject.spec.clusterName
         && object.spec.?providerID == oldObject.spec.?providerID
@@ -124,10 +145,24 @@ spec:
         && variables.labels.all(key, key in variables.ownLabels
         || variables.oldLabels[?key] == optional.of(variables.labels[key]))
         && variables.oldLabels.all(key, key in variables.ownLabels || key in variables.labels)
-        && variables.annotations.all(key, key in variables.ownAnnotations
+        && variables.annotations.all(key, key in variables.ownAnnotations || (key == variables.uid && variables.adopts)
         || variables.oldAnnotations[?key] == optional.of(variables.annotations[key]))
         && variables.oldAnnotations.all(key, key in variables.ownAnnotations || key in variables.annotations))
       message: the manager's account changes nothing of an existing object but a Machine's marks and drain settings
+      reason: Forbidden
+    - expression: >-
+        request.operation != 'UPDATE' || variables.isScheduledMachine || variables.isMachine
+        || (variables.annotated && variables.labelled && variables.annotations[?variables.uid].orValue('') != ''
+        && [dyn(object), dyn(oldObject)].all(state, state.all(field,
+        field == 'metadata' || dyn(object)[?field] == dyn(oldObject)[?field]))
+        && variables.owners == variables.oldOwners && variables.labels == variables.oldLabels
+        && object.metadata.?finalizers == oldObject.metadata.?finalizers
+        && size(variables.annotations) == size(variables.oldAnnotations)
+        && variables.annotations.all(key, key == variables.uid
+        || variables.oldAnnotations[?key] == optional.of(variables.annotations[key])))
+      message: >-
+        the manager's account changes nothing of a bootstrap or infrastructure object but the annotation
+        5spot.finos.org/scheduled-machine-uid, and that only where the object has both marks
       reason: Forbidden
     - expression: >-
         request.operation != 'UPDATE' || !variables.isScheduledMachine || object.spec == oldObject.spec

@@ -211,7 +211,7 @@ async def test_an_admitted_object_keeps_its_access_in_a_new_set(with_sets):
     assert await with_sets.condition(REACHABLE) == UP
 
 
-@pytest.mark.contract("F3")
+@pytest.mark.contract("F3.1")
 @pytest.mark.parametrize("restart", [False, True])
 async def test_access_that_outlasts_its_fields_keeps_the_kubeconfig_that_was_judged(rig, restart):
     await rig.put_secret("team", kubeconfig("team"), "config")
