@@ -75,19 +75,19 @@ spec:
         || variables.specs[0].clusterName != variables.specs[1].clusterName || variables.marks[0] != variables.marks[1]
         || variables.hosts[0] != variables.hosts[1])
     # Without a field of access, the kubeconfig of the old spec is used to undo what that spec did.
+    - name: secrets
+      expression: variables.specs.map(spec, string(spec.?kubeconfigSecretRef.?name.orValue(spec.clusterName + '-kubeconfig')))
     - name: kubeconfigs
       expression: >-
-        (variables.asked[0].exists(field, size(field) > 0) ? [variables.specs[0]] : variables.specs).map(spec,
-        spec.?kubeconfigSecretRef.?name.orValue(spec.clusterName + '-kubeconfig'))
-    - name: denied
-      expression: >-
-        variables.kubeconfigs.filter(name,
-        !authorizer.group('').resource('secrets').namespace(request.namespace).name(name).check('get').allowed())
+        variables.asked[0].exists(field, size(field) > 0) || variables.secrets[0] == variables.secrets[1]
+        ? [variables.secrets[0]] : [variables.secrets[1], variables.secrets[0]]
   validations:
     # Of a set's ScheduledMachines, the set's author is judged and not its controller.
-    - expression: variables.isSecret || variables.bySet || !variables.judged || size(variables.denied) == 0
+    - expression: >-
+        variables.isSecret || variables.bySet || !variables.judged || variables.kubeconfigs.all(name,
+        authorizer.group('').resource('secrets').namespace(request.namespace).name(name).check('get').allowed())
       messageExpression: >-
-        'spec: kubeconfigSecretRef, killIfCommands, nodeTaints and kata use Secret ' + string(variables.denied[0])
+        'spec: kubeconfigSecretRef, killIfCommands, nodeTaints and kata use Secret ' + variables.kubeconfigs.join(' and ')
         + ' in namespace ' + request.namespace + ', which you may not get; ask for that right, or name a Secret of your own'
       message: "spec: you may not get the Secret with the kubeconfig of the workload cluster"
       reason: Forbidden
