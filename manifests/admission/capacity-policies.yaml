@@ -68,8 +68,9 @@ spec:
   validationActions: [Deny]
 ---
 # What the fleet's account may do to targets, apart from scaling them: write objects that a ScheduledCapacity of their name
-# controls, and of all others only the autoscaler's two annotations. A restored target, which has the mark and no
-# controller, can be given the ScheduledCapacity of its name as that. Groups of --capacity-groups belong in the list below.
+# controls, and of all others only the autoscaler's two annotations. A restored target, which has both marks and no
+# controller, can be given another ScheduledCapacity of its name than the recorded one, in the write that sizes it.
+# Groups of --capacity-groups belong in the list below.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -105,12 +106,13 @@ spec:
       expression: variables.judged.metadata.?ownerReferences.orValue([])
     - name: adopts
       expression: >-
-        '5spot.finos.org/template-hash' in variables.oldAnnotations
+        ['5spot.finos.org/template-hash', '5spot.finos.org/scheduled-capacity-uid'].all(key, key in variables.oldAnnotations)
         && !variables.oldOwners.exists(owner, owner.?controller.orValue(false))
         && size(variables.owners) == size(variables.oldOwners) + 1
         && variables.oldOwners.all(owner, owner in variables.owners)
         && variables.owners.exists(owner, owner.apiVersion.startsWith('5spot.finos.org/') && owner.kind == 'ScheduledCapacity'
-        && owner.name == object.metadata.name && owner.?controller.orValue(false))
+        && owner.name == object.metadata.name && owner.?controller.orValue(false)
+        && owner.uid != variables.oldAnnotations['5spot.finos.org/scheduled-capacity-uid'])
     - name: range
       expression: >-
         ['cluster.x-k8s.io/cluster-api-autoscaler-node-group-min-size',
@@ -120,10 +122,10 @@ spec:
       message: the fleet's account creates only targets that a ScheduledCapacity of the same name controls
       reason: Forbidden
     - expression: >-
-        request.operation == 'CREATE' || variables.owned
+        request.operation == 'CREATE' || variables.owned || variables.adopts
         || (object.?spec == oldObject.?spec
         && object.metadata.?labels == oldObject.metadata.?labels
-        && (variables.owners == variables.oldOwners || variables.adopts)
+        && variables.owners == variables.oldOwners
         && object.metadata.?finalizers == oldObject.metadata.?finalizers
         && variables.annotations.all(key, key in variables.range
         || variables.oldAnnotations[?key] == optional.of(variables.annotations[key]))

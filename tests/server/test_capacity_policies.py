@@ -130,20 +130,23 @@ def test_the_account_changes_only_the_scale_and_the_range_of_what_it_does_not_ow
 @pytest.mark.contract("E8")
 def test_the_account_adopts_a_restored_target_and_no_other(plane, fleet, namespace):
     uid = plane.api.create(owning("pool", namespace))["metadata"]["uid"]
-    mark = {"5spot.finos.org/template-hash": "0"}
+    recorded = "5spot.finos.org/scheduled-capacity-uid"
+    mark = {"5spot.finos.org/template-hash": "0", recorded: "before"}
     ours = {"apiVersion": CAPACITY[0], "kind": CAPACITY[1], "name": "pool", "uid": uid, "controller": True}
 
-    def adopt(*owners, name="pool", **more):
-        return refusal(fleet.patch, *VM_POOL, name, namespace, {"metadata": {"ownerReferences": owners}, **more})
+    def adopt(*owners, name="pool"):
+        change = {"metadata": {"ownerReferences": owners, "annotations": {recorded: uid}}, "spec": {"replicas": 9}}
+        return refusal(fleet.patch, *VM_POOL, name, namespace, change)
 
     plane.api.create(pool("pool", namespace, of=VM_POOLS, annotations=mark))
     plane.api.create(pool("controlled", namespace, of=VM_POOLS, annotations=mark, ownerReferences=[ours]))
     plane.api.create(pool("unmarked", namespace, of=VM_POOLS))
+    plane.api.create(pool("let-go", namespace, of=VM_POOLS, annotations=mark | {recorded: uid}))
     refusals = [
-        *(adopt(ours | {"name": name}, name=name) for name in ("controlled", "unmarked")),
+        *(adopt(ours | {"name": name}, name=name) for name in ("controlled", "unmarked", "let-go")),
         *(adopt(ours | wrong) for wrong in ({"name": "else"}, {"kind": "ScheduledMachine"}, {"controller": False})),
         adopt(ours, ours | {"uid": "2", "controller": False}),
-        adopt(ours, spec={"replicas": 9}),
+        adopt(),
     ]
     assert all("changes nothing" in each for each in refusals), refusals
     assert adopt(ours) == ""

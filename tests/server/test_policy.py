@@ -365,6 +365,13 @@ def test_more_than_a_stop_is_judged(outsider: Api, existing: str, stop: Json, fi
         outsider.patch(*MACHINE, existing, NAMESPACE, {"spec": {**stop, field: MACHINE_EDITS[field]}})
 
 
+def test_a_field_within_another_is_judged(outsider: Api, admin: Api, existing: str) -> None:
+    admin.patch(*MACHINE, existing, NAMESPACE, {"spec": {"handback": {"deadline": "30m"}}})
+    change = {"killSwitch": True, "handback": {"onScheduleFailure": "HandBack"}}
+    with pytest.raises(ApiError, match="you may not create"):
+        outsider.patch(*MACHINE, existing, NAMESPACE, {"spec": change})
+
+
 @pytest.mark.parametrize(
     ("stopped", "start"),
     [

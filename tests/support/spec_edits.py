@@ -19,10 +19,11 @@ PLAIN_EDITS = {
     "bootstrapSpec": bootstrap(spec={"edited": True}),
     "infrastructureSpec": infrastructure(spec={"size": "small"}),
     "machineTemplate": {"labels": {"a": "b"}},
+    "hostID": "serial-7",
     "priority": 1,
     "gracefulShutdownTimeout": "1s",
     "nodeDrainTimeout": "7m",
-    "handback": {"deadline": "30m"},
+    "handback": {"deadline": "30m", "onScheduleFailure": "HandBack"},
     "readyTimeout": "40m",
     "emergencyReclaim": {"until": "NextOpening"},
 }
@@ -38,7 +39,14 @@ SET_EDITS = {
     "whenRemoved": "Keep",
 }
 
-HOST_EDITS = {"name": "b", "labels": {"a": "b"}, "priority": 1, "bootstrap": {"a": 1}, "infrastructure": {"a": 1}}
+HOST_EDITS = {
+    "name": "b",
+    "hostID": "serial-7",
+    "labels": {"a": "b"},
+    "priority": 1,
+    "bootstrap": {"a": 1},
+    "infrastructure": {"a": 1},
+}
 """None of them may set a field of :data:`ACCESS_EDITS`, which the policy looks for in the template alone."""
 
 CAPACITY_EDITS = {
