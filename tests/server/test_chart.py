@@ -94,7 +94,9 @@ def test_the_chart_and_the_kustomization_render_the_same_objects(layout: str) ->
         del kustomized[f"Namespace/{NAMESPACE}"]
     for body in rendered.values():
         if body["kind"] in KEPT_KINDS and layout != "agent":
-            assert body["metadata"].pop("annotations") == KEEP
+            annotations = body["metadata"].pop("annotations")
+            assert {key: annotations.pop(key) for key in KEEP} == KEEP
+            body["metadata"] |= {"annotations": annotations} if annotations else {}
     assert rendered.keys() == kustomized.keys()
     for name, body in rendered.items():
         assert body == kustomized[name], name

@@ -71,6 +71,6 @@ def test_a_generated_provider_runs_with_the_definition_and_rights_of_its_release
         kubeconfig=plane.service_account_kubeconfig(slug, slug, tmp_path / "kubeconfig"),
         environment={"PYTHONPATH": str(project), "POD_NAMESPACE": slug, "POD_NAME": "one"},
     ) as manager:
-        status = eventually(lambda: plane.api.get(*where)["status"], 60, what="a verdict")
-        assert [each["status"] for each in status["conditions"] if each["type"] == "Ready"] == ["True"]
+        conditions = eventually(lambda: plane.api.get(*where)["status"]["conditions"], 60, what="a verdict")
+        assert [each["status"] for each in conditions if each["type"] == "Ready"] == ["True"]
         assert not [record for record in manager.logs() if "forbidden" in str(record).lower()]
