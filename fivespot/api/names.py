@@ -55,6 +55,8 @@ LABEL_AGGREGATE: Final = f"{GROUP}/aggregate-to-controller"
 
 ANNOTATION_UID: Final = f"{GROUP}/scheduled-machine-uid"
 """Ours, on all three children: the uid of their ScheduledMachine."""
+ANNOTATION_CAPACITY_UID: Final = f"{GROUP}/scheduled-capacity-uid"
+"""Ours, on the target that a ScheduledCapacity owns: the uid of that capacity."""
 ANNOTATION_SCHEDULE_REF: Final = f"{GROUP}/schedule-ref"
 """Ours: `Kind/name` of the schedule for which the children were created."""
 ANNOTATION_TEMPLATE_HASH: Final = f"{GROUP}/template-hash"
