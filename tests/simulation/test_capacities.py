@@ -9,7 +9,7 @@ from functools import partial
 
 import pytest
 
-from fivespot.api import scheduledmachine
+from fivespot.api import names, scheduledmachine
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.contract.history import read_history
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Holds
@@ -237,6 +237,33 @@ async def test_an_owned_target_follows_its_template_waits_for_its_counter_and_go
         await w.delete(SCHEDULED_CAPACITIES)
         with pytest.raises(NotFoundError):
             await w.get(VM_POOLS)
+
+
+@pytest.mark.contract("E2")
+@pytest.mark.parametrize(
+    ("recorded", "controlled", "adopted"),
+    [("earlier", False, True), ("own", False, False), (None, False, False), ("earlier", True, False)],
+)
+async def test_a_restored_target_is_adopted_and_one_that_was_let_go_is_not(recorded, controlled, adopted):
+    async with running(owning()) as w:
+        own, other = [(await w.get(each))["metadata"]["uid"] for each in (SCHEDULED_CAPACITIES, POOLS)]
+        owner = {"apiVersion": POOLS.api_version, "kind": POOLS.kind, "name": "pool", "uid": other, "controller": True}
+        marks = {names.ANNOTATION_CAPACITY_UID: own if recorded == "own" else recorded}
+        await w.change(VM_POOLS, metadata={"ownerReferences": [owner] * controlled or None, "annotations": marks})
+        await asyncio.sleep(POLL)
+        assert ((await w.get(VM_POOLS))["metadata"].get("ownerReferences", [owner])[0]["uid"] == own) == adopted
+        await w.change(SCHEDULED_CAPACITIES, spec={"killSwitch": True})
+        assert (await w.get(VM_POOLS))["spec"]["size"]["warm"] == (0 if adopted else 5)
+        assert (await w.status())["phase"] == ("Terminated" if adopted else "Pending")
+
+
+@pytest.mark.contract("E2")
+async def test_a_target_of_an_earlier_release_gets_the_uid_by_which_it_is_known_after_a_restore():
+    async with running(owning()) as w:
+        before = (await w.get(VM_POOLS))["metadata"]["annotations"]
+        await w.change(VM_POOLS, metadata={"annotations": {names.ANNOTATION_CAPACITY_UID: None}})
+        await asyncio.sleep(POLL)
+        assert (await w.get(VM_POOLS))["metadata"]["annotations"] == before
 
 
 @pytest.mark.contract("B2.8", "E2")

@@ -118,6 +118,8 @@ def decide(s: Snapshot) -> Plan:
     plan = replace(plan, value=value, changes=changes, write=changes or target.outdated)
     if (obstacle := _obstacle(s, plan, target)) is not None:
         plan = replace(plan, write=False, obstacle=obstacle)
+    elif target.unmarked and not (s.stopped or s.unguarded):
+        plan = replace(plan, write=True)
     return replace(
         plan, corrects=changes and _same_task(s, plan) and _was(s, CapacityCondition.CAPACITY_WRITTEN, "True")
     )

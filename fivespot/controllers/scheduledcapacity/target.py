@@ -35,6 +35,7 @@ class Target:
     :param ready: the ready replicas; None for an owned target.
     :param range: the autoscaler's annotations, as they are written.
     :param outdated: an owned target differs from the template.
+    :param unmarked: an owned target lacks the owner reference or the uid by which it is recognised.
     :param scaled_by: who else declares the number, and the remedy; "" if nobody does.
     """
 
@@ -44,6 +45,7 @@ class Target:
     ready: int | None = None
     range: tuple[str | None, str | None] = (None, None)
     outdated: bool = False
+    unmarked: bool = False
     scaled_by: str = ""
 
 
@@ -89,7 +91,10 @@ def read_scaled(spec: ScheduledCapacitySpec, obj: Object, scale: Object) -> Targ
 def read_owned(spec: ScheduledCapacitySpec, owner: Head, obj: Object) -> Target | Unusable:
     """Read the object that has the name of an owned target."""
     body = obj.decode(truncate=True)
-    if not any(each.controller and each.uid == owner.uid for each in obj.head.owners):
+    controller, recorded = obj.head.controller, obj.head.annotations.get(names.ANNOTATION_CAPACITY_UID)
+    # E2: a restore gives new uids and drops owner references. With the same uid, a person has removed the reference.
+    marked = names.ANNOTATION_TEMPLATE_HASH in obj.head.annotations and recorded not in (None, owner.uid)
+    if not (marked if controller is None else controller.uid == owner.uid):
         remedy = "rename the ScheduledCapacity, or use scaleTargetRef"
         problem = f"{body.get('kind')} {owner.name} exists and belongs to somebody else; {remedy}"
         return Unusable(CapacityReason.TARGET_NOT_OWNED, problem)
@@ -101,13 +106,14 @@ def read_owned(spec: ScheduledCapacitySpec, owner: Head, obj: Object) -> Target 
         value=value,
         in_use=_count(body, *path.split(".")) if path else None,
         outdated=edited or not _contains(body.get("spec"), _with(spec.template, _field(spec), value)),
+        unmarked=recorded != owner.uid,
     )
 
 
 def owned_body(spec: ScheduledCapacitySpec, owner: Head, value: int) -> dict[str, Any]:
     """Build the owned target for a server-side apply."""
     metadata = {
-        "annotations": {names.ANNOTATION_TEMPLATE_HASH: _hash(spec)},
+        "annotations": {names.ANNOTATION_TEMPLATE_HASH: _hash(spec), names.ANNOTATION_CAPACITY_UID: owner.uid},
         "ownerReferences": [owner_reference(SCHEDULED_CAPACITIES, owner, block=False)],
     }
     return {"metadata": metadata, "spec": _with(spec.template, _field(spec), value)}
