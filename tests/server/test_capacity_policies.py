@@ -13,6 +13,7 @@ from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess, 
 from harness.providers import ProviderKind, provider_crd
 from support import eventually, make_namespace
 from support.capacities import CAPACITY, MAX_SIZE, POOLS, RANGES, VM_POOLS, owning, pool, pool_crd, scaling
+from support.spec_edits import CAPACITY_EDITS
 
 pytestmark = pytest.mark.server
 
@@ -105,12 +106,11 @@ def test_an_editor_without_rights_may_stop_a_capacity_and_nothing_else(plane, au
         return refusal(editor.patch, *CAPACITY, "pool", namespace, {"spec": spec})
 
     assert "may not" in refused(capacity={"activeValue": 50})
-    assert "may not" in refused(killSwitch=True, schedule={"name": "another"})
+    for field in CAPACITY_EDITS.keys() - ({"template"} if body is scaling else set()):
+        assert "may not" in refused(killSwitch=True, **{field: CAPACITY_EDITS[field]}), field
     assert refused(killSwitch=True, enabled=False) == ""
     assert "may not" in refused(killSwitch=False)
     assert "may not" in refused(enabled=True)
-    if body is owning:
-        assert "may not" in refused(template={"image": "b"})
 
 
 @pytest.mark.contract("E8")
@@ -125,6 +125,28 @@ def test_the_account_changes_only_the_scale_and_the_range_of_what_it_does_not_ow
         for patch in ({"spec": {"image": "b"}}, *({"metadata": each} for each in changes)):
             assert "changes nothing" in refusal(fleet.patch, *kind, "pool", namespace, patch)
         assert "cannot delete" in refusal(fleet.delete, *kind, "pool", namespace)
+
+
+@pytest.mark.contract("E8")
+def test_the_account_adopts_a_restored_target_and_no_other(plane, fleet, namespace):
+    uid = plane.api.create(owning("pool", namespace))["metadata"]["uid"]
+    mark = {"5spot.finos.org/template-hash": "0"}
+    ours = {"apiVersion": CAPACITY[0], "kind": CAPACITY[1], "name": "pool", "uid": uid, "controller": True}
+
+    def adopt(*owners, name="pool", **more):
+        return refusal(fleet.patch, *VM_POOL, name, namespace, {"metadata": {"ownerReferences": owners}, **more})
+
+    plane.api.create(pool("pool", namespace, of=VM_POOLS, annotations=mark))
+    plane.api.create(pool("controlled", namespace, of=VM_POOLS, annotations=mark, ownerReferences=[ours]))
+    plane.api.create(pool("unmarked", namespace, of=VM_POOLS))
+    refusals = [
+        *(adopt(ours | {"name": name}, name=name) for name in ("controlled", "unmarked")),
+        *(adopt(ours | wrong) for wrong in ({"name": "else"}, {"kind": "ScheduledMachine"}, {"controller": False})),
+        adopt(ours, ours | {"uid": "2", "controller": False}),
+        adopt(ours, spec={"replicas": 9}),
+    ]
+    assert all("changes nothing" in each for each in refusals), refusals
+    assert adopt(ours) == ""
 
 
 @pytest.mark.parametrize(

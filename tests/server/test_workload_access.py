@@ -16,6 +16,7 @@ from harness.workload import allow_access
 from support import eventually
 from support.machines import MACHINE, bootstrap, machine, taint
 from support.rbac import grant
+from support.spec_edits import ACCESS_EDITS, PLAIN_EDITS
 
 pytestmark = [pytest.mark.server, pytest.mark.programs]
 
@@ -23,12 +24,6 @@ ON, OFF = "with-access", "without-access"
 RBAC = "rbac.authorization.k8s.io"
 SETS = ("5spot.finos.org/v1alpha1", "ScheduledMachineSet")
 ADMITTED = "5spot.finos.org/admitted"
-FEATURES = {
-    "killIfCommands": ["trader"],
-    "nodeTaints": [taint("example.com/lent")],
-    "kata": {"kind": "ConfigMap", "name": "kata"},
-    "kubeconfigSecretRef": {"name": "other"},
-}
 
 
 @pytest.fixture(scope="module")
@@ -39,7 +34,7 @@ def plane(module_control_plane):
     for name in (ON, OFF):
         plane.api.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
     for name in ("old", "older"):
-        plane.api.create(machine(name, ON, nodeTaints=FEATURES["nodeTaints"]))
+        plane.api.create(machine(name, ON, nodeTaints=ACCESS_EDITS["nodeTaints"]))
     plane.rights_before = rights_on_secrets(plane, ON)
     plane.rule = allow_access(plane, ON)
     return plane
@@ -63,12 +58,12 @@ def client(plane, namespace, account):
 
 @pytest.fixture(scope="module")
 def tenant(plane):
-    """May write ScheduledMachines in both namespaces, and get no Secret but ``own``."""
+    """May write ScheduledMachines in both namespaces, and get no Secret but ``own`` and that of Cluster ``mine``."""
     plane.api.create({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "tenant", "namespace": ON}})
     groups = ["cluster.x-k8s.io", "bootstrap.cluster.x-k8s.io", "infrastructure.cluster.x-k8s.io"]
     rules = [
-        {"apiGroups": ["5spot.finos.org", *groups], "resources": ["*"], "verbs": ["get", "create", "patch"]},
-        {"apiGroups": [""], "resources": ["secrets"], "resourceNames": ["own"], "verbs": ["get"]},
+        {"apiGroups": ["5spot.finos.org", *groups], "resources": ["*"], "verbs": ["get", "create", "patch", "delete"]},
+        {"apiGroups": [""], "resources": ["secrets"], "resourceNames": ["own", "mine-kubeconfig"], "verbs": ["get"]},
     ]
     head = {"apiVersion": f"{RBAC}/v1", "metadata": {"name": "tenant"}}
     binding = {
@@ -115,9 +110,9 @@ def test_doctor_expects_those_rights_where_the_manager_has_the_flag(plane, tmp_p
 
 
 @pytest.mark.contract("F3")
-@pytest.mark.parametrize("field", FEATURES)
+@pytest.mark.parametrize("field", ACCESS_EDITS)
 def test_whoever_uses_a_feature_must_be_allowed_to_get_its_secret(tenant, field):
-    create, spec = partial(refused, tenant.create, dry_run=True), {field: FEATURES[field]}
+    create, spec = partial(refused, tenant.create, dry_run=True), {field: ACCESS_EDITS[field]}
     secret = "other" if field == "kubeconfigSecretRef" else "prod-kubeconfig"
     assert f"Secret {secret} " in create(machine("new", ON, **spec))
     assert create(machine("new", ON, **spec | {"kubeconfigSecretRef": {"name": "own"}})) == ""
@@ -129,7 +124,7 @@ def test_whoever_uses_a_feature_must_be_allowed_to_get_its_secret(tenant, field)
 def test_without_access_an_object_with_these_fields_is_applied_again_and_edited_by_anybody(plane, tenant):
     """The values are ones that the schema has always admitted, although nothing can have these names."""
     kata = {"kind": "Secret", "name": "A b", "namespace": "kube-system", "restartService": "-x"}
-    body = machine("stored", OFF, **FEATURES | {"kata": kata, "kubeconfigSecretRef": {"name": "A b", "key": "/"}})
+    body = machine("stored", OFF, **ACCESS_EDITS | {"kata": kata, "kubeconfigSecretRef": {"name": "A b", "key": "/"}})
     stored = plane.api.create(body)
     again = tenant.patch(*MACHINE, "stored", OFF, {"spec": body["spec"]})
     assert (again["spec"], again["metadata"]["generation"]) == (stored["spec"], 1)
@@ -143,6 +138,7 @@ def test_only_edits_that_bear_on_access_are_judged(plane, tenant):
         return refused(tenant.patch, *MACHINE, "older", ON, change)
 
     assert edit(spec={"killSwitch": True}) == edit(spec={"priority": 1}) == edit(metadata={"labels": {"a": "b"}}) == ""
+    assert edit(spec=PLAIN_EDITS) == ""
     assert edit(metadata={"annotations": {ADMITTED: plane.rule}})
     assert edit(metadata={"annotations": {"5spot.finos.org/set-admission": "2999-01-01T00:00:00Z"}})
     assert edit(spec={"nodeTaints": [taint("example.com/other")]})
@@ -168,6 +164,63 @@ def test_the_author_of_a_set_is_judged_in_place_of_its_controller(plane, tenant)
     member["metadata"]["labels"] = {"5spot.finos.org/set": "rack"}
     with client(plane, SYSTEM_NAMESPACE, "5spot-fleet") as api:
         assert refused(api.create, member, dry_run=True) == ""
+    plane.api.delete(*SETS, "theirs", ON)
+
+
+@pytest.mark.contract("F3")
+def test_the_kubeconfig_that_outlasts_the_fields_is_judged_too(plane, tenant):
+    def name_in_status(name):
+        return refused(tenant.patch_status, *MACHINE, "lingering", ON, {"kubeconfig": {"name": name}})
+
+    # The tenant may get the default Secret of this Cluster.
+    plane.api.create(machine("lingering", ON, clusterName="mine", kubeconfigSecretRef={"name": "other"}))
+    assert "Secret other " in refused(tenant.patch, *MACHINE, "lingering", ON, {"spec": {"kubeconfigSecretRef": None}})
+    assert name_in_status("other")
+    assert name_in_status("own") == ""
+
+
+@pytest.mark.contract("F3.1", "D8")
+def test_a_set_removes_no_field_of_access_that_its_author_could_not(plane, tenant):
+    api, armed = plane.api, {field: ACCESS_EDITS[field] for field in ("killIfCommands", "nodeTaints")}
+
+    def a_set(name, *hosts, adopt=False, **fields):
+        spec = {"template": {"spec": machine("", ON, **fields)["spec"]}, "hosts": [{"name": host} for host in hosts]}
+        metadata = {"name": name, "namespace": ON}
+        return {"apiVersion": SETS[0], "kind": SETS[1], "metadata": metadata, "spec": spec | {"adopt": adopt}}
+
+    def fields(name):
+        spec = (api.find(*MACHINE, name, ON) or {}).get("spec", {})
+        return {field: spec[field] for field in armed if spec.get(field)}
+
+    def is_refused(name, host):
+        trouble = api.get(*SETS, name, ON)["status"].get("trouble", ())
+        return any(each["name"] == host and "that it has not written" in each["message"] for each in trouble)
+
+    def member_of(name):
+        return (api.find(*MACHINE, name, ON) or {}).get("metadata", {}).get("labels", {}).get("5spot.finos.org/set")
+
+    api.create(machine("taken", ON, **armed))
+    api.create(machine("plain", ON))
+    orphan = machine("orphan", ON, **armed)
+    orphan["metadata"]["labels"] = {"5spot.finos.org/set": "grab"}
+    api.create(orphan)
+    api.create(a_set("admins", "listed", **armed))
+    assert refused(tenant.patch, *SETS, "admins", ON, {"spec": {"adopt": True}})
+    with ManagerProcess(plane, "--controllers=scheduledmachineset", f"--namespaces={ON}", account="5spot-fleet"):
+        eventually(lambda: fields("listed") == armed, what="the administrator's set has written its member")
+        tenant.create(a_set("grab", "taken", "plain", "orphan", "edited", adopt=True))
+        eventually(lambda: member_of("plain") == member_of("edited") == "grab", what="the others are members")
+        api.patch(*MACHINE, "edited", ON, {"spec": armed})
+        tenant.patch(*SETS, "grab", ON, {"spec": {"template": {"spec": {"priority": 9}}}})
+        for host in ("taken", "orphan", "edited"):
+            eventually(partial(is_refused, "grab", host), what=f"the write to {host} is refused")
+            assert fields(host) == armed
+
+        api.patch(*SETS, "admins", ON, {"spec": {"template": {"spec": dict.fromkeys(armed)}}})
+        eventually(lambda: not fields("listed"), what="a set removes what it wrote")
+        api.patch(*MACHINE, "taken", ON, {"spec": dict.fromkeys(armed)})
+        tenant.patch(*SETS, "grab", ON, {"spec": {"maxStarting": 9}})
+        eventually(lambda: member_of("taken") == "grab", what="the remedy works")
 
 
 @pytest.mark.contract("F7")
@@ -214,7 +267,7 @@ def test_a_manager_with_these_rights_admits_connects_and_copies(plane, tmp_path)
     source = {"name": "kata", "namespace": SYSTEM_NAMESPACE}
     api.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": source, "data": {"kata-containers.toml": "one"}})
     for namespace in (ON, OFF):
-        api.create(machine("web", namespace, kata=FEATURES["kata"], bootstrapSpec=bootstrap(kind="KubeadmConfig")))
+        api.create(machine("web", namespace, kata=ACCESS_EDITS["kata"], bootstrapSpec=bootstrap(kind="KubeadmConfig")))
 
     def condition(name, type_, namespace=ON):
         conditions = api.get(*MACHINE, name, namespace)["status"].get("conditions", ())
