@@ -144,10 +144,13 @@ reasons:
   HostsReleased: Members were let go, because `whenRemoved` is `Keep`.
   HostsRemoved: Members that are off the list were disabled.
   HostsSettled: Every host is as wanted.
+  ManyHostsRemoved: An edit removes or replaces more than a quarter of the hosts. A Warning.
   MemberEdited: The spec of a member was edited, and differs from the set's.
-  MemberKept: A member is off the list and down, and is kept because somebody stopped, held or reclaimed it.
+  MemberKept: A member would be deleted or moved to another server, and is kept because somebody stopped, held or reclaimed it.
   MemberNameTaken: A ScheduledMachine that is no member has the host's name. Also a Warning.
   MemberRefused: A write to a member failed. Also a Warning.
+  ServerTakenBack: Another ScheduledMachine of the same server has a reclaim or a kill switch.
+  WaitingForServer: Another ScheduledMachine still has the server, or the name of a set's host.
 
   # Access to workload clusters
   Applied: The Node has the taints.
