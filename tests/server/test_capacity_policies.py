@@ -8,6 +8,7 @@ import itertools
 import pytest
 
 from controlplane import Api, ApiError, read_crds
+from fivespot.api import names
 from fivespot.runtime import Resource, find_condition
 from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess, install
 from harness.providers import ProviderKind, provider_crd
@@ -185,6 +186,10 @@ def test_the_controller_on_the_real_servers_field_management(plane, fleet, names
     with ManagerProcess(plane, "--controllers=scheduledcapacity", f"--namespaces={namespace}", account=FLEET_ACCOUNT):
         owned({"image": "a", "size": {"max": 9, "warm": 5}})
         api.patch(*CAPACITY, "own", namespace, {"spec": {"template": {"image": None}, "enabled": False}})
+        owned({"size": {"max": 9, "warm": 0}})
+        restored = {"ownerReferences": None, "annotations": {names.ANNOTATION_CAPACITY_UID: "earlier"}}
+        api.patch(*VM_POOL, "own", namespace, {"metadata": restored, "spec": {"size": {"warm": 5}}})
+        api.patch(*CAPACITY, "own", namespace, {"spec": {"killSwitch": True}})
         owned({"size": {"max": 9, "warm": 0}})
         eventually(lambda: "kustomize-controller" in reason("synced").get("message", ""), 30, what="the conflict")
         eventually(lambda: reason("web").get("reason") == "TargetNotWritable", 30, what="the missing right")

@@ -33,6 +33,7 @@ from .target import Target, Unusable, owned_body, range_annotations, read_owned,
 __all__ = ["TargetAccess"]
 
 _FIELD_MANAGER: Final = "5spot-capacity-controller"
+_ADOPTER: Final = "5spot-capacity-adoption"
 _GRANT: Final = "an administrator can grant it with the chart's fleet.scaleTargets or fleet.capacityGroups"
 
 
@@ -98,12 +99,17 @@ class TargetAccess:
         return head.uid
 
     async def _apply(self, resource: Resource, s: Snapshot, head: Head | None, value: int) -> str:
-        body = owned_body(s.spec, s.head, value)
+        body, key = owned_body(s.spec, s.head, value), Key(s.head.namespace, s.head.name)
+        if head is not None and head.controller is None:
+            # The admission policy allows no other change until the target is ours. An apply by our usual field manager
+            # would remove the fields that it leaves out.
+            metadata = {"uid": head.uid, "resourceVersion": str(head.version)}
+            owned = {"metadata": metadata | {"ownerReferences": body["metadata"]["ownerReferences"]}}
+            head = (await self._client.apply(resource, key, owned, field_manager=_ADOPTER)).head
         # A creation ignores the version, and no object that somebody has created meanwhile can have this one.
         body["metadata"] |= (
             {"uid": head.uid, "resourceVersion": str(head.version)} if head else {"resourceVersion": "1"}
         )
-        key = Key(s.head.namespace, s.head.name)
         try:
             return (await self._client.apply(resource, key, body, force=True, field_manager=_FIELD_MANAGER)).head.uid
         except ApiError as error:
