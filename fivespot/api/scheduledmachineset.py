@@ -16,6 +16,7 @@ from fivespot.api.types import (
     ApiModel,
     Conditions,
     Labels,
+    Timestamp,
 )
 from fivespot.runtime.crd import Cel, Column, CrdVersion, crd, list_map, preserve_unknown_fields
 
@@ -36,6 +37,14 @@ class MemberMetadata(ApiModel):
     """Annotations of the ScheduledMachines."""
 
 
+class MemberSpec(ScheduledMachineSpec):
+    """The desired machine and the schedule that it follows."""
+
+    cluster_name: Annotated[str, Field(min_length=1, max_length=63, pattern="^[A-Za-z0-9][A-Za-z0-9._-]*$")]
+    """Name of the Cluster API Cluster that the machines join. A change replaces all ScheduledMachines, each once it is
+    down."""
+
+
 class MemberTemplate(ApiModel):
     """What the ScheduledMachines of all hosts have in common."""
 
@@ -50,7 +59,7 @@ class MemberTemplate(ApiModel):
 
     metadata: MemberMetadata | None = None
     """Labels and annotations of the ScheduledMachines."""
-    spec: ScheduledMachineSpec
+    spec: MemberSpec
     """The spec of a ScheduledMachine."""
 
 
@@ -116,6 +125,26 @@ class HostNote(ApiModel):
     """Details for people."""
 
 
+class HostTotals(ApiModel):
+    """Monthly totals of one or more ScheduledMachines."""
+
+    since: Timestamp | None = None
+    """Time from which they count."""
+    months: str | None = None
+    """Up to 13 months, in the format of a ScheduledMachine's status.history.months."""
+    name: str | None = None
+    """Name of the ScheduledMachine, if they are of one."""
+
+
+class FormerHosts(ApiModel):
+    """The hours and lateness of ScheduledMachines that were deleted."""
+
+    total: HostTotals | None = None
+    """The sum of those that are gone."""
+    leaving: dict[str, HostTotals] | None = None
+    """Those that are not in the sum yet, by uid. An entry counts once no ScheduledMachine has its uid."""
+
+
 class ScheduledMachineSetStatus(ApiModel):
     """The hosts in numbers, and those that need attention."""
 
@@ -124,7 +153,7 @@ class ScheduledMachineSetStatus(ApiModel):
     message: str | None = None
     """The numbers in a sentence."""
     conditions: Conditions | None = None
-    """Ready: every host is settled as wanted. Stalled: a ScheduledMachine cannot be written."""
+    """Ready: every host is settled as wanted, and launchable. Stalled: a ScheduledMachine cannot be written."""
     observed_generation: int | None = None
     """The metadata.generation that this status was computed for."""
     hosts: int | None = None
@@ -135,6 +164,8 @@ class ScheduledMachineSetStatus(ApiModel):
     """Wanted hosts whose node is ready."""
     waiting: int | None = None
     """Wanted hosts that maxStarting holds back."""
+    blocked: int | None = None
+    """Hosts whose server another ScheduledMachine still has, or has taken back."""
     late: int | None = None
     """Hosts with condition Late, also those that are being removed."""
     outdated: int | None = None
@@ -145,6 +176,8 @@ class ScheduledMachineSetStatus(ApiModel):
     """ScheduledMachines of hosts that are no longer on the list."""
     trouble: list[HostNote] | None = None
     """Hosts that need attention, the most urgent first; at most 20."""
+    former_hosts: FormerHosts | None = None
+    """The hours and lateness of ScheduledMachines that were deleted."""
 
 
 class ScheduledMachineSet(ApiModel):
@@ -167,6 +200,7 @@ COLUMNS: Final = (
     Column("NotLaunchable", "integer", ".status.notLaunchable"),
     Column("Age", "date", ".metadata.creationTimestamp"),
     Column("Waiting", "integer", ".status.waiting", priority=1),
+    Column("Blocked", "integer", ".status.blocked", priority=1),
     Column("Removing", "integer", ".status.removing", priority=1),
     Column("ScheduleName", "string", ".spec.template.spec.schedule.name", priority=1),
     Column("Message", "string", ".status.message", priority=1),

@@ -9,7 +9,7 @@ from functools import partial
 from fivespot.api import names, scheduledmachineset
 from fivespot.controllers.scheduledmachine import MachineSettings
 from fivespot.controllers.scheduledmachineset import SETS, build
-from fivespot.runtime import Key, find_condition, merge_patch
+from fivespot.runtime import Key, Resource, find_condition, merge_patch
 from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.system import EmbeddedSystem
 
@@ -98,6 +98,12 @@ class Lab:
     async def change(self, host, *, annotations=None, labels=None, **spec):
         change = {"metadata": {"annotations": annotations or {}, "labels": labels or {}}, "spec": spec}
         await self.client.patch(SCHEDULED_MACHINES, Key("default", host), merge_patch(change))
+
+    async def warnings(self, reason):
+        """The message of each time that a Warning was sent."""
+        events = [each.decode() for each in await self.client.list(Resource("events.k8s.io", "v1", "events", "Event"))]
+        found = (each for each in events if (each["type"], each["reason"]) == ("Warning", reason))
+        return [each["note"] for each in found for _ in range(each.get("series", {}).get("count", 1))]
 
     @property
     def members(self):

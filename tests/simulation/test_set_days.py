@@ -78,4 +78,4 @@ async def test_a_random_day_of_a_set_keeps_every_promise_and_settles(seed):
         assert (lab.members, lab.checker.objects(SETS)) == at_rest
         await lab.delete()
         await asyncio.sleep(600)
-        assert (lab.members, lab.checker.objects(SETS), lab.cut_short) == ({}, [], [])
+        assert (lab.members.keys(), lab.checker.objects(SETS), lab.cut_short) == (stopped.keys(), [], [])

@@ -201,7 +201,7 @@ async def test_nothing_that_the_set_does_undoes_a_stop_on_a_member(fivespot_clus
         await lab.change("d", annotations={names.ANNOTATION_PAUSED: None})
         await lab.delete()
         await asyncio.sleep(600)
-        assert lab.members == {}
+        assert (lab.checker.objects(SETS), list(lab.members)) == ([], ["b", "c"])
 
 
 @pytest.mark.contract("D4")

@@ -8,14 +8,28 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from datetime import datetime
 from enum import IntEnum
+from typing import Literal
 
 import msgspec
+
+from fivespot.lending.servers import server_of
 
 from .hosts import Host, SetSpec
 from .member import Member, Note
 from .turns import next_change, turns
 
-__all__ = ["Action", "Obstacle", "Plan", "Snapshot", "Step", "decide", "is_kept"]
+__all__ = [
+    "Action",
+    "Obstacle",
+    "Plan",
+    "Snapshot",
+    "Step",
+    "decide",
+    "ends_kill_switch",
+    "is_kept",
+    "is_over",
+    "is_pinned",
+]
 
 
 class Action(IntEnum):
@@ -31,6 +45,8 @@ class Action(IntEnum):
     UPDATE = 5
     RELEASE = 6
     DELETE = 7
+    MARK = 8
+    """Brings the record of a member that is on its way out up to date, where no stop does."""
 
 
 class Step(msgspec.Struct, frozen=True):
@@ -61,6 +77,7 @@ class Obstacle(msgspec.Struct, frozen=True):
 class Snapshot(msgspec.Struct, frozen=True, kw_only=True):
     """A set and its members at one instant.
 
+    :param awaited: members of other sets that have the names of hosts, and are on their way out.
     :param hold: why an administrator holds back everything but stops and turns; "" if there is no such hold.
     :param stopped: that hold is the stop on the Lease, which of all stops lets only the kill switch pass.
     :param resting: hosts that failed in their turn, with the time on the monotonic clock until which they get no other.
@@ -69,6 +86,7 @@ class Snapshot(msgspec.Struct, frozen=True, kw_only=True):
     spec: SetSpec
     members: Mapping[str, Member]
     now: datetime
+    awaited: Mapping[str, Member] = {}
     monotonic: float = 0.0
     deleting: bool = False
     hold: str = ""
@@ -80,6 +98,16 @@ class Snapshot(msgspec.Struct, frozen=True, kw_only=True):
     def hosts(self) -> Mapping[str, Host]:
         """The hosts that should have a member. Admission does not judge edits of a set that is being deleted."""
         return {} if self.deleting else self.spec.hosts
+
+    @property
+    def removal(self) -> Literal["host", "set"]:
+        """What the record of a member that is not listed should say."""
+        return "set" if self.deleting else "host"
+
+    def lists(self, member: Member) -> bool:
+        """Whether a member is that of a host. One of another Cluster is not: it cannot be changed, only replaced."""
+        host = self.hosts.get(member.name)
+        return host is not None and host.spec["clusterName"] == member.cluster
 
 
 class Plan(msgspec.Struct, frozen=True):
@@ -100,8 +128,8 @@ def decide(s: Snapshot) -> Plan:
     waits = {step: each.due - s.monotonic for step, each in s.obstacles.items() if each.due > s.monotonic}
     waits |= {(Action.TURN, name): due - s.monotonic for name, due in s.resting.items() if due > s.monotonic}
     blocked = {name for action, name in waits if action in (Action.CREATE, Action.TURN)}
-    free = turns(s.spec, s.members, blocked, s.now)
-    unlisted = [member for name, member in s.members.items() if name not in s.hosts and not member.obj.head.deleting]
+    free = turns(s.spec, s.members, blocked.union(s.awaited), s.now)
+    unlisted = [member for member in s.members.values() if not s.lists(member) and not member.obj.head.deleting]
     needed = [step for host in s.hosts.values() for step in _listed(s, host, free=host.name in free)]
     needed += [step for member in unlisted for step in _unlisted(s, member)]
     needed.sort(key=lambda step: step.action)
@@ -109,16 +137,37 @@ def decide(s: Snapshot) -> Plan:
     for step in needed:
         if (step.action, step.name) not in waits and not _held(s, step):
             steps.setdefault(step.name, step)
-    ends = [member.held_until(s.now) for member in unlisted]
+    ends = [member.held_until(s.now) for member in s.members.values() if not s.lists(member) or is_pinned(s, member)]
     ends += [next_change(s.members, s.now)] if s.spec.max_starting else []
     wait = min([*waits.values(), *((end - s.now).total_seconds() for end in ends if end)], default=None)
     return Plan(tuple(steps.values()), tuple(needed), wait)
 
 
 def is_kept(s: Snapshot, member: Member) -> bool:
-    """D4: whether an unlisted member outlives its machine, because a list that returns would undo somebody's stop."""
-    stopped = not member.stops.issubset(member.applied.stops) or member.held_until(s.now) is not None
-    return stopped and not s.deleting
+    """D4: whether an unlisted member outlives its machine, because deleting it would undo somebody's stop.
+
+    A stop that blocks the server under other names (D9) also outlasts the set.
+    """
+    if s.deleting:
+        return member.taken_back(s.now)
+    return not member.stops.issubset(member.applied.stops) or member.held_until(s.now) is not None
+
+
+def is_pinned(s: Snapshot, member: Member) -> bool:
+    """D9: whether a listed member keeps its spec, because the host's would move its stop to another server."""
+    return _moves(s.hosts[member.name], member) and member.taken_back(s.now)
+
+
+def is_over(s: Snapshot, plan: Plan) -> bool:
+    """Whether a set that is being deleted has nothing left to wait for."""
+    left = (member for member in s.members.values() if not member.obj.head.deleting)
+    return s.deleting and not plan.needed and all(member.down for member in left)
+
+
+def _moves(host: Host, member: Member) -> bool:
+    if member.server is None or member.applied.revision == host.revision:
+        return False
+    return (server := server_of(host.spec)) is None or not server.same_as(member.server)
 
 
 def _held(s: Snapshot, step: Step) -> bool:
@@ -130,21 +179,26 @@ def _held(s: Snapshot, step: Step) -> bool:
 def _listed(s: Snapshot, host: Host, *, free: bool) -> Iterator[Step]:
     member = s.members.get(host.name)
     if member is None:
-        yield Step(Action.CREATE, host.name, gated=not free)
+        if host.name not in s.awaited:
+            yield Step(Action.CREATE, host.name, gated=not free)
         return
-    if member.obj.head.deleting:
+    if member.obj.head.deleting or not s.lists(member):
         return
     if missing := s.spec.stops - member.stops:
         yield Step(Action.STOP, host.name, missing)
+    pinned = is_pinned(s, member)
+    # The gate keeps it from starting on its old server between the end of its stop and the update.
+    free = free and not pinned and not (member.gated and _moves(host, member))
     if member.gated == free:
         yield Step(Action.TURN if free else Action.GATE, host.name)
-    current = (member.applied.revision, member.admission) == (host.revision, s.spec.admission)
-    if not current or not s.spec.stops.issuperset(member.applied.stops):
+    applied = member.applied
+    current = (applied.revision, member.admission) == (host.revision, s.spec.admission) and not applied.removed
+    if not pinned and (not current or not s.spec.stops.issuperset(applied.stops)):
         yield Step(Action.UPDATE, host.name)
 
 
 def _unlisted(s: Snapshot, member: Member) -> Iterator[Step]:
-    if s.spec.keep:
+    if s.spec.keep and member.name not in s.hosts:
         yield Step(Action.RELEASE, member.name)
         return
     if s.spec.max_starting and not member.gated and not s.deleting:
@@ -154,3 +208,10 @@ def _unlisted(s: Snapshot, member: Member) -> Iterator[Step]:
         yield Step(Action.STOP, member.name, missing)
     elif member.down and not is_kept(s, member):
         yield Step(Action.DELETE, member.name)
+    elif member.applied.removed != s.removal or ends_kill_switch(s, member):
+        yield Step(Action.MARK, member.name)
+
+
+def ends_kill_switch(s: Snapshot, member: Member) -> bool:
+    """Whether the set takes its kill switch off an unlisted member, where it would block the server's new name."""
+    return "killSwitch" in member.applied.stops and "killSwitch" not in s.spec.stops and not s.deleting

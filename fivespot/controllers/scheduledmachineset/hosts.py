@@ -10,9 +10,21 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.api.scheduledmachineset import PLURAL, VERSION
-from fivespot.runtime.objects import Resource
+from fivespot.runtime.objects import Key, Object, Resource
 
-__all__ = ["SETS", "STOPS", "Host", "SetSpec", "digest", "expand", "may_set", "read_set", "stops_of", "without_stops"]
+__all__ = [
+    "SETS",
+    "STOPS",
+    "Host",
+    "SetSpec",
+    "digest",
+    "expand",
+    "host_keys",
+    "may_set",
+    "read_set",
+    "stops_of",
+    "without_stops",
+]
 
 SETS: Final = Resource(names.GROUP, VERSION, PLURAL, names.SET_KIND)
 
@@ -59,6 +71,23 @@ class SetSpec(msgspec.Struct, frozen=True, kw_only=True):
     adopt: bool = False
     keep: bool = False
     admission: str = ""
+
+
+class _Named(msgspec.Struct):
+    name: str = ""
+
+
+class _Listed(msgspec.Struct):
+    hosts: list[_Named] = []
+
+
+class _Set(msgspec.Struct):
+    spec: _Listed = msgspec.field(default_factory=_Listed)
+
+
+def host_keys(obj: Object) -> list[str]:
+    """Return the keys that the members of a set's hosts have, without expanding the set."""
+    return [str(Key(obj.head.namespace, host.name)) for host in obj.read(_Set).spec.hosts]
 
 
 def read_set(name: str, spec: Mapping[str, Any], created: str = "", admitted: str = "") -> SetSpec:
@@ -112,8 +141,7 @@ def _host(owner: str, template: Mapping[str, Any], entry: Mapping[str, Any], adm
     for field in ("bootstrap", "infrastructure"):
         embedded = spec[f"{field}Spec"]
         spec[f"{field}Spec"] = {**embedded, "spec": _merged(_merged({}, embedded["spec"]), entry.get(field) or {})}
-    if entry.get("priority") is not None:
-        spec["priority"] = entry["priority"]
+    spec |= {field: entry[field] for field in ("priority", "hostID") if entry.get(field) is not None}
     metadata = template.get("metadata") or {}
     given = {**(metadata.get("labels") or {}), **(entry.get("labels") or {})}
     labels = {key: value for key, value in given.items() if may_set(key)} | {names.LABEL_SET: owner}

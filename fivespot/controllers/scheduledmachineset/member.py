@@ -5,21 +5,23 @@ from __future__ import annotations
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from enum import Enum
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 import msgspec
 
 from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import clean
+from fivespot.contract.history import read_history
 from fivespot.contract.late import READY_TIMEOUT
-from fivespot.contract.reclaim import read_reclaim
+from fivespot.contract.reclaim import read_reclaim, reclaim_in_force
 from fivespot.controllers.scheduledmachine import read_instant, read_pause
+from fivespot.lending.servers import Server, server_of
 from fivespot.runtime.objects import UNDECODABLE, Head, Object
 from fivespot.schedule.durations import whole_seconds
 
 from .hosts import digest, stops_of, without_stops
 
-__all__ = ["Applied", "Member", "Note", "Stage", "read_member", "stopped_by_set"]
+__all__ = ["Applied", "Member", "Note", "Stage", "left_by_set", "read_member", "stopped_by_set"]
 
 _MESSAGE_BYTES: Final = 400
 _DOWN: Final = (Phase.DISABLED, Phase.TERMINATED, Phase.INACTIVE)
@@ -31,6 +33,7 @@ class Applied(msgspec.Struct, frozen=True, omit_defaults=True):
     :param spec: the hash of the spec, without its stops.
     :param labels: keys; ``annotations`` too.
     :param stops: the fields by which the set, and nobody before it, stopped the machine.
+    :param removed: the member is on its way out, because its ``host`` has left the list or its ``set`` is deleted.
     """
 
     revision: str = ""
@@ -38,6 +41,7 @@ class Applied(msgspec.Struct, frozen=True, omit_defaults=True):
     labels: tuple[str, ...] = ()
     annotations: tuple[str, ...] = ()
     stops: tuple[str, ...] = ()
+    removed: Literal["", "host", "set"] = ""
 
     def encode(self) -> str:
         return msgspec.json.encode(self).decode()
@@ -62,7 +66,7 @@ class Stage(Enum):
     FAILING = "failing"
     """Its Machine could not be created, for a reason of its own, and it would ask for a turn again at once."""
     ASIDE = "aside"
-    """It needs no turn now: it is ready, stopped, paused, stalled or in Error."""
+    """It needs no turn now: it is ready, stopped, paused, stalled, in Error, or kept from its server."""
 
 
 class Member(msgspec.Struct, frozen=True, kw_only=True):
@@ -70,20 +74,27 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
 
     :param gated: it may not start before it is given a turn.
     :param start_limit: the instant from which a start that goes on no longer counts against ``maxStarting``.
+    :param failed_start: when its last Machine was created, if that one never became ready.
+    :param blocked: why it cannot have its server, if another ScheduledMachine is the cause.
     :param settled: its status is current, and says that it is as wanted.
     :param in_grace: its status is current, and says that it waits for the end of its grace period.
     :param down: its status is current, and says that nothing is left of its machine.
     :param outdated: its Machine was made from an earlier spec.
+    :param doomed: its next Machine cannot be created; a field that would be dropped does not count.
     """
 
     obj: Object
     applied: Applied
     spec_hash: str
     schedule: object
+    cluster: str
+    server: Server | None
     stops: frozenset[str]
     gated: bool
     stage: Stage
     start_limit: datetime | None
+    failed_start: datetime | None
+    blocked: Note | None
     wanted: bool
     ready: bool
     waiting: bool
@@ -93,6 +104,7 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
     late: bool
     outdated: bool
     launchable: bool
+    doomed: bool
     trouble: Note | None
 
     @property
@@ -108,6 +120,11 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
     def edited(self) -> bool:
         """Whether somebody has changed its spec since the set wrote it; stops do not count."""
         return self.applied.spec not in ("", self.spec_hash)
+
+    def taken_back(self, now: datetime) -> bool:
+        """Whether it blocks its server: by a reclaim, an emergency, or a kill switch that is not the set's."""
+        killed = "killSwitch" in self.stops and "killSwitch" not in self.applied.stops
+        return killed or reclaim_in_force(self.obj.head.annotations, now) is not None
 
     def held_until(self, now: datetime) -> datetime | None:
         """Return the end of a hold or reclaim that is in force; for one without an end, a day from now."""
@@ -138,15 +155,21 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
     # B1.17: an unwanted machine reports an invalid spec only once nothing is left of it, in place of that phase.
     invalid = conditions.get(ConditionType.STALLED, {}).get("reason") == Reason.REFERENCES_INVALID
     at_rest = status.get("phase") in _DOWN or (invalid and not wanted)
+    blocked, launchable = _blocked(conditions), not says(ConditionType.LAUNCHABLE, "False")
+    stage = Stage.ASIDE if head.deleting or blocked else _stage(status, conditions, reason, gated=gated)
     return Member(
         obj=obj,
         applied=_applied(head),
         spec_hash=digest(without_stops(spec)),
         schedule=spec.get("schedule"),
+        cluster=spec.get("clusterName", ""),
+        server=server_of(spec),
         stops=stops_of(spec),
         gated=gated,
-        stage=Stage.ASIDE if head.deleting else _stage(status, conditions, reason, gated=gated),
+        stage=stage,
         start_limit=created + patience if created is not None else None,
+        failed_start=created if stage in (Stage.IDLE, Stage.DUE) and _never_ready(status, created) else None,
+        blocked=blocked,
         wanted=wanted,
         ready=wanted and status.get("ready") is True,
         waiting=reason == Reason.WAITING_FOR_TURN,
@@ -155,7 +178,8 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
         down=current and at_rest and not status.get("machineRef"),
         late=says(ConditionType.LATE),
         outdated=says(ConditionType.UP_TO_DATE, "False"),
-        launchable=not says(ConditionType.LAUNCHABLE, "False"),
+        launchable=launchable,
+        doomed=not launchable and conditions[ConditionType.LAUNCHABLE].get("reason") != Reason.UNKNOWN_FIELDS,
         trouble=_trouble(status, conditions),
     )
 
@@ -163,6 +187,28 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
 def stopped_by_set(head: Head) -> bool:
     """Whether a member was disabled or killed by its set."""
     return bool(_applied(head).stops)
+
+
+def left_by_set(head: Head) -> bool:
+    """Whether a member's set was deleted, and the member goes as soon as it is down and blocks no server."""
+    return _applied(head).removed == "set"
+
+
+def _never_ready(status: Mapping[str, Any], created: datetime | None) -> bool:
+    """Whether the period in which the last Machine was created had no ready node."""
+    if created is None or (history := read_history(status.get("history"))) is None:
+        return False
+    periods = [*history.past(), *filter(None, [history.current])]
+    # By their ends, because the manager may note a period's beginning after it has created the Machine.
+    since = [period for period in periods if (period.unwanted or created) >= created]
+    return bool(since) and all(period.ready is None for period in since)
+
+
+def _blocked(conditions: Mapping[str, Any]) -> Note | None:
+    for type_ in (ConditionType.RECONCILING, ConditionType.READY, ConditionType.SCHEDULED):
+        if (found := conditions.get(type_, {})).get("reason") in (Reason.WAITING_FOR_SERVER, Reason.SERVER_TAKEN_BACK):
+            return Note(found["reason"], clean(found.get("message") or "", _MESSAGE_BYTES))
+    return None
 
 
 def _applied(head: Head) -> Applied:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -43,20 +43,22 @@ from fivespot.runtime import (
 )
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.errors import BadRequestError, NotLeaderError, StaleReadError
-from fivespot.runtime.objects import Exists, replace
+from fivespot.runtime.objects import Exists
 from fivespot.runtime.status_writer import StatusRecord, StatusRules, StatusWriter
 from fivespot.runtime.telemetry import EventNote
 
-from . import writes
-from .decide import Action, Obstacle, Snapshot, Step, decide
-from .hosts import SETS, SetSpec, read_set
-from .member import Member, Note, Stage, read_member
+from . import events, writes
+from .decide import Action, Obstacle, Snapshot, Step, decide, is_over
+from .hosts import SETS, SetSpec, host_keys, read_set
+from .ledger import Account, Ledger, account_of, read_ledger
+from .member import Member, Note, Stage, left_by_set, read_member
 from .status import build_status
 
 __all__ = ["build"]
 
 CONTROLLER: Final = "scheduledmachineset"
 _BY_SET: Final = "set"
+_BY_HOST: Final = "host"
 _WRITERS: Final = 10
 _WRITES_PER_RUN: Final = 100
 """A large set goes on in another run, which sees a kill switch or an edit that came in between."""
@@ -68,16 +70,11 @@ _HOSTS_PER_SECOND: Final = 200
 """Each status write stores the whole list of hosts again, so a large set writes less often."""
 _MOVED: Final = "clusterctl.cluster.x-k8s.io/delete-for-move"
 _MOVE_SECONDS: Final = 3600.0
-_NAMES_SHOWN: Final = 5
 _RULES: Final = StatusRules(
     summary=lambda status: str(status.get("message", "")),
     corrections=Backoff(base=1.0, cap=300.0),
     unwritten_reason=Reason.RECONCILE_FAILED,
 )
-_ADOPTED: Final = EventNote(reason=Reason.HOSTS_ADOPTED, message="taken over", warning=False)
-_REMOVED: Final = EventNote(reason=Reason.HOSTS_REMOVED, message="disabled, and deleted once down", warning=False)
-_RELEASED: Final = EventNote(reason=Reason.HOSTS_RELEASED, message="no longer changed by the set", warning=False)
-_REPLACED: Final = EventNote(reason=Reason.EDITS_REPLACED, message="the set's spec replaces an edit", warning=True)
 
 
 class _Body(msgspec.Struct):
@@ -87,13 +84,19 @@ class _Body(msgspec.Struct):
 
 @dataclass(slots=True)
 class _Record:
-    """What saves work between runs; nothing in it has to survive a restart."""
+    """What saves work between runs; no decision depends on it surviving a restart.
+
+    :ivar seen: the generation whose edit has been judged.
+    :ivar gone: the totals of deleted members that status does not have yet, by uid.
+    """
 
     inputs: tuple[bytes, str] = (b"", "")
     spec: SetSpec | None = None
     members: dict[str, Member] = field(default_factory=dict)
     obstacles: dict[tuple[Action, str], Obstacle] = field(default_factory=dict)
     resting: dict[str, float] = field(default_factory=dict)
+    seen: int = 0
+    gone: dict[str, Account] = field(default_factory=dict)
     status: StatusRecord = field(default_factory=StatusRecord)
 
 
@@ -114,6 +117,7 @@ class SetReconciler:
     def __init__(self, context: ManagerContext, holds: Holds, ready_timeout: timedelta) -> None:
         self.records = Records(_Record, dropped=lambda key, _: context.plans.forget(CONTROLLER, key))
         self.sets = context.cache.informer(SETS)
+        self.sets.add_index(_BY_HOST, lambda change: host_keys(change.object))
         self.members = context.cache.informer(SCHEDULED_MACHINES, selector=Selector(Exists(names.LABEL_SET)))
         self.members.add_index(_BY_SET, lambda change: [_owner(change.head.namespace, change.head.labels)])
         self._context = context
@@ -124,34 +128,82 @@ class SetReconciler:
 
     async def reconcile(self, key: Key) -> Result:
         obj = self.sets.get(key)
-        if obj is None or (obj.head.deleting and names.SET_FINALIZER not in obj.head.finalizers):
-            return DONE
-        record = self.records.of(obj)
-        s = self._observe(obj, record)
-        steps = decide(s).steps[:_WRITES_PER_RUN]
-        if self._context.settings.dry_run:
-            self._context.plans.note(CONTROLLER, key, {"steps": [f"{each.action.name} {each.name}" for each in steps]})
-            return DONE
         try:
-            if s.deleting and all(member.obj.head.deleting for member in s.members.values()):
-                await remove_finalizer(self._client, SETS, obj, names.SET_FINALIZER)
-                return DONE
-            obj = await ensure_finalizer(self._client, SETS, obj, names.SET_FINALIZER)
-            await self._act(obj, record, s, steps)
-            return await self._report(obj, record)
+            if obj is None or (obj.head.deleting and names.SET_FINALIZER not in obj.head.finalizers):
+                return await self._clean_up(key)
+            return await self._run(obj, self.records.of(obj))
         except (ConflictError, StaleReadError):
             return Result(requeue_after=_GATHER)
         except NotFoundError:
             return DONE
 
-    def member_changed(self, change: Change) -> None:
-        """Keep a member that ``clusterctl move`` has taken away from being created again before its set follows."""
+    def member_changed(self, change: Change) -> list[Key]:
+        """Note what only the deletion of a member tells; return the other sets that list its name."""
         head = change.head
-        record = self.records.get(Key(head.namespace, head.labels.get(names.LABEL_SET, "")))
-        if change.type is ChangeType.DELETED and _MOVED in head.annotations and record is not None:
-            note = Note(Reason.MEMBER_REFUSED, f"clusterctl has moved {names.KIND} {head.name} to another cluster")
-            due = self._context.clock.monotonic() + _MOVE_SECONDS
-            record.obstacles[Action.CREATE, head.name] = Obstacle(note, due, lasting=False)
+        owner = Key(head.namespace, head.labels.get(names.LABEL_SET, ""))
+        others = sorted(key for key in self.sets.keys_by_index(_BY_HOST, str(change.key)) if key != owner)
+        if change.type is not ChangeType.DELETED:
+            return others
+        for waiting in filter(None, map(self.records.get, others)):
+            waiting.obstacles.pop((Action.CREATE, head.name), None)
+        if _MOVED in head.annotations:
+            # It must not be created again before its set follows it.
+            if (record := self.records.get(owner)) is not None:
+                note = Note(Reason.MEMBER_REFUSED, f"clusterctl has moved {names.KIND} {head.name} to another cluster")
+                due = self._context.clock.monotonic() + _MOVE_SECONDS
+                record.obstacles[Action.CREATE, head.name] = Obstacle(note, due, lasting=False)
+        elif head.deleting and (account := account_of(change.object, self._context.clock.now())) is not None:
+            # D11: the totals of a deleted set's member go to the set that takes its host over.
+            heirs = [obj for obj in map(self.sets.get, (owner, *others)) if obj is not None and not obj.head.deleting]
+            if heirs and (record := self.records.get(heirs[0].key)) is not None:
+                record.gone[head.uid] = account
+        return others
+
+    async def _run(self, obj: Object, record: _Record) -> Result:
+        s = self._observe(obj, record)
+        plan = decide(s)
+        steps = plan.steps[:_WRITES_PER_RUN]
+        if self._only_planned(obj.key, steps):
+            return DONE
+        if is_over(s, plan):
+            self._tell(obj, events.about_deletion(s))
+            await remove_finalizer(self._client, SETS, obj, names.SET_FINALIZER)
+            return DONE
+        if record.seen != obj.head.generation != obj.read(_Body).status.get("observedGeneration"):
+            self._tell(obj, events.about_edit(s))
+        record.seen = obj.head.generation
+        obj = await ensure_finalizer(self._client, SETS, obj, names.SET_FINALIZER)
+        deletions = [step for step in steps if step.action is Action.DELETE]
+        await self._act(obj, record, s, [step for step in steps if step.action is not Action.DELETE])
+        # D11: status gets the totals of a member before it is deleted.
+        result = await self._report(obj, record, [s.members[step.name] for step in deletions])
+        await self._act(obj, record, s, deletions)
+        return result
+
+    async def _clean_up(self, key: Key) -> Result:
+        """D9: delete the members that a deleted set has left behind, once they no longer block a server."""
+        left = (self._read(each) for each in self.members.by_index(_BY_SET, str(key)) if left_by_set(each.head))
+        members = {member.name: member for member in left if "enabled" in member.stops}
+        spec, now = SetSpec(name=key.name, hosts={}), self._context.clock.now()
+        s = Snapshot(spec=spec, members=members, now=now, deleting=True, hold=self._hold())
+        plan = decide(s)
+        if members and not self._only_planned(key, plan.steps):
+            for step in plan.steps:
+                await self._take(key.namespace, s, step)
+        return Result(requeue_after=plan.wait)
+
+    def _only_planned(self, key: Key, steps: Sequence[Step]) -> bool:
+        if self._context.settings.dry_run:
+            self._context.plans.note(CONTROLLER, key, {"steps": [f"{each.action.name} {each.name}" for each in steps]})
+        return self._context.settings.dry_run
+
+    def _hold(self) -> str:
+        creation = self._holds.creation
+        return self._holds.stopped or (creation.message if creation is not None else "")
+
+    def _tell(self, obj: Object, notes: Iterable[EventNote]) -> None:
+        for note in notes:
+            self._context.events.note(ObjectRef.of(SETS, obj), note)
 
     def _observe(self, obj: Object, record: _Record) -> Snapshot:
         text, admitted = bytes(obj.read(_Body).spec), obj.head.annotations.get(names.ANNOTATION_ADMITTED, "")
@@ -160,19 +212,24 @@ class SetReconciler:
             record.inputs = text, admitted
             record.obstacles.clear()
             record.resting.clear()
-        known, found = record.members, self.members.by_index(_BY_SET, str(obj.key))
+        found = [*self.members.by_index(_BY_SET, str(obj.key))]
+        absent = () if obj.head.deleting else record.spec.hosts.keys() - {each.head.name for each in found}
+        foreign = [each for name in absent if (each := self.members.get(Key(obj.head.namespace, name))) is not None]
+        known = record.members
         record.members = {
             each.head.name: seen if (seen := known.get(each.head.name)) and seen.obj is each else self._read(each)
-            for each in found
+            for each in (*found, *foreign)
         }
-        clock, creation = self._context.clock, self._holds.creation
+        others = (record.members[name] for name in sorted(each.head.name for each in foreign))
+        clock = self._context.clock
         return Snapshot(
             spec=record.spec,
-            members=record.members,
+            members={each.head.name: record.members[each.head.name] for each in found},
+            awaited={other.name: other for other in others if other.applied.removed},
             now=clock.now(),
             monotonic=clock.monotonic(),
             deleting=obj.head.deleting,
-            hold=self._holds.stopped or (creation.message if creation is not None else ""),
+            hold=self._hold(),
             stopped=bool(self._holds.stopped),
             obstacles=record.obstacles,
             resting=record.resting,
@@ -200,11 +257,9 @@ class SetReconciler:
         async with asyncio.TaskGroup() as group:
             for _ in range(min(_WRITERS, len(steps))):
                 group.create_task(work())
-        events = [replace(event, message=f"{_some(hosts)}: {event.message}") for event, hosts in told.items()]
+        self._tell(obj, events.about_hosts(told))
         new = {each.note.reason: each.note for each in record.obstacles.values() if each.note.reason not in before}
-        events += [EventNote(reason=note.reason, message=note.message, warning=True) for note in new.values()]
-        for event in events:
-            self._context.events.note(ObjectRef.of(SETS, obj), event)
+        self._tell(obj, (EventNote(reason=note.reason, message=note.message, warning=True) for note in new.values()))
 
     async def _take(self, namespace: str, s: Snapshot, step: Step) -> EventNote | None:
         """Take one step, and return the event that it is worth."""
@@ -215,16 +270,11 @@ class SetReconciler:
         head = member.obj.head
         if step.action is Action.DELETE:
             # The version, because the member may have been enabled since it was seen to be down.
-            await self._client.delete(SCHEDULED_MACHINES, key, uid=head.uid, version=head.version)
+            with suppress(NotFoundError):
+                await self._client.delete(SCHEDULED_MACHINES, key, uid=head.uid, version=head.version)
             return None
-        await self._patch(member, writes.patch(s.spec, step, member))
-        if step.action is Action.RELEASE:
-            return _RELEASED
-        if step.name not in s.hosts:
-            return _REMOVED if "enabled" in step.stops else None
-        host = s.hosts[step.name]
-        rewritten = step.action is Action.UPDATE and member.applied.revision != host.revision
-        return _REPLACED if rewritten and member.edited and member.spec_hash != host.spec_hash else None
+        await self._patch(member, writes.patch(s, step, member))
+        return events.about_patch(s, step)
 
     async def _create(self, key: Key, spec: SetSpec, step: Step) -> EventNote | None:
         # With adoption the read comes first: a quota that is used up refuses a creation before its name is looked at.
@@ -239,7 +289,7 @@ class SetReconciler:
         if problem := writes.why_not_adopted(spec, found):
             raise _HostError(Reason.MEMBER_NAME_TAKEN, step.name, problem)
         await self._patch(found, writes.adoption(spec, step, found))
-        return _ADOPTED
+        return events.ADOPTED
 
     async def _patch(self, member: Member, change: dict[str, Any]) -> None:
         head = member.obj.head
@@ -264,19 +314,38 @@ class SetReconciler:
         lasting = isinstance(error, _HostError | ForbiddenError | InvalidError | BadRequestError)
         return Obstacle(note, self._context.clock.monotonic() + (_RETRY_REFUSED if lasting else _RETRY_FAILED), lasting)
 
-    async def _report(self, obj: Object, record: _Record) -> Result:
+    async def _report(self, obj: Object, record: _Record, going: Collection[Member]) -> Result:
         s = self._observe(obj, record)
         plan, stored = decide(s), obj.read(_Body).status
         for done in record.obstacles.keys() - {(step.action, step.name) for step in plan.needed}:
             del record.obstacles[done]
-        status = build_status(s, plan, stored, obj.head.generation)
-        edited = stored.get("observedGeneration") != obj.head.generation
-        interval = 0.0 if edited else max(1.0, len(s.members) / _HOSTS_PER_SECOND)
+        before, gone = read_ledger(stored), dict(record.gone)
+        ledger = Ledger(before.total) if s.deleting else await self._ledger(obj, s, before, gone, going)
+        status = build_status(s, plan, stored, obj.head.generation) | ledger.status()
+        urgent = stored.get("observedGeneration") != obj.head.generation or ledger.leaving != before.leaving
+        interval = 0.0 if urgent else max(1.0, len(s.members) / _HOSTS_PER_SECOND)
         await self._writer.write(obj, record.status, stored, status, interval=lambda: interval)
-        waits = [_GATHER] if plan.steps else []
+        entered = gone.keys() & ledger.leaving.keys() if record.status.due is None else set()
+        for uid in entered:
+            del record.gone[uid]
+        waits = [_GATHER] if plan.steps or entered or (ledger.leaving != before.leaving and record.gone) else []
         waits += [] if plan.wait is None else [plan.wait]
         waits += [] if record.status.due is None else [record.status.due - s.monotonic]
         return Result(requeue_after=min(waits, default=None))
+
+    async def _ledger(
+        self, obj: Object, s: Snapshot, stored: Ledger, gone: Mapping[str, Account], going: Collection[Member]
+    ) -> Ledger:
+        """Return the next totals of former hosts."""
+        cached = {member.obj.head.uid: member.obj.head for member in s.members.values()}
+        staying = {uid for uid in stored.leaving if uid in cached and not cached[uid].deleting}
+        vanished = {uid: each.name for uid, each in stored.leaving.items() if uid not in cached and uid not in gone}
+        for uid, name in vanished.items():
+            # One that has only lost its label still has its history.
+            if (found := await self._find(Key(obj.head.namespace, name))) is not None and found.obj.head.uid == uid:
+                staying.add(uid)
+        accounts = {each.obj.head.uid: account for each in going if (account := account_of(each.obj, s.now))}
+        return stored.settled(gone=vanished.keys() - staying, staying=staying).entered({**gone, **accounts})
 
 
 def build(context: ManagerContext, holds: Holds | None = None, ready_timeout: timedelta = READY_TIMEOUT) -> Controller:
@@ -291,14 +360,14 @@ def build(context: ManagerContext, holds: Holds | None = None, ready_timeout: ti
     owners = by_label(names.LABEL_SET)
 
     def gather(change: Change) -> Iterable[Key]:
-        reconciler.member_changed(change)
-        for key in owners(change):
+        for key in (*owners(change), *reconciler.member_changed(change)):
             controller.enqueue(key, after=_GATHER)
         return ()
 
     def enqueue_all() -> None:
-        for obj in reconciler.sets.list():
-            controller.enqueue(obj.key)
+        left = (obj.head for obj in reconciler.members.list() if left_by_set(obj.head))
+        for key in (*reconciler.sets.keys(), *(Key(head.namespace, head.labels[names.LABEL_SET]) for head in left)):
+            controller.enqueue(key)
 
     controller.watches(reconciler.sets, predicate=not_written_by(CONTROLLER))
     controller.watches(reconciler.members, gather)
@@ -308,8 +377,3 @@ def build(context: ManagerContext, holds: Holds | None = None, ready_timeout: ti
 
 def _owner(namespace: str, labels: Mapping[str, str]) -> str:
     return str(Key(namespace, labels.get(names.LABEL_SET, "")))
-
-
-def _some(hosts: Sequence[str]) -> str:
-    more = len(hosts) - _NAMES_SHOWN
-    return ", ".join(sorted(hosts)[:_NAMES_SHOWN]) + (f" and {more} more" if more > 0 else "")

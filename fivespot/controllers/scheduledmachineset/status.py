@@ -8,7 +8,7 @@ from typing import Any, Final
 from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.runtime.objects import Condition, set_conditions
 
-from .decide import Action, Plan, Snapshot, is_kept
+from .decide import Action, Plan, Snapshot, is_kept, is_pinned
 from .hosts import Host
 from .member import Member, Note
 
@@ -18,9 +18,14 @@ _NOTES: Final = 20
 
 
 def build_status(s: Snapshot, plan: Plan, stored: Mapping[str, Any], generation: int) -> dict[str, Any]:
-    """Return the whole status."""
-    listed = [(host, s.members[name]) for name, host in s.hosts.items() if name in s.members]
-    unlisted = [member for name, member in s.members.items() if name not in s.hosts]
+    """Return the status, without the totals of former hosts."""
+    listed = [
+        (host, s.members[name]) for name, host in s.hosts.items() if name in s.members and s.lists(s.members[name])
+    ]
+    unlisted = [member for member in s.members.values() if not s.lists(member)]
+    replaced = sum(member.name in s.hosts for member in unlisted)
+    blocked = [(member.name, member.blocked) for _, member in listed if member.blocked]
+    blocked += [(name, _awaiting(s, other)) for name, other in s.awaited.items()]
     kept = [member for member in unlisted if member.down and is_kept(s, member)]
     failed = [(step, s.obstacles[key]) for step in plan.needed if (key := (step.action, step.name)) in s.obstacles]
     counts = {
@@ -28,28 +33,29 @@ def build_status(s: Snapshot, plan: Plan, stored: Mapping[str, Any], generation:
         "wanted": sum(member.wanted for _, member in listed),
         "ready": sum(member.ready for _, member in listed),
         "waiting": sum(member.waiting for _, member in listed),
+        "blocked": len(blocked),
         "late": sum(member.late for member in s.members.values()),
-        "outdated": sum(_outdated(host, member) for host, member in listed),
+        "outdated": sum(_outdated(host, member) for host, member in listed) + replaced,
         "notLaunchable": sum(not member.launchable for _, member in listed)
         + sum(step.action is Action.CREATE for step, _ in failed),
-        "removing": len(unlisted),
+        "removing": len(unlisted) - replaced,
     }
     by_urgency = sorted(s.members.values(), key=lambda member: (not member.late, member.name))
-    troubled = [
-        (each.name, each.trouble) for each in by_urgency if each.trouble and (each.name in s.hosts or not each.down)
-    ]
+    troubled = [(each.name, each.trouble) for each in by_urgency if each.trouble and (s.lists(each) or not each.down)]
     notes: dict[str, Note] = {}
-    for name, note in (*((step.name, obstacle.note) for step, obstacle in failed), *troubled, *_remarks(listed, kept)):
+    refused = [(step.name, obstacle.note) for step, obstacle in failed]
+    for name, note in (*refused, *troubled, *blocked, *_remarks(s, listed, kept)):
         notes.setdefault(name, note)
     message = _message(counts, unwanted=len(listed) - counts["wanted"])
     stalled = next((obstacle.note for _, obstacle in failed if obstacle.lasting), None)
+    unsettled = [member for _, member in listed if not member.settled or member.doomed]
+    unsettled += [member for member in s.awaited.values() if not (member.down and member.taken_back(s.now))]
     if stalled is not None:
         ready = Condition(ConditionType.READY, "False", stalled.reason, stalled.message)
-    elif not plan.needed and len(kept) == len(unlisted) and all(member.settled for _, member in listed):
+    elif not plan.needed and len(kept) == len(unlisted) and not unsettled:
         ready = Condition(ConditionType.READY, "True", Reason.HOSTS_SETTLED, message)
     else:
         # Health checks let a sync pass on GracePeriodActive, which may last for hours.
-        unsettled = [member for _, member in listed if not member.settled]
         unsettled += [member for member in unlisted if not member.down]
         in_grace = unsettled and not plan.needed and all(member.in_grace for member in unsettled)
         reason = Reason.GRACE_PERIOD_ACTIVE if in_grace else Reason.HOSTS_CHANGING
@@ -76,17 +82,30 @@ def _outdated(host: Host, member: Member) -> bool:
     return member.outdated or member.applied.revision != host.revision or member.spec_hash != host.spec_hash
 
 
-def _remarks(listed: list[tuple[Host, Member]], kept: list[Member]) -> Iterator[tuple[str, Note]]:
+def _awaiting(s: Snapshot, other: Member) -> Note:
+    """D7: say why a host has no member yet."""
+    theirs = f"{names.KIND} {other.name} of {names.SET_KIND} {other.obj.head.labels[names.LABEL_SET]}"
+    if other.taken_back(s.now):
+        return Note(Reason.SERVER_TAKEN_BACK, f"{theirs} has a reclaim or kill switch; the host joins when that ends")
+    message = f"{theirs} has left that set; the host joins once it is down, and nobody disables or holds it"
+    return Note(Reason.WAITING_FOR_SERVER, message)
+
+
+def _remarks(s: Snapshot, listed: list[tuple[Host, Member]], kept: list[Member]) -> Iterator[tuple[str, Note]]:
     for _, member in listed:
-        if member.edited:
+        if is_pinned(s, member):
+            message = "its entry names another server; it keeps the old one until its reclaim or kill switch ends"
+            yield member.name, Note(Reason.MEMBER_KEPT, message)
+        elif member.edited:
             message = (
                 "its spec was edited, which lasts until the set changes this host; copy the edit into the set, or "
                 f"undo it by removing annotation {names.ANNOTATION_SET_APPLIED}"
             )
             yield member.name, Note(Reason.MEMBER_EDITED, message)
     for member in sorted(kept, key=lambda member: member.name):
+        state = "belongs to another Cluster" if member.name in s.hosts else "is off the list"
         message = (
-            "it is off the list and down, and is kept because somebody stopped, held or reclaimed it; "
+            f"it {state}, is down, and is kept because somebody stopped, held or reclaimed it; "
             f"to forget that: kubectl delete sm {member.name} -n {member.obj.head.namespace}"
         )
         yield member.name, Note(Reason.MEMBER_KEPT, message)
@@ -97,6 +116,7 @@ def _message(counts: Mapping[str, int], *, unwanted: int) -> str:
         "late": "late",
         "notLaunchable": "not launchable",
         "waiting": "waiting for a turn",
+        "blocked": "blocked",
         "outdated": "outdated",
         "removing": "off the list",
     }

@@ -2,6 +2,7 @@
 
 Members wait behind an annotation, and the set takes it off those whose turn it is. Turns are given ahead of the
 opening, so that the first hosts start without the set, and the order does not depend on whose status arrives first.
+Hosts whose last start failed go last, the one that was tried longest ago first.
 """
 
 from __future__ import annotations
@@ -30,6 +31,8 @@ def turns(spec: SetSpec, members: Mapping[str, Member], blocked: Container[str],
         for name, host in spec.hosts.items()
         if name not in taken and name not in blocked and _in_line(host, members.get(name))
     ]
+    failed = {name: at for name in line if name in members and (at := members[name].failed_start)}
+    line = [name for name in line if name not in failed] + sorted(failed, key=failed.__getitem__)
     first = line[: max(0, spec.max_starting - len(starting | taken))]
     # A turn that is being taken back may be used in the same instant, so it is passed on only afterwards.
     new = [name for name in first if name not in ungated][: max(0, spec.max_starting - len(starting | ungated))]

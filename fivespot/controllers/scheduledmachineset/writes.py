@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from typing import Any
 
 from fivespot.api import names
 from fivespot.runtime.objects import merge_diff, replace
 
-from .decide import Action, Step
+from .decide import Action, Snapshot, Step, ends_kill_switch
 from .hosts import STOPS, Host, SetSpec, expand, may_set, without_stops
 from .member import Applied, Member
 
@@ -28,7 +28,7 @@ def creation(spec: SetSpec, step: Step) -> dict[str, Any]:
 
 def why_not_adopted(spec: SetSpec, found: Member) -> str:
     """Return why a ScheduledMachine with a host's name cannot become a member; "" if it can."""
-    head, cluster = found.obj.head, found.obj.decode(truncate=True)["spec"].get("clusterName")
+    head, cluster = found.obj.head, found.cluster
     if (other := head.labels.get(names.LABEL_SET, spec.name)) != spec.name:
         return f"belongs to {names.SET_KIND} {other}; take the host off one of the two lists"
     if head.controller is not None:
@@ -47,21 +47,30 @@ def adoption(spec: SetSpec, step: Step, found: Member) -> dict[str, Any]:
     return change
 
 
-def patch(spec: SetSpec, step: Step, member: Member) -> dict[str, Any]:
+def patch(s: Snapshot, step: Step, member: Member) -> dict[str, Any]:
     """Return the patch of a step that changes a member."""
     match step.action:
-        case Action.STOP:
-            applied = replace(member.applied, stops=tuple(sorted(step.stops.union(member.applied.stops))))
-            annotations = {names.ANNOTATION_SET_APPLIED: applied.encode()}
-            return {"metadata": {"annotations": annotations}, "spec": {field: STOPS[field] for field in step.stops}}
+        case Action.STOP | Action.MARK:
+            ended = {"killSwitch"} if step.action is Action.MARK and ends_kill_switch(s, member) else set()
+            stops = tuple(sorted(step.stops.union(member.applied.stops) - ended))
+            applied = replace(member.applied, stops=stops, removed="" if s.lists(member) else s.removal)
+            spec = {field: STOPS[field] for field in step.stops} | _taking_back(ended)
+            return {"metadata": {"annotations": {names.ANNOTATION_SET_APPLIED: applied.encode()}}, "spec": spec}
         case Action.GATE | Action.TURN:
             value = "" if step.action is Action.GATE else None
             return {"metadata": {"annotations": {names.ANNOTATION_AWAIT_TURN: value}}}
         case Action.RELEASE:
+            # D3: without the record nobody could tell the set's stops from a person's.
+            ended = {"enabled", "killSwitch"} if ends_kill_switch(s, member) else {"enabled"}
             marks = dict.fromkeys((names.ANNOTATION_SET_APPLIED, names.ANNOTATION_AWAIT_TURN))
-            return {"metadata": {"labels": {names.LABEL_SET: None}, "annotations": marks}}
+            spec = _taking_back(ended.intersection(member.applied.stops) - s.spec.stops)
+            return {"metadata": {"labels": {names.LABEL_SET: None}, "annotations": marks}, "spec": spec}
         case _:
-            return _update(spec, member)
+            return _update(s.spec, member)
+
+
+def _taking_back(stops: Container[str]) -> dict[str, bool]:
+    return {field: not value for field, value in STOPS.items() if field in stops}
 
 
 def _update(spec: SetSpec, member: Member) -> dict[str, Any]:
@@ -78,7 +87,7 @@ def _update(spec: SetSpec, member: Member) -> dict[str, Any]:
         change["metadata"]["labels"] = _replacing(before.labels, host.labels)
         change["spec"] = merge_diff(without_stops(member.obj.decode(truncate=True)["spec"]), host.spec)
     # D4
-    change["spec"] |= {field: not STOPS[field] for field in STOPS if field in before.stops and field not in spec.stops}
+    change["spec"] |= _taking_back({*before.stops} - spec.stops)
     return change
 
 

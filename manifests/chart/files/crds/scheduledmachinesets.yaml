@@ -127,15 +127,12 @@ spec:
                         type: boolean
                         default: true
                       clusterName:
-                        description: Name of the Cluster API Cluster that the machine joins. It cannot be changed.
+                        description: Name of the Cluster API Cluster that the machines join. A change replaces all
+                          ScheduledMachines, each once it is down.
                         type: string
                         pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                         maxLength: 63
                         minLength: 1
-                        x-kubernetes-validations:
-                        - message: 'clusterName is immutable: machines of the old cluster would be orphaned; create
-                            a new ScheduledMachine'
-                          rule: self == oldSelf
                       bootstrapSpec:
                         description: The bootstrap object to create, such as a K0sWorkerConfig.
                         type: object
@@ -709,7 +706,8 @@ spec:
                 description: The numbers in a sentence.
                 type: string
               conditions:
-                description: 'Ready: every host is settled as wanted. Stalled: a ScheduledMachine cannot be written.'
+                description: 'Ready: every host is settled as wanted, and launchable. Stalled: a ScheduledMachine
+                  cannot be written.'
                 type: array
                 items:
                   description: A condition, as in the Kubernetes API conventions.
@@ -763,6 +761,9 @@ spec:
               waiting:
                 description: Wanted hosts that maxStarting holds back.
                 type: integer
+              blocked:
+                description: Hosts whose server another ScheduledMachine still has, or has taken back.
+                type: integer
               late:
                 description: Hosts with condition Late, also those that are being removed.
                 type: integer
@@ -795,6 +796,44 @@ spec:
                   required:
                   - name
                   - reason
+              formerHosts:
+                description: The hours and lateness of ScheduledMachines that were deleted.
+                type: object
+                properties:
+                  total:
+                    description: The sum of those that are gone.
+                    type: object
+                    properties:
+                      since:
+                        description: Time from which they count.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      months:
+                        description: Up to 13 months, in the format of a ScheduledMachine's status.history.months.
+                        type: string
+                      name:
+                        description: Name of the ScheduledMachine, if they are of one.
+                        type: string
+                  leaving:
+                    description: Those that are not in the sum yet, by uid. An entry counts once no ScheduledMachine
+                      has its uid.
+                    type: object
+                    additionalProperties:
+                      description: Monthly totals of one or more ScheduledMachines.
+                      type: object
+                      properties:
+                        since:
+                          description: Time from which they count.
+                          type: string
+                          format: date-time
+                          maxLength: 64
+                        months:
+                          description: Up to 13 months, in the format of a ScheduledMachine's status.history.months.
+                          type: string
+                        name:
+                          description: Name of the ScheduledMachine, if they are of one.
+                          type: string
         required:
         - spec
         x-kubernetes-validations:
@@ -828,6 +867,10 @@ spec:
     - name: Waiting
       type: integer
       jsonPath: .status.waiting
+      priority: 1
+    - name: Blocked
+      type: integer
+      jsonPath: .status.blocked
       priority: 1
     - name: Removing
       type: integer

@@ -1,0 +1,102 @@
+"""The totals of a set's former members, kept in its ``status.formerHosts`` (contract D11). Pure.
+
+A member's history goes with the object, so it is copied in two steps, each of which may be repeated. First it becomes
+an entry under the member's uid, which readers skip while that object exists. Once the object is gone, one write removes
+the entry and adds it to the totals.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterable, Mapping
+from contextlib import suppress
+from datetime import datetime
+from typing import Annotated, Any, Final
+
+import msgspec
+
+from fivespot.contract.history import MONTHS, Totals, read_history
+from fivespot.runtime.objects import Object
+
+_ENTRIES: Final = 200
+"""The most that are stored at once; the status shares the size limit of an object with the list of hosts."""
+_MONTH: Final = r"[0-9]{4}-[0-9]{2}(?: [0-9]{1,18})+\n"
+
+
+class Account(msgspec.Struct, frozen=True, omit_defaults=True):
+    """Monthly totals, in the lines of ``status.history.months`` but without its limits on the numbers.
+
+    :param name: of the member, in an entry.
+    """
+
+    since: Annotated[datetime, msgspec.Meta(tz=True)]
+    months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH})*\Z")]
+    name: str = ""
+
+    def totals(self, _now: datetime | None = None) -> dict[str, Totals]:
+        """Return the totals by month, as a history does."""
+        lines = (line.split() for line in self.months.splitlines())
+        return {month: Totals(*map(int, numbers[: len(Totals._fields)])) for month, *numbers in lines}
+
+
+class Ledger(msgspec.Struct, frozen=True, omit_defaults=True):
+    """``status.formerHosts``.
+
+    :param total: of the members that are known to be gone.
+    :param leaving: the entries, by uid.
+    """
+
+    total: Account | None = None
+    leaving: Mapping[str, Account] = {}
+
+    def without(self, existing: Container[str]) -> Account | None:
+        """Return the totals of all former members but those whose uids exist, and so have a history of their own."""
+        gone = [account for uid, account in self.leaving.items() if uid not in existing]
+        return _sum([*gone, self.total] if self.total else gone)
+
+    def entered(self, accounts: Mapping[str, Account]) -> Ledger:
+        """Return it with these entries in place of older ones, as far as there is room."""
+        leaving = dict(self.leaving)
+        for uid, account in accounts.items():
+            if uid in leaving or len(leaving) < _ENTRIES:
+                leaving[uid] = account
+        return Ledger(self.total, leaving)
+
+    def settled(self, *, gone: Container[str], staying: Container[str]) -> Ledger:
+        """Return it with the entries of ``gone`` added to the totals, and those of ``staying`` dropped."""
+        added = [account for uid, account in self.leaving.items() if uid in gone]
+        leaving = {uid: account for uid, account in self.leaving.items() if uid not in gone and uid not in staying}
+        return Ledger(_sum([*added, self.total] if self.total else added), leaving)
+
+    def status(self) -> dict[str, Any]:
+        """Return the fields of a status that hold it."""
+        return {"formerHosts": stored} if (stored := msgspec.to_builtins(self)) else {}
+
+
+def read_ledger(status: Mapping[str, Any]) -> Ledger:
+    """Read the ledger of a set's status; one that is damaged begins again."""
+    with suppress(msgspec.ValidationError, ValueError, OverflowError):
+        return msgspec.convert(status.get("formerHosts") or {}, Ledger)
+    return Ledger()
+
+
+def account_of(member: Object, now: datetime) -> Account | None:
+    """Return what the history of a ScheduledMachine has counted; None if that is nothing."""
+    history = read_history((member.decode(truncate=True).get("status") or {}).get("history"))
+    return _account(history.since, totals, member.head.name) if history and (totals := history.totals(now)) else None
+
+
+def _sum(accounts: Iterable[Account]) -> Account | None:
+    totals, since = dict[str, Totals](), None
+    for account in accounts:
+        since = min(account.since, since or account.since)
+        for month, more in account.totals().items():
+            totals[month] = totals.get(month, Totals()).plus(more)
+    return None if since is None else _account(since, totals)
+
+
+def _account(since: datetime, totals: Mapping[str, Totals], name: str = "") -> Account:
+    kept = sorted(totals)[-MONTHS:]
+    if len(kept) < len(totals):
+        with suppress(ValueError):
+            since = max(since, datetime.fromisoformat(f"{kept[0]}-01T00:00:00Z"))
+    return Account(since, "".join(f"{month} {' '.join(map(str, totals[month]))}\n" for month in kept), name)
