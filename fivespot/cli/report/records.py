@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Final
@@ -12,9 +13,11 @@ from fivespot.api import names
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.session import Session
+from fivespot.cli.cluster.summaries import text_at, value_at
 from fivespot.cli.console import warn
 from fivespot.contract import clean
 from fivespot.contract.history import History, read_history
+from fivespot.controllers.scheduledmachineset import SETS, Account, read_ledger
 from fivespot.runtime import ForbiddenError, Object, Resource
 from fivespot.runtime.errors import NotServedError, ProtocolError
 from fivespot.runtime.objects import Selector
@@ -30,13 +33,14 @@ class Record:
     """An object and its history; None if it has none yet.
 
     :param schedule: ``KIND/NAME`` of the schedule that it follows now.
+    :param history: of a set, the totals of its former hosts.
     """
 
     kind: str
     namespace: str
     name: str
     schedule: str
-    history: History | None
+    history: History | Account | None
     set_name: str = ""
 
 
@@ -62,16 +66,35 @@ _body: Final = msgspec.json.Decoder(_Body)
 
 
 async def read_records(session: Session, namespace: str | None, selector: Selector) -> list[Record]:
-    """List the objects of a namespace, or (None) of all, that have the labels."""
-    found = {KINDS[0].kind: await session.machines(namespace)}
+    """List the objects of a namespace, or (None) of all, that have the labels, and the former hosts of sets."""
+    # Sets first: a member that is deleted between the two lists would otherwise count twice.
+    sets = await _if_possible(session, SETS, namespace, "their former hosts")
+    machines = await session.machines(namespace)
+    found: dict[str, Sequence[Object]] = {KINDS[0].kind: machines}
     for resource in KINDS[1:]:
-        try:
-            found[resource.kind] = await session.objects(resource, namespace)
-        except NotServedError:
-            continue
-        except ForbiddenError:
-            warn(f"you may not list {resource.plural}, so they are left out")
-    return [_record(kind, obj) for kind, listed in found.items() for obj in listed if selector.matches(obj.head.labels)]
+        found[resource.kind] = await _if_possible(session, resource, namespace, "they")
+    records = [_record(kind, obj) for kind, each in found.items() for obj in each if selector.matches(obj.head.labels)]
+    return [*records, *_former_hosts(sets, {obj.head.uid for obj in machines}, selector)]
+
+
+async def _if_possible(session: Session, resource: Resource, namespace: str | None, what: str) -> Sequence[Object]:
+    try:
+        return await session.objects(resource, namespace)
+    except NotServedError:
+        return ()
+    except ForbiddenError:
+        warn(f"you may not list {resource.plural}, so {what} are left out")
+        return ()
+
+
+def _former_hosts(sets: Sequence[Object], existing: Container[str], selector: Selector) -> Iterator[Record]:
+    for obj in sets:
+        body, (namespace, name) = obj.decode(truncate=True), obj.key
+        template, account = value_at(body, "spec", "template"), read_ledger(body.get("status") or {}).without(existing)
+        labels = {**(value_at(template, "metadata", "labels") or {}), names.LABEL_SET: name}
+        if account is not None and selector.matches(labels):
+            schedule = "/".join(text_at(template, "spec", "schedule", field) for field in ("kind", "name"))
+            yield Record(names.SET_KIND, namespace, name, schedule, account, name)
 
 
 def _record(kind: str, obj: Object) -> Record:

@@ -18,8 +18,10 @@ from .records import Record
 
 __all__ = ["GROUPS", "Report", "Row", "build_report"]
 
+_ROW_NAMES: Final = {names.KIND: "{0.name}", names.SET_KIND: "former hosts of {0.name}"}
+
 GROUPS: Final[Mapping[str, Callable[[Record], str]]] = {
-    "machine": lambda record: record.name if record.kind == names.KIND else f"{record.kind}/{record.name}",
+    "machine": lambda record: _ROW_NAMES.get(record.kind, "{0.kind}/{0.name}").format(record),
     "set": lambda record: record.set_name or "(none)",
     "schedule": lambda record: record.schedule,
     "namespace": lambda record: "",
@@ -85,17 +87,19 @@ def build_report(records: Sequence[Record], month: str | None, by: str, now: dat
     start = datetime(int(month[:4]), int(month[5:]), 1, tzinfo=UTC) if month else first
     groups: dict[tuple[str, str], list[Row]] = defaultdict(list)
     for record in records:
-        groups[record.namespace, GROUPS[by](record)].append(_row(record, month, start, now))
+        if (row := _row(record, month, start, now)).objects or any(row.totals):
+            groups[record.namespace, GROUPS[by](record)].append(row)
     rows = [_sum(*key, groups[key]) for key in sorted(groups, key=natural)]
     return Report(month, by, start, rows, _sum("", "", rows))
 
 
 def _row(record: Record, month: str | None, start: datetime, now: datetime) -> Row:
-    history = record.history
+    history, objects = record.history, int(record.kind != names.SET_KIND)
     if history is None or (month is not None and f"{history.since:%Y-%m}" > month):
-        return Row(record.namespace, record.name, 1, 1, None, Totals())
+        return Row(record.namespace, record.name, objects, objects, None, Totals())
     chosen = (totals for name, totals in history.totals(now).items() if month in (None, name))
-    return Row(record.namespace, record.name, 1, 0, max(history.since, start), reduce(Totals.plus, chosen, Totals()))
+    total = reduce(Totals.plus, chosen, Totals())
+    return Row(record.namespace, record.name, objects, 0, max(history.since, start), total)
 
 
 def _sum(namespace: str, name: str, rows: Sequence[Row]) -> Row:
