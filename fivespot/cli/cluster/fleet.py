@@ -19,7 +19,7 @@ __all__ = ["FLEET_KINDS", "REMARKS", "FleetObject", "fleet_objects", "read_fleet
 FLEET_KINDS: Final = {
     kind.resource: kind for kind in (DiscoveredKind(SCHEDULED_CAPACITIES, ("scap",)), DiscoveredKind(SETS, ("sms",)))
 }
-REMARKS: Final = (Reason.MEMBER_EDITED, Reason.MEMBER_KEPT)
+REMARKS: Final = (Reason.MEMBER_EDITED, Reason.MEMBER_KEPT, Reason.WAITING_FOR_SERVER, Reason.SERVER_TAKEN_BACK)
 """The notes about a host that works as it is."""
 
 

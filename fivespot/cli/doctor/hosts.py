@@ -1,41 +1,116 @@
-"""Finds ScheduledMachines that describe one host. Pure; no value of a spec leaves this module."""
+"""Finds ScheduledMachines that describe one server. No value of a spec leaves this module."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
-from typing import Final
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final, NamedTuple
 
 import msgspec
 
-from fivespot.cli.cluster.summaries import text_at, value_at
+from fivespot.api import ConditionType
+from fivespot.cli.cluster.summaries import condition, text_at, value_at
 from fivespot.cli.console import natural
+from fivespot.lending.servers import Server, server_of
 from fivespot.runtime import Key, Object
-from fivespot.runtime.objects import group_of
 
-__all__ = ["same_hosts"]
+from .findings import CheckResult
 
 _ANY_HOST: Final = frozenset(
     {"pool", "hostSelector", "hardwareAffinity", "image", "template", "instanceType", "vmSize", "flavor", "imageName"}
 )
 """Fields by which a provider picks a free host or makes a new one, so that equal specs are the rule."""
+_NAMES_SHOWN: Final = 5
+_DISTINGUISH: Final = "If they are different servers, give each its own spec.hostID."
 
 
-def same_hosts(machines: Iterable[Object]) -> list[list[Key]]:
-    """Return the groups of machines with the same address, or else the same infrastructure spec."""
-    groups: defaultdict[tuple[str, str, bytes], list[Key]] = defaultdict(list)
-    for obj in machines:
-        template = value_at(obj.decode(truncate=True), "spec", "infrastructureSpec")
-        if (identity := _identity(obj.key.namespace, value_at(template, "spec"))) is not None:
-            kind = group_of(text_at(template, "apiVersion")), text_at(template, "kind")
-            groups[*kind, msgspec.json.encode(identity, order="sorted")].append(obj.key)
-    return [sorted(keys, key=natural) for keys in groups.values() if len(keys) > 1]
+class _Use(NamedTuple):
+    """What one ScheduledMachine says of its server.
+
+    :param spec: the infrastructure spec, where nothing else identifies a server and this may.
+    :param outdated: its Machine was made from an earlier spec, which may have named another server.
+    """
+
+    key: Key
+    server: Server | None
+    spec: bytes
+    schedule: tuple[str, str]
+    enabled: bool
+    running: bool
+    outdated: bool
 
 
-def _identity(namespace: str, spec: object) -> object:
-    if not isinstance(spec, Mapping) or not spec:
-        return None
-    if address := text_at(spec, "address"):
-        return address.lower(), spec.get("port") or 22
-    # A name in the spec means another object in another namespace.
-    return (namespace, spec) if _ANY_HOST.isdisjoint(spec) else None
+def check_servers(machines: Iterable[Object], result: CheckResult) -> None:
+    """Report servers with two Machines, and those whose ScheduledMachines cannot take turns."""
+    uses = [_use(obj) for obj in machines]
+    for group in _by_server(use for use in uses if use.running):
+        report = result.error if sum(not use.outdated for use in group) > 1 else result.warning
+        advice = (
+            "Removing either Machine may reset the server under the other, so disable all of them, and enable one when "
+            f"they are down. {_DISTINGUISH} To begin:"
+        )
+        problem = f"{_listed(group)} each have a Machine, and name one server"
+        report("ServerLentTwice", problem, advice, _edit(group[-1]))
+    for group in _by_server(uses):
+        if len({use.key.namespace for use in group}) > 1:
+            advice = f"Turns, reclaims and kill switches apply only within a namespace, so keep to one. {_DISTINGUISH}"
+            result.warning("ServerShared", f"{_listed(group)} name one server in different namespaces", advice)
+    on_schedule, with_spec = defaultdict[object, list[_Use]](list), defaultdict[object, list[_Use]](list)
+    for use in uses:
+        if use.enabled:
+            on_schedule[use.key.namespace, use.schedule].append(use)
+        if use.spec:
+            with_spec[use.key.namespace, use.spec].append(use)
+    for group in (group for each in on_schedule.values() for group in _by_server(each)):
+        problem, advice = (
+            f"{_listed(group)} name one server and one schedule",
+            "Only one gets it. If that is a mistake:",
+        )
+        result.warning("SameInfrastructure", problem, advice, _edit(group[-1]))
+    for group in _shared(with_spec.values()):
+        advice = "If that is one server, give them the same spec.hostID, so that they take turns:"
+        result.warning(
+            "SameInfrastructure", f"{_listed(group)} have the same infrastructure spec", advice, _edit(group[-1])
+        )
+
+
+def _use(obj: Object) -> _Use:
+    body = obj.decode(truncate=True)
+    spec, status = body.get("spec") or {}, body.get("status")
+    server, given = server_of(spec), value_at(spec, "infrastructureSpec", "spec")
+    telling = server is None and isinstance(given, Mapping) and given and _ANY_HOST.isdisjoint(given)
+    kind = text_at(spec, "infrastructureSpec", "kind")
+    return _Use(
+        key=obj.key,
+        server=server,
+        spec=msgspec.json.encode([kind, given], order="sorted") if telling else b"",
+        schedule=(text_at(spec, "schedule", "kind"), text_at(spec, "schedule", "name")),
+        enabled=spec.get("enabled") is not False,
+        running=bool(value_at(status, "machineRef")),
+        outdated=text_at(condition(status, ConditionType.UP_TO_DATE), "status") == "False",
+    )
+
+
+def _by_server(uses: Iterable[_Use]) -> list[list[_Use]]:
+    """Return the groups that mean one server, without comparing each with each."""
+    index, servers = defaultdict[str, list[_Use]](list), dict[Server, None]()
+    for use in uses:
+        if use.server is not None:
+            for key in use.server.keys:
+                index[key].append(use)
+            # One search for each id, and one for each address that is given without an id.
+            servers[Server(use.server.host_id) if use.server.host_id else use.server] = None
+    return _shared([use for key in server.searches for use in index[key]] for server in servers)
+
+
+def _shared(groups: Iterable[list[_Use]]) -> list[list[_Use]]:
+    return [sorted(group, key=lambda use: natural(use.key)) for group in groups if len(group) > 1]
+
+
+def _listed(group: Sequence[_Use]) -> str:
+    shown, more = ", ".join(str(use.key) for use in group[:_NAMES_SHOWN]), len(group) - _NAMES_SHOWN
+    return f"{shown} and {more} more" if more > 0 else shown
+
+
+def _edit(use: _Use) -> str:
+    return f"kubectl -n {use.key.namespace} edit scheduledmachine {use.key.name}"

@@ -27,7 +27,7 @@ from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import rfc3339
 
 from .findings import Cause, CheckResult
-from .hosts import same_hosts
+from .hosts import check_servers
 from .installation import Installation
 from .sets import check_members, check_set
 
@@ -131,12 +131,7 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
                 advice = "It stays down whatever its schedule says. If the reclaim was forgotten:"
                 result.warning("ReclaimedForever", reclaimed[-1], advice, f"fivespot reclaim {key} --end --force")
     await _check_fleet(installation, machines, result)
-    for first, *others in same_hosts(machines):
-        problem = f"{first} has the same infrastructure spec, or host, as {', '.join(map(str, others[:5]))}"
-        more = f" and {len(others) - 5} more" if len(others) > 5 else ""
-        advice = "While their schedules overlap they take the host from each other. If that is a mistake:"
-        edit = f"kubectl -n {others[0].namespace} edit scheduledmachine {others[0].name}"
-        result.warning("SameInfrastructure", problem + more, advice, edit)
+    check_servers(machines, result)
     if len(reclaimed) > _LISTED:
         reclaimed[_LISTED:] = [f"{len(reclaimed) - _LISTED} more reclaimed"]
     result.summary = "; ".join([f"{count(len(machines), 'machine')}, none failed or stuck", *reclaimed])

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from fivespot.api import Reason, names
 from fivespot.cli.cluster.fleet import REMARKS, FleetObject
+from fivespot.controllers.scheduledmachineset import left_by_set
 from fivespot.runtime import Key, Object
 
 from .findings import Cause, CheckResult
@@ -24,11 +25,21 @@ def check_set(found: FleetObject, result: CheckResult) -> None:
 
 
 def check_members(machines: Sequence[Object], fleet: Sequence[FleetObject], result: CheckResult) -> None:
-    """Find members whose set is gone: nothing gives them a turn, or removes them."""
+    """Find members whose set is gone: left for a stop, or with nothing to give them a turn or remove them."""
     sets = {each.obj.key for each in fleet if each.resource.kind == names.SET_KIND}
     for obj in machines:
         owner = Key(obj.head.namespace, obj.head.labels.get(names.LABEL_SET, ""))
-        if owner.name and owner not in sets and not obj.head.deleting:
+        if not owner.name or owner in sets or obj.head.deleting:
+            continue
+        if left_by_set(obj.head):
+            result.warning(
+                Reason.MEMBER_KEPT,
+                f"{obj.key} has outlived {names.SET_KIND} {owner.name}, to keep its server from being lent",
+                "It is deleted when its reclaim or kill switch ends. To see which it has:",
+                f"fivespot why {obj.key}",
+                cause=Cause(owner, obj.key),
+            )
+        else:
             report = result.error if names.ANNOTATION_AWAIT_TURN in obj.head.annotations else result.warning
             report(
                 "SetMissing",

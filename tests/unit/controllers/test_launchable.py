@@ -8,7 +8,6 @@ from datetime import timedelta
 
 import pytest
 
-from fivespot.cli.doctor.hosts import same_hosts
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded
 from fivespot.explanation.explain import explain
 from fivespot.explanation.judge import judge
@@ -168,20 +167,3 @@ def test_taints_are_registered_beside_those_of_the_template_and_none_twice():
     k0s = registered("K0sWorkerConfig", {"args": ["--taints=b:NoExecute"]})
     assert k0s == {"args": ["--taints=b:NoExecute", "--taints=example.com/lent=yes:NoSchedule"]}
     assert registered("OtherConfig", {}) == {}
-
-
-async def test_machines_of_one_host_are_found_and_those_of_a_pool_are_not(fivespot_cluster):
-    specs = {
-        "a": {"address": "192.0.2.1", "user": "a"},
-        "b": {"address": "192.0.2.1", "port": 22},
-        "c": {"address": "192.0.2.1", "port": 2222},
-        "d": {"hardwareName": "rack-1"},
-        "e": {"hardwareName": "rack-1"},
-        "f": {"pool": "spare"},
-        "g": {"pool": "spare"},
-    }
-    async with EmbeddedSystem(fivespot_cluster) as system:
-        for name, spec in specs.items():
-            await add_machine(system, name, "hours", **infrastructure(**spec))
-        groups = same_hosts(await fivespot_cluster.client.list(SCHEDULED_MACHINES))
-    assert [[key.name for key in group] for group in groups] == [["a", "b"], ["d", "e"]]

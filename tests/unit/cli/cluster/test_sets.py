@@ -97,3 +97,18 @@ def test_a_machine_in_a_namespace_called_sms_is_still_found(fleet, terminal):
 def test_doctor_finds_a_member_whose_set_is_gone(fleet, terminal):
     terminal.patch(SCHEDULED_MACHINES, "web", metadata={"labels": {names.LABEL_SET: "gone"}})
     assert findings(terminal) == {"SetMissing"}
+
+
+def test_a_removed_host_stays_in_the_report_and_doctor_explains_one_that_outlives_its_set(fleet, terminal):
+    create(terminal, hosts("ab"), wait=1000)
+    terminal.patch(SETS, "lab", spec={"hosts": hosts("a")})
+    terminal.wait(200)
+    rows = {row["name"]: row for row in terminal.json(f"report -l {names.LABEL_SET}=lab")["rows"]}
+    assert [(name, row["machines"], row["handbacks"]) for name, row in rows.items()] == [
+        ("a", 1, 0),
+        ("former hosts of lab", 0, 1),
+    ]
+    terminal.patch(SCHEDULED_MACHINES, "a", spec={"killSwitch": True})
+    terminal.delete(SETS, "lab")
+    terminal.wait(60)
+    assert findings(terminal) == {"MemberKept"}
