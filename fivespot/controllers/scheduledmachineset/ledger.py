@@ -17,7 +17,7 @@ import msgspec
 from fivespot.contract.history import MONTHS, Totals, read_history
 from fivespot.runtime.objects import Object
 
-_ENTRIES: Final = 200
+_ENTRIES: Final = 400
 """The most that are stored at once; the status shares the size limit of an object with the list of hosts."""
 _MONTH: Final = r"[0-9]{4}-[0-9]{2}(?: [0-9]{1,18})+\n"
 

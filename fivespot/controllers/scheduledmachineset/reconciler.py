@@ -62,6 +62,8 @@ _BY_HOST: Final = "host"
 _WRITERS: Final = 10
 _WRITES_PER_RUN: Final = 100
 """A large set goes on in another run, which sees a kill switch or an edit that came in between."""
+_RUNS: Final = 10
+"""Each run reads all members, so the writes of a run grow with the set, and the number of runs does not."""
 _GATHER: Final = 0.25
 """Seconds for which changes of members are collected: they come in bursts, and each run reads all members."""
 _RETRY_FAILED: Final = 10.0
@@ -162,7 +164,7 @@ class SetReconciler:
     async def _run(self, obj: Object, record: _Record) -> Result:
         s = self._observe(obj, record)
         plan = decide(s)
-        steps = plan.steps[:_WRITES_PER_RUN]
+        steps = plan.steps[: max(_WRITES_PER_RUN, (len(s.hosts) + len(s.members)) // _RUNS)]
         if self._only_planned(obj.key, steps):
             return DONE
         if is_over(s, plan):
