@@ -200,7 +200,6 @@ class Reason(StrEnum):
     SERVER_SHARED = "ServerShared"
     WINDOW_SKIPPED = "WindowSkipped"
     WAITING_FOR_TURN = "WaitingForTurn"
-    WAITING_FOR_SERVER = "WaitingForServer"
     SERVER_TAKEN_BACK = "ServerTakenBack"
     HOSTS_SETTLED = "HostsSettled"
     HOSTS_CHANGING = "HostsChanging"

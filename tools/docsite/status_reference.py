@@ -18,7 +18,7 @@ import yaml
 import fivespot
 from fivespot.api import names, scheduledcapacity
 from fivespot.contract import late
-from fivespot.contract.precedence import Want
+from fivespot.lending.controls import Want
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime.status_writer import ANOTHER_WRITER
 
