@@ -73,7 +73,7 @@ def roles(served: Mapping[str, Sequence[Resource]]) -> list[Json]:
     for group in CHILD_GROUPS:
         made = [found.plural for found in served.get(group, ()) if not found.kind.endswith(_NOT_OF_A_MACHINE)]
         others = [found.plural for found in served.get(group, ()) if found.kind.endswith(_NOT_OF_A_MACHINE)]
-        children += _rule(group, made, "get", "list", "watch", "create", "patch", "delete")
+        children += _rule(group, made, "get", "list", "watch", "create", "delete")
         children += _rule(group, others, "list")
     schedules = _rule(PROVIDER_GROUP, [found.plural for found in served.get(PROVIDER_GROUP, ())], "list", "watch")
     return [

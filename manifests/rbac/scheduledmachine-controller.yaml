@@ -23,10 +23,9 @@ rules:
   - apiGroups: [cluster.x-k8s.io]
     resources: [clusters]
     verbs: [list, watch]
-  # The admission policy limits the patch to the annotation by which a restored object is adopted.
   - apiGroups: [bootstrap.cluster.x-k8s.io, infrastructure.cluster.x-k8s.io, k0smotron.io]
     resources: ["*"]
-    verbs: [get, list, watch, create, patch, delete]
+    verbs: [get, list, watch, create, delete]
   - apiGroups: [spotschedules.5spot.finos.org]
     resources: ["*"]
     verbs: [list, watch]
@@ -52,7 +51,7 @@ subjects:
     namespace: 5spot-system
 ---
 # Bootstrap and infrastructure kinds of other groups: an administrator adds a ClusterRole with the label below, granting
-# get, list, watch, create, patch and delete on them, and widens the admission policy's list of groups.
+# get, list, watch, create and delete on them, and widens the admission policy's list of groups.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -255,7 +255,7 @@ rules:
   verbs: [list, watch]
 - apiGroups: [bootstrap.cluster.x-k8s.io, infrastructure.cluster.x-k8s.io, k0smotron.io]
   resources: ['*']
-  verbs: [get, list, watch, create, patch, delete]
+  verbs: [get, list, watch, create, delete]
 - apiGroups: [spotschedules.5spot.finos.org]
   resources: ['*']
   verbs: [list, watch]

@@ -293,26 +293,11 @@ def test_a_restored_machine_is_adopted_and_no_other(thief, admin, namespace):
 
 
 @pytest.mark.parametrize("kind", [BOOTSTRAP, INFRASTRUCTURE], ids=lambda kind: kind[1])
-def test_of_other_objects_with_both_marks_only_the_recorded_uid_is_changed(thief, admin, namespace, kind):
-    def change(name="ours", annotations=None, spec=None, **metadata):
-        body = {"metadata": {"annotations": {UID: "now", **(annotations or {})}, **metadata}, "spec": spec or {}}
-        return patch_refusal(thief, kind, name, namespace, body)
-
-    ours = child(kind, "ours", namespace, label="ours", uid="before")
-    ours["metadata"]["annotations"]["note"] = "theirs"
-    admin.create(ours)
-    for name, marks in {"theirs": {}, "labelled": {"label": "labelled"}, "annotated": {"uid": "before"}}.items():
-        admin.create(child(kind, name, namespace, **marks))
-        assert change(name)
-    assert change(spec={"address": "192.0.2.9"})
-    for wrong in ({UID: None}, {"note": None}, {"note": "changed"}, {"note": None, "more": ""}, {"more": ""}):
-        assert change(annotations=wrong)
-    assert change(labels={"a": "b"})
-    assert change(finalizers=["example.com/stuck"])
-    assert change(ownerReferences=[owner("ours")])
-    assert patch_refusal(thief, kind, "ours", namespace, {"status": {"ready": True}}, subresource="status")
-    assert change() == ""
-    assert admin.get(*kind, "ours", namespace)["metadata"]["annotations"] == {UID: "now", "note": "theirs"}
+def test_the_other_objects_of_a_restored_machine_are_not_changed(thief, admin, namespace, kind):
+    admin.create(child(kind, "ours", namespace, label="ours", uid="before"))
+    with pytest.raises(ApiError) as refused:
+        thief.patch(*kind, "ours", namespace, {"metadata": {"annotations": {UID: "now"}}})
+    assert refused.value.code == 403
 
 
 def test_the_drain_of_a_machine_of_ours_can_be_set(thief: Api, admin: Api, namespace: str) -> None:

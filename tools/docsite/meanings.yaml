@@ -88,6 +88,11 @@ reasons:
   EmergencyReclaim: The Node has asked for an emergency reclaim, and the machine is being removed.
   EmergencyReclaimDisabledSchedule: The machine stays down after an emergency reclaim. Its spec is unchanged.
   RapidReReclaim: The third emergency reclaim of the machine in ten minutes.
+  Deleting: The machine is not wanted, because its ScheduledMachine is being deleted.
+  ServerShared: The Machine of another ScheduledMachine runs on the same server.
+  WaitingForRestore: The object was restored or moved a moment ago, and its Machine may still arrive.
+  WindowSkipped: No machine is created, because the window is shorter than its hand-back.
+  ReclaimUnmet: A reclaim ended before the machine was gone, so its owner never had the server.
   ReclaimEnded: A reclaim has expired or was removed.
   Reclaimed: Somebody has taken the machine back for a time. The message says who, why and until when.
   NoTemplateHash: The Machine was created by 5-Spot, so its template is unknown.

@@ -54,7 +54,12 @@ def meanings() -> dict[str, dict[str, str]]:
 def written_names() -> dict[str, dict[str, str]]:
     """Return kind -> condition or reason -> the type of its own event, or "" if it has none."""
     sources = {
-        names.KIND: ["controllers/scheduledmachine/**/*.py", "controllers/workload/*.py", "contract/*.py"],
+        names.KIND: [
+            "controllers/scheduledmachine/**/*.py",
+            "controllers/workload/*.py",
+            "contract/*.py",
+            "lending/*.py",
+        ],
         names.SET_KIND: [f"controllers/scheduledmachineset/{module}.py" for module in ("status", "reconciler")],
         "ScheduledCapacity": ["controllers/scheduledcapacity/*.py", "contract/resolution.py"],
         _ANY_SCHEDULE: ["providers/*.py", "providers/sdk/*.py"],

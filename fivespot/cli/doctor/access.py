@@ -25,7 +25,7 @@ __all__ = ["Right", "check_policies", "check_rights", "review"]
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
 _APPLY_POLICIES: Final = "kubectl apply --server-side -f manifests/admission"
 _WATCH: Final = ("list", "watch")
-_CHILD: Final = ("get", *_WATCH, "create", "patch", "delete")
+_CHILD: Final = ("get", *_WATCH, "create", "delete")
 
 
 class Right(NamedTuple):
@@ -65,7 +65,7 @@ async def _required(installation: Installation, manager: DeployedManager) -> lis
     for namespace in manager.workload_namespaces:
         name = names.ACCESS_POLICY_PREFIX + namespace
         rights += [Right(resource.qualified, ("get",), name=name) for resource in (POLICIES, BINDINGS)]
-        rights.append(Right("secrets", ("get", *_WATCH, "create", "delete"), namespace))
+        rights.append(Right("secrets", _CHILD, namespace))
     if (lease := manager.lease_key) is not None:
         rights.append(Right("leases.coordination.k8s.io", ("create",), lease.namespace))
         rights.append(Right("leases.coordination.k8s.io", ("get", "update"), lease.namespace, name=lease.name))
@@ -83,7 +83,7 @@ def _of_machine_controller(namespace: str, in_use: list[Resource]) -> Iterator[R
     yield Right(CRDS.qualified, ("get", *_WATCH))
     yield Right(SCHEDULED_MACHINE.resource.qualified, (*_WATCH, "patch"), namespace)
     yield Right(SCHEDULED_MACHINE.resource.qualified, ("patch",), namespace, "status")
-    yield Right(f"machines.{names.CLUSTER_API_GROUP}", _CHILD, namespace)
+    yield Right(f"machines.{names.CLUSTER_API_GROUP}", (*_CHILD, "patch"), namespace)
     yield Right(f"clusters.{names.CLUSTER_API_GROUP}", _WATCH, namespace)
     for resource in in_use:
         yield Right(resource.qualified, _WATCH if resource.group == names.PROVIDER_GROUP else _CHILD, namespace)

@@ -16,7 +16,7 @@ serviceAccount:
 rbac:
   aggregateUserRoles: false
   extraRules:
-    - {apiGroups: [metal.example.com], resources: [racks], verbs: [get, list, watch, create, patch, delete]}
+    - {apiGroups: [metal.example.com], resources: [racks], verbs: [get, list, watch, create, delete]}
 limits:
   shortestGrace: 1s
   maxActivationsPerHour: 6

@@ -249,7 +249,7 @@ def test_the_machine_controller_has_exactly_its_rights() -> None:
         | grant(
             "bootstrap.cluster.x-k8s.io infrastructure.cluster.x-k8s.io k0smotron.io",
             "*",
-            "get list watch create patch delete",
+            "get list watch create delete",
         )
         | grant("spotschedules.5spot.finos.org", "*", "list watch")
         | grant("admissionregistration.k8s.io", "validatingadmissionpolicies validatingadmissionpolicybindings", "get")

@@ -7,9 +7,9 @@
 #   controller as well, so the garbage collector deletes one whose owner does not exist, and refers to objects of its own
 #   name alone, so Cluster API adopts and deletes no others for it.
 # - It deletes, and changes, only objects with a mark. 5-Spot sets the label alone, and the owner of a Machine counts too.
-# - A change of a Machine can prepare its drain, and restore the label; it cannot make the Machine another.
+# - A change of a Machine can prepare its drain, and restore its marks; it cannot make the Machine another.
 # - After a restore it adopts a Machine with the label and without a controller: it adds the ScheduledMachine of that name as
-#   the controller, and records that one's uid. Of a bootstrap or infrastructure object with both marks it changes that uid alone.
+#   the controller, and records that one's uid.
 # - The only bootstrap data that it can give a Machine are 5spot-no-bootstrap-data, a Secret that does not exist, and only
 #   in place of none: some providers release no object before its Machine names any.
 # - A change of a ScheduledMachine can add and remove our finalizer. In a namespace with access to workload clusters it can
@@ -30,8 +30,7 @@ spec:
       - apiGroups: [cluster.x-k8s.io, bootstrap.cluster.x-k8s.io, infrastructure.cluster.x-k8s.io, k0smotron.io]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE, DELETE]
-        # With subresources, which a wildcard in a role includes.
-        resources: ["*/*"]
+        resources: ["*"]
       - apiGroups: [5spot.finos.org]
         apiVersions: ["*"]
         operations: [UPDATE]
@@ -74,7 +73,8 @@ spec:
       expression: >-
         ['machine.cluster.x-k8s.io/exclude-node-draining',
         'machine.cluster.x-k8s.io/exclude-wait-for-node-volume-detach', '5spot.finos.org/drain-excluded-by',
-        '5spot.finos.org/drain-seconds', '5spot.finos.org/infrastructure-uid']
+        '5spot.finos.org/drain-seconds', '5spot.finos.org/infrastructure-uid', '5spot.finos.org/server',
+        '5spot.finos.org/schedule-ref']
     - name: uid
       expression: "'5spot.finos.org/scheduled-machine-uid'"
     - name: owners
@@ -96,9 +96,6 @@ spec:
     - name: noData
       expression: "'5spot-no-bootstrap-data'"
   validations:
-    - expression: request.?subResource.orValue('') == ''
-      message: the manager's account writes no status or other subresource of Cluster API's objects
-      reason: Forbidden
     - expression: >-
         request.operation != 'CREATE'
         || (variables.labelled && variables.annotated && (!variables.isMachine || variables.owned))
@@ -128,8 +125,9 @@ spec:
         5spot.finos.org/scheduled-machine, equal to the name, or the annotation 5spot.finos.org/scheduled-machine-uid
       reason: Forbidden
     - expression: >-
-        request.operation != 'UPDATE' || !variables.isMachine
-        || ((variables.owners == variables.oldOwners || variables.adopts)
+        request.operation != 'UPDATE' || variables.isScheduledMachine
+        || (variables.isMachine
+        && (variables.owners == variables.oldOwners || variables.adopts)
         && object.metadata.?finalizers == oldObject.metadata.?finalizers
         && object.spec.clusterName == oldObject.spec.clusterName
         && object.spec.?providerID == oldObject.spec.?providerID
@@ -149,20 +147,6 @@ spec:
         || variables.oldAnnotations[?key] == optional.of(variables.annotations[key]))
         && variables.oldAnnotations.all(key, key in variables.ownAnnotations || key in variables.annotations))
       message: the manager's account changes nothing of an existing object but a Machine's marks and drain settings
-      reason: Forbidden
-    - expression: >-
-        request.operation != 'UPDATE' || variables.isScheduledMachine || variables.isMachine
-        || (variables.annotated && variables.labelled && variables.annotations[?variables.uid].orValue('') != ''
-        && [dyn(object), dyn(oldObject)].all(state, state.all(field,
-        field == 'metadata' || dyn(object)[?field] == dyn(oldObject)[?field]))
-        && variables.owners == variables.oldOwners && variables.labels == variables.oldLabels
-        && object.metadata.?finalizers == oldObject.metadata.?finalizers
-        && size(variables.annotations) == size(variables.oldAnnotations)
-        && variables.annotations.all(key, key == variables.uid
-        || variables.oldAnnotations[?key] == optional.of(variables.annotations[key])))
-      message: >-
-        the manager's account changes nothing of a bootstrap or infrastructure object but the annotation
-        5spot.finos.org/scheduled-machine-uid, and that only where the object has both marks
       reason: Forbidden
     - expression: >-
         request.operation != 'UPDATE' || !variables.isScheduledMachine || object.spec == oldObject.spec

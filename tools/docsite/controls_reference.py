@@ -1,0 +1,28 @@
+"""The table of precedence, from the one that machines and capacities decide by."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from fivespot.contract.reclaim import EMERGENCY_DRAIN
+from fivespot.lending.controls import ORDER, Cause, Drain, Freeze
+
+from .markup import table
+
+_DRAINS: Final = {Drain.NONE: "no drain", Drain.BRIEF: f"a drain of {EMERGENCY_DRAIN.seconds} s", Drain.WHOLE: "drain"}
+
+
+def controls_reference() -> Iterator[str]:
+    """Yield the blocks of the page."""
+    yield table(("Control", "The machine", "How fast it goes", "Reason", "How it ends"), map(_row, ORDER))
+
+
+def _row(row: Cause | Freeze) -> tuple[str, ...]:
+    name = row.name[0].upper() + row.name[1:]
+    if isinstance(row, Freeze):
+        return name, "stays as it is, whatever the rows below say", "", "", row.ends
+    if not row.want.down:
+        return name, "is wanted", "", f"`{row.want}`", row.ends
+    effect = "is not wanted, under any name of its server" if row.blocks_server else "is not wanted"
+    return name, effect, f"{'grace' if row.grace else 'no grace'}, {_DRAINS[row.drain]}", f"`{row.want}`", row.ends
