@@ -297,7 +297,7 @@ def test_the_other_objects_of_a_restored_machine_are_not_changed(thief, admin, n
     admin.create(child(kind, "ours", namespace, label="ours", uid="before"))
     with pytest.raises(ApiError) as refused:
         thief.patch(*kind, "ours", namespace, {"metadata": {"annotations": {UID: "now"}}})
-    assert refused.value.code == 403
+    assert refused.value.status == 403
 
 
 def test_the_drain_of_a_machine_of_ours_can_be_set(thief: Api, admin: Api, namespace: str) -> None:

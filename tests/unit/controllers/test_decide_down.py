@@ -9,6 +9,7 @@ import pytest
 
 from fivespot.api import Phase, Reason
 from fivespot.contract import Resolution
+from fivespot.controllers.scheduledmachine import CreateReleasingMachine
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import (
     CreateChildren,
@@ -24,7 +25,7 @@ from fivespot.controllers.scheduledmachine.observe.cluster_api import (
     ClusterView,
     Known,
 )
-from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, Question, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, Others, Question, Slot, Snapshot
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (
     BOOTSTRAP,
@@ -426,3 +427,12 @@ def test_status_promises_no_drain_when_its_timeout_is_zero() -> None:
 def test_a_start_one_second_ahead_does_not_restart_grace() -> None:
     begun = stored_status(shutdownRequestedTime=at(seconds=-1))
     assert decide(down(machine=ready_machine(), stored=begun)).shutdown_requested == begun.shutdown_requested
+
+
+@pytest.mark.contract("B15.2")
+def test_a_leftover_is_not_released_while_another_name_has_a_machine_on_its_server():
+    stuck = child(Slot.INFRASTRUCTURE, deleting=True)
+    s = snapshot(DOWN, children=(stuck,), now=NOW + timedelta(minutes=20))
+    waits = decide(replace(s, others=Others(in_use="in use by b", has_machine=True)))
+    assert (waits.steps, waits.reason, waits.ask) == ((), "WaitingForServer", None)
+    assert steps(decide(replace(s, others=Others(in_use="a leftover of b"))), CreateReleasingMachine)

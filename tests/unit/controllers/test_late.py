@@ -7,12 +7,14 @@ from datetime import timedelta
 
 import pytest
 
+from fivespot.api import names
+from fivespot.contract.reclaim import ANNOTATION_EMERGENCY
 from fivespot.controllers.scheduledmachine import Known
 from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import replace
 from fivespot.testing.faults import Fail
 
-from .build import DOWN, NO_CLUSTER, UP, condition, head, judged, machine, ready_machine, snapshot, spec
+from .build import CLUSTER, DOWN, NO_CLUSTER, UP, condition, head, judged, machine, ready_machine, snapshot, spec
 from .one_machine import KEY, SCHEDULED_MACHINES, one_machine
 from .test_handback import GONE, HOLD, MINUTE, closing, draining, later, lent
 
@@ -153,3 +155,19 @@ async def test_a_deletion_that_is_refused_becomes_overdue_on_time(fivespot_clust
         await one.turn(on=False)
         await asyncio.sleep(605)
         assert (await one.condition("Late"))["reason"] == "HandbackOverdue"
+
+
+@pytest.mark.contract("B12.2")
+def test_a_paused_cluster_makes_a_start_late_and_a_turn_in_a_set_does_not():
+    paused = snapshot(UP, cluster=replace(CLUSTER, paused=True))
+    assert late(later(paused, 31)) == "NotReadyInTime"
+    member = replace(head(annotations={names.ANNOTATION_AWAIT_TURN: ""}), labels={names.LABEL_SET: "lab"})
+    assert late(later(snapshot(UP, head=member), 90)) is None
+
+
+@pytest.mark.contract("B12.4")
+def test_an_emergency_is_overdue_by_its_own_drain():
+    emergency = head(annotations={ANNOTATION_EMERGENCY: "{}"})
+    s = snapshot(UP, head=emergency, spec=spec(drain_timeout=180 * MINUTE), machine=ready_machine())
+    s = later(s, 10.9, machine=draining(0))
+    assert (late(s), late(later(s, 11))) == (None, "HandbackOverdue")
