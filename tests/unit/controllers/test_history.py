@@ -97,7 +97,7 @@ async def test_a_slow_provider_makes_a_late_start_and_a_late_hand_back(fivespot_
         await cycle(one)
         totals = await recorded(one)
         assert totals[1:5] == counted(running)[1:5] == (1, 1, 1, 1)
-        assert totals[5:] == pytest.approx((200, 400), abs=45)
+        assert totals[5:] == pytest.approx((0, 400), abs=45), "a late start is no basis for advice"
 
 
 @pytest.mark.contract("B14.4")

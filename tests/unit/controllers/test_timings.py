@@ -37,6 +37,7 @@ def test_the_waiting_times_are_those_of_the_contract() -> None:
         "clock_check": 10.0,
         "orphan_search": 600.0,
         "orphan_age": 120.0,
+        "restore_wait": 120.0,
         "release_wait": 10.0,
         "stall_limit": 90.0,
         "teardown_limit": 900.0,

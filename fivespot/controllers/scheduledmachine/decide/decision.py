@@ -154,10 +154,11 @@ def _retry_preparation(s: Snapshot, plan: Plan) -> Plan:
 
 def _respect_pause(s: Snapshot, plan: Plan) -> Plan:
     """B6.2: while paused, create, change and delete nothing; only killSwitch acts."""
-    if plan.want.down and PAUSE not in s.ruling().yields_to:
-        return _killed_while_paused(s, plan) if s.paused else plan
-    if not s.paused:
-        unsure = s.world.cluster.exists is Known.UNKNOWN and s.world.capi.installed is not Known.NO
+    paused = s.paused
+    unsure = s.world.cluster.exists is Known.UNKNOWN and s.world.capi.installed is not Known.NO
+    if (paused or unsure) and PAUSE not in s.ruling().yields_to:
+        return _killed_while_paused(s, plan) if paused else plan
+    if not paused:
         if plan.steps and unsure:
             unknown = waiting(s, plan.verdict, plan.want, f"whether the Cluster is paused: {s.world.cluster.why}")
             return replace(unknown, events=plan.events, overdue=plan.overdue, wake=plan.wake)

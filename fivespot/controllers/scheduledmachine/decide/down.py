@@ -83,7 +83,7 @@ def _take_away(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     refused = known_refusal(s, verdict, want)
     if refused is not None:
         return refused
-    if not s.ruling().grace and not is_limited(s, want):
+    if not is_limited(s, want) and not s.ruling().grace:
         return _delete(s, verdict, want, machine, s.shutdown_begun or whole_second(s.now))
     return _grace(s, verdict, want, machine)
 

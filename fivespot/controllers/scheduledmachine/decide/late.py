@@ -61,7 +61,7 @@ def timeliness(s: Snapshot, plan: Plan) -> Timeliness:
     wanted, handback = plan.want is Want.ACTIVE, s.spec.handback
     found = _starting(s, plan) if wanted else _ON_TIME
     left = wanted or _something_left(s, plan)
-    close = close_of(s, plan.verdict)
+    close = close_of(s, plan.verdict) if handback is not None else None
     if handback is not None:
         found = replace(found, missed=_missed(s, close))
     if handback is not None and close is not None and (left or went_early(s)):
@@ -71,7 +71,7 @@ def timeliness(s: Snapshot, plan: Plan) -> Timeliness:
             found = _without_verdict(s, handback, close, found)
         if found.condition is None and left:
             found = replace(found, condition=_at_risk(s, plan, handback, close, start))
-    elif plan.verdict.active and (no_verdict(s) or not plan.want.by_schedule):
+    elif close is not None and plan.verdict.active and (no_verdict(s) or not plan.want.by_schedule):
         # B11.7: the machine must not come back after this close, should the schedule fail in the meantime.
         found = replace(found, close=close)
     return _going(s, plan, found) if left and not wanted else found
@@ -174,7 +174,7 @@ def _drain_start(s: Snapshot, plan: Plan, handback: Handback, close: datetime) -
         start = handback.drain_start(close, grace_period(s)[0], s.spec.drain_timeout)
     elif machine is None:
         return shown
-    elif machine.deleting or any(isinstance(step, DeleteMachine) for step in plan.steps):
+    elif machine.deleting or DeleteMachine in map(type, plan.steps):
         start = read_instant(machine.head.deletion_timestamp) or whole_second(s.now)
         return shown if shown is not None and abs(shown - start) <= SLACK else start
     else:

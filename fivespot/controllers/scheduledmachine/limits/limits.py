@@ -65,7 +65,8 @@ class MachineLimits:
 
     def constrain(self, record: Record, s: Snapshot) -> Snapshot:
         """Return the snapshot with the administrator's stop and the last refusal."""
-        await_restore(record, s)
+        if record.restored_until != 0:
+            await_restore(record, s)
         return with_refusal(record, replace(s, stopped=self._holds.stopped) if self._holds.stopped else s)
 
     def judge(self, record: Record, s: Snapshot) -> Plan:
@@ -74,7 +75,7 @@ class MachineLimits:
         """
         key = Key(s.head.namespace, s.head.name)
         plan = self._within_limits(key, record, s)
-        self._informers.servers.claim(key, s.spec.server if _creates(plan) else None)
+        self._informers.servers.claim(key, s.spec.server if s.spec.server is not None and _creates(plan) else None)
         return plan
 
     def _within_limits(self, key: Key, record: Record, s: Snapshot) -> Plan:
@@ -86,7 +87,7 @@ class MachineLimits:
             hold = self._activations.hold(key, s.now, s.monotonic, in_set=names.LABEL_SET in s.head.labels)
         if hold is not None:
             return decide(replace(s, creation_hold=hold))
-        if not is_limited(s, plan.want) or not any(isinstance(step, DeleteMachine) for step in plan.steps):
+        if not is_limited(s, plan.want) or DeleteMachine not in map(type, plan.steps):
             self._limiter.release(key, s.monotonic)
             return plan
         wait = self._limiter.wait(key, s.monotonic)
@@ -128,4 +129,4 @@ class MachineLimits:
 
 
 def _creates(plan: Plan) -> bool:
-    return any(isinstance(step, CreateChildren | CreateReleasingMachine) for step in plan.steps)
+    return not {CreateChildren, CreateReleasingMachine}.isdisjoint(map(type, plan.steps))

@@ -29,7 +29,7 @@ def machine_is_restored(machine: MachineView, owner_uid: str, cluster: str) -> b
     """B16.1: whether a Machine may be adopted. One that records our own uid was let go by a person."""
     head = machine.head
     marked = head.labels.get(names.LABEL_MACHINE) == head.name and machine.cluster == cluster
-    return head.controller is None and marked and head.annotations.get(names.ANNOTATION_UID) not in (None, owner_uid)
+    return marked and head.annotations.get(names.ANNOTATION_UID) not in (None, owner_uid) and head.controller is None
 
 
 def child_is_ours(

@@ -48,6 +48,8 @@ def server_named(obj: Object) -> Server | None:
     """Return the server that a ScheduledMachine names, without decoding the rest of its embedded specs."""
     spec = _spec(obj)
     given = spec.infrastructure_spec.spec
+    if not spec.host_id and not given.address:
+        return None
     return server_at(spec.host_id, _small(given.address), _small(given.port))
 
 
@@ -118,12 +120,14 @@ class ServerUsers:
 
     def object_changed(self, change: Change) -> None:
         """Enqueue the other names of the server of an object that came, began to go, or went."""
-        old, head = change.old, change.head
-        if change.initial or (change.type is ChangeType.MODIFIED and old and old.head.deleting == head.deleting):
-            return
-        if head.labels.get(names.LABEL_MACHINE) == head.name or names.ANNOTATION_SERVER in head.annotations:
-            owner = self._scheduled_machines.get(change.key)
-            self._enqueue_others(change.key, _occupied(head, server_named(owner) if owner is not None else None))
+        head = change.object.head
+        if change.type is ChangeType.DELETED:
+            key = change.key
+            owner = self._scheduled_machines.get(key)
+            self._enqueue_others(key, _occupied(head, server_named(owner) if owner is not None else None))
+        elif names.ANNOTATION_SERVER in head.annotations and not change.initial:
+            came_or_began_to_go = change.old is None or change.old.head.deleting != head.deleting
+            self._enqueue_others(change.key, _occupied(head, None) if came_or_began_to_go else ())
 
     def _scheduled_machine_changed(self, change: Change) -> None:
         old, key = change.old, change.key
@@ -211,7 +215,8 @@ def _is_made(head: Head) -> bool:
 
 
 def _mark(head: Head) -> Server | None:
-    return read_server(head.annotations.get(names.ANNOTATION_SERVER))
+    text = head.annotations.get(names.ANNOTATION_SERVER)
+    return None if text is None else read_server(text)
 
 
 def _search(informer: Informer, key: Key, server: Server) -> set[Key]:
@@ -228,7 +233,8 @@ def _by_spec(change: Change) -> Iterable[str] | None:
 
 
 def _by_mark(change: Change) -> Iterable[str]:
-    return _values(change.head, _mark(change.head))
+    head = change.object.head
+    return _values(head, _mark(head)) if names.ANNOTATION_SERVER in head.annotations else ()
 
 
 def _spec(obj: Object) -> _Spec:

@@ -338,16 +338,18 @@ class Snapshot(msgspec.Struct, frozen=True):
 
     def ruling(self, *, active: bool = True, handing_back: bool = False) -> Ruling:
         """Return what the controls decide. Freezes and pace are the same whatever the schedule says."""
-        reclaim, taken_back, cluster = self.reclaim, self.others.taken_back, self.world.cluster
+        reclaim, hold = (self.reclaim, self._hold) if self.head.annotations else (None, None)
+        taken_back, cluster, found = self.others.taken_back, self.world.cluster, self.world.machine
+        machine_paused = found is not None and names.ANNOTATION_PAUSED in found.head.annotations
         controls = Controls(
             kill_switch=self.spec.kill_switch,
             stopped=bool(self.stopped),
-            paused=self._paused_by_cluster_api,
+            paused=cluster.paused or (machine_paused and self.machine is not None),
             emergency=isinstance(reclaim, Emergency),
             reclaimed=reclaim is not None,
             taken_back=taken_back is not None,
             at_once=(reclaim is not None and reclaim.now) or (taken_back is not None and taken_back.at_once),
-            held=self._hold is not None,
+            held=hold is not None,
             cluster_deleting=cluster.deleting,
             deleting=self.head.deleting,
             enabled=self.spec.enabled,
@@ -359,23 +361,19 @@ class Snapshot(msgspec.Struct, frozen=True):
     @property
     def own_pause(self) -> Pause | None:
         """Return the hold that is in force, unless a reclaim has lifted it. Under the kill switch it is still shown."""
-        if (hold := self._hold) is None:
+        if not self.head.annotations or (hold := self._hold) is None:
             return None
         ruling = self.ruling()
         return hold if HOLD in ruling.freezes or ruling.want is Want.KILLED else None
 
     @property
     def paused(self) -> bool:
-        return self._paused_by_cluster_api or self.own_pause is not None
+        machine = self.machine
+        return self.world.cluster.paused or self.own_pause is not None or (machine is not None and machine.paused)
 
     @property
     def _hold(self) -> Pause | None:
-        return pause_in_force(self.head.annotations, self.now) if self.head.annotations else None
-
-    @property
-    def _paused_by_cluster_api(self) -> bool:
-        found = self.world.machine
-        return self.world.cluster.paused or (found is not None and found.paused and self.machine is not None)
+        return pause_in_force(self.head.annotations, self.now)
 
     def unseen_machines(self, uids: Iterable[str]) -> frozenset[str]:
         """Return the uids, of those given, that are neither in the cache nor known to be gone.

@@ -132,7 +132,10 @@ def _made(world: World) -> Head | None:
     """Return the object that says which server is in use: the Machine, or else a leftover that is on its way out."""
     if world.machine is not None:
         return world.machine.head
-    return next((child.head for child in world.children if child.ours and child.deleting), None)
+    for child in world.children:
+        if child.ours and child.deleting:
+            return child.head
+    return None
 
 
 def _spec(obj: Object, record: Record) -> SpecView:

@@ -108,12 +108,12 @@ class SpecView(msgspec.Struct, frozen=True):
 
     @property
     def templates(self) -> tuple[TemplateKind, ...]:
-        return tuple(template for template in (self.bootstrap, self.infrastructure) if template is not None)
+        return tuple(filter(None, (self.bootstrap, self.infrastructure)))
 
     @property
     def needs_version(self) -> bool:
         """Whether one of the providers starts no Machine without a Kubernetes version."""
-        return any(template.group_kind.kind in NEED_VERSION for template in self.templates)
+        return not {template.group_kind.kind for template in self.templates}.isdisjoint(NEED_VERSION)
 
     @property
     def taints_on_machine(self) -> bool:

@@ -100,9 +100,10 @@ class StoredStatus(msgspec.Struct, frozen=True):
         return cause.blocks_server and (self.raw.get("blocksServer") is True or self.scheduled_reason != cause.want)
 
     def _reason(self, type_: str) -> str:
-        for condition in _list(self.raw.get("conditions")):
-            if _mapping(condition).get("type") == type_:
-                return _text(_mapping(condition).get("reason"))
+        conditions = self.raw.get("conditions")
+        for condition in conditions if isinstance(conditions, list) else ():
+            if isinstance(condition, dict) and condition.get("type") == type_:
+                return _text(condition.get("reason"))
         return ""
 
 
@@ -176,10 +177,6 @@ def _child(value: object) -> ChildRef | None:
 
 def _mapping(value: object) -> Mapping[str, Any]:
     return value if isinstance(value, dict) else {}
-
-
-def _list(value: object) -> list[Any]:
-    return value if isinstance(value, list) else []
 
 
 def _text(value: object) -> str:

@@ -68,15 +68,13 @@ def _late_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventN
 
 
 def _deadline_events(s: Snapshot, plan: Plan) -> Iterator[EventNote]:
-    """Yield the Warnings for what no condition shows: a hand-back that never happened, and a window that is not used."""
+    """Yield the Warnings for what no condition shows: a missed deadline, a skipped window, an unmet reclaim."""
     before, machine = s.stored.scheduled_reason, s.machine
     if s.spec.handback is not None and (missed := timeliness(s, plan).missed) is not None:
         message = f"the machine was to be gone by {rfc3339(missed)}, and stayed: no manager acted at that time"
         yield EventNote(reason=HANDBACK_OVERDUE, message=message, warning=True)
     if plan.want is Want.HANDING_BACK and plan.nothing_left and before in ("", Want.INACTIVE):
-        message = (
-            f"no machine is lent in this window: {plan.message}; shorten nodeDrainTimeout or the reserve"
-        )
+        message = f"no machine is lent in this window: {plan.message}; shorten nodeDrainTimeout or the reserve"
         yield EventNote(reason=Reason.WINDOW_SKIPPED, message=message, warning=True)
     lendable = plan.want is Want.ACTIVE and before == Want.RECLAIMED
     if lendable and machine is not None and machine.head.uid == s.stored.machine_uid:
