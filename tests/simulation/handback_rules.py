@@ -207,9 +207,12 @@ class _Rules:
                     yield f"had its drain cut at {life.released:.1f}"
 
     def passed(self, life, lead):
-        """The time from ``lead`` seconds before the deadline for which a deletion was sent, whatever was said since."""
+        """The time from ``lead`` seconds before the deadline for which a deletion was sent, whatever was said since.
+
+        It ends when a manager can see that the Machine is gone (B14.1).
+        """
         sent_for = [close for close, known in self.closes() if life.deleted in known]
-        return Spans((close + self.loan.deadline - lead, life.gone) for close in sent_for)
+        return Spans((close + self.loan.deadline - lead, self.attended.first(life.gone)) for close in sent_for)
 
     def creations(self):
         """A machine comes up while it is wanted, but not before the close that it went for, nor just before one."""
