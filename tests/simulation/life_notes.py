@@ -1,0 +1,200 @@
+"""What the API server stored on a day in the life of lent servers. It reads JSON, and imports nothing that decides."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass, field
+from datetime import datetime
+from math import inf
+
+from .histories import History
+from .life_objects import START
+from .life_plan import Server
+from .spans import Spans
+
+__all__ = ["CHILDREN", "Lending", "Notes", "Seen", "Stop", "one_server"]
+
+CHILDREN = ("machines", "simulatedbootstraps", "simulatedmachines")
+
+
+def one_server(first, second):
+    """Whether two specs mean one server: by ``hostID`` if both have one, else by address and port."""
+    if first.host_id and second.host_id:
+        return first.host_id == second.host_id
+    return bool(first.address) and (first.address.lower(), first.port) == (second.address.lower(), second.port)
+
+
+@dataclass(frozen=True)
+class Seen:
+    """A stored ScheduledMachine.
+
+    :ivar side: whose terms it has.
+    :ivar misspelt: its reference names no schedule.
+    :ivar late: the status and the reason of condition Late.
+    :ivar late_handbacks: the total of its history.
+    """
+
+    uid: str
+    side: str
+    misspelt: bool
+    server: Server
+    hands_back: bool
+    enabled: bool
+    deleting: bool
+    held: bool
+    phase: str
+    reasons: frozenset[str]
+    message: str
+    unresolved: bool
+    late: tuple[str, str] | None
+    close: float | None
+    deadline: float | None
+    late_handbacks: int
+
+
+@dataclass
+class Lending:
+    """A server in the cluster: from the creation of a Machine until its three objects are gone, across restores.
+
+    :ivar job: a Pod holds its drain for as long as it may.
+    :ivar released: when the drain ended.
+    """
+
+    name: str
+    side: str
+    server: Server
+    created: float
+    deleted: float = inf
+    released: float = inf
+    gone: float = inf
+    job: bool = False
+
+    def __str__(self):
+        return f"{self.name} (from {self.created:.1f})"
+
+
+@dataclass
+class Stop:
+    """A reclaim, an emergency or a kill switch, as its author meant it."""
+
+    kind: str
+    name: str
+    server: Server
+    begin: float
+    end: float = inf
+
+
+@dataclass
+class Notes:
+    """The notes of a day.
+
+    :ivar seen: by name; None while there is no such ScheduledMachine.
+    :ivar stored: by name, whether a Machine is stored.
+    :ivar broken: by side, whether something is wrong with a schedule.
+    :ivar frozen: whether the Cluster is paused, or the administrator's stop is in force.
+    :ivar arriving: whether a restore or a move is under way.
+    """
+
+    log: list[str]
+    seen: dict[str, History[Seen | None]] = field(default_factory=lambda: defaultdict(History))
+    stored: dict[str, History[bool]] = field(default_factory=lambda: defaultdict(History))
+    lendings: list[Lending] = field(default_factory=list)
+    stops: list[Stop] = field(default_factory=list)
+    broken: dict[str, History[bool]] = field(default_factory=lambda: defaultdict(History))
+    attended: History[bool] = field(default_factory=History)
+    frozen: History[bool] = field(default_factory=History)
+    arriving: History[bool] = field(default_factory=History)
+    _objects: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
+
+    def when(self, name, test=lambda seen: True):
+        """Return the time in which a ScheduledMachine existed and passed a test."""
+        return Spans((begin, end) for begin, end, seen in self.seen[name].spans() if seen and test(seen))
+
+    def present(self):
+        return {name: history.now for name, history in sorted(self.seen.items()) if history.now}
+
+    def lent(self, name):
+        return next((each for each in self.lendings if each.name == name and each.gone == inf), None)
+
+    def note(self, at, what):
+        self.log.append(f"{at:8.1f} {what}")
+
+    def follow(self, at, plural, event):
+        """Note a change of the store."""
+        if plural == "scheduledmachines":
+            self._scheduled_machine(at, event.new.name, None if event.deleted else _read(event.new.decode()))
+        elif plural in CHILDREN:
+            self._child(at, plural, event)
+
+    def _scheduled_machine(self, at, name, seen):
+        before = self.seen[name].now if self.seen[name] else None
+        if _summary(before) != _summary(seen):
+            self.note(at, f"{name}: {_summary(seen)}{seen and f' | {seen.message}' or ''}")
+        self.seen[name].record(at, seen)
+
+    def _child(self, at, plural, event):
+        name, lending = event.new.name, self.lent(event.new.name)
+        (self._objects[name].discard if event.deleted else self._objects[name].add)(plural)
+        if plural == "machines":
+            self.stored[name].record(at, not event.deleted)
+        if self._carried(event):
+            return
+        if event.old is None and plural == "machines":
+            seen = next(seen for _, _, seen in reversed(list(self.seen[name].spans())) if seen)
+            self.lendings.append(Lending(name, seen.side, seen.server, at))
+            self.note(at, f"{name}: CREATED on {seen.server}")
+        if lending is None or event.old is None:
+            return
+        going = event.deleted or "deletionTimestamp" in event.new.decode()["metadata"]
+        if going and plural == "machines" and lending.deleted == inf:
+            lending.deleted = at
+            self.note(at, f"{name}: DELETED")
+        if going and plural == "simulatedmachines":
+            lending.released = min(lending.released, at)
+        if not self._objects[name]:
+            lending.gone = at
+            self.note(at, f"{name}: GONE")
+
+    carrying: bool = False
+    """The day itself removes or brings an object, which changes nothing on a server."""
+
+    def _carried(self, event):
+        return self.carrying and (event.deleted or event.old is None)
+
+
+def _summary(seen):
+    if seen is None:
+        return "does not exist"
+    flags = {"misspelt": seen.misspelt, "disabled": not seen.enabled, "deleting": seen.deleting, "held": seen.held}
+    flags["unresolved"] = seen.unresolved
+    shown = " ".join(flag for flag, value in flags.items() if value)
+    return f"{seen.phase} close={seen.close} late={seen.late} counted={seen.late_handbacks} {shown}"
+
+
+def _read(obj):
+    metadata, spec, status = obj["metadata"], obj["spec"], obj.get("status") or {}
+    conditions = {each["type"]: (each["status"], each["reason"]) for each in status.get("conditions") or ()}
+    infrastructure, (side, _, typo) = spec["infrastructureSpec"]["spec"], spec["schedule"]["name"].partition("-")
+    months = (status.get("history") or {}).get("months", "").splitlines()
+    return Seen(
+        uid=metadata["uid"],
+        side=side,
+        misspelt=bool(typo),
+        server=Server(infrastructure.get("address", ""), infrastructure.get("port", 22), spec.get("hostID", "")),
+        hands_back=spec["handback"].get("onScheduleFailure") == "HandBack",
+        enabled=spec.get("enabled", True),
+        deleting="deletionTimestamp" in metadata,
+        held="cluster.x-k8s.io/paused" in metadata.get("annotations", {}),
+        phase=status.get("phase", ""),
+        reasons=frozenset(reason for _, reason in conditions.values()),
+        message=status.get("message", ""),
+        unresolved=conditions.get("SpotScheduleResolved", ("",))[0] == "False",
+        late=conditions.get("Late"),
+        close=_seconds(status.get("handbackClose")),
+        deadline=_seconds(status.get("handbackDeadline")),
+        late_handbacks=sum(int(month.split()[5]) for month in months),
+    )
+
+
+def _seconds(text):
+    return text and (datetime.fromisoformat(text) - START).total_seconds()

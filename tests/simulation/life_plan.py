@@ -1,0 +1,129 @@
+"""What happens on a day in the life of lent servers, drawn from its seed. Times are seconds from the day's start."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from random import Random
+
+from .spans import Spans
+
+__all__ = ["END", "MIN_DRAIN", "RESERVE", "Incident", "LifePlan", "Server", "Terms", "draw_life"]
+
+_ROUND = 1800
+_ROUNDS = 2
+END = _ROUNDS * _ROUND + 600
+"""From here on every schedule is closed, and nothing disturbs."""
+RESERVE = 60
+MIN_DRAIN = 30
+
+_INCIDENTS = {
+    "rename": 5,
+    "transfer": 3,
+    "list_twice": 3,
+    "swap_addresses": 1,
+    "replace_set": 1,
+    "break_schedule": 8,
+    "reclaim": 3,
+    "emergency": 1,
+    "kill": 2,
+    "hold": 2,
+    "disable": 1,
+    "delete": 1,
+    "pause": 1,
+    "stop": 1,
+    "outage": 4,
+    "restore": 3,
+    "move": 3,
+}
+"""The methods of ``LifeDay``, with their weights."""
+
+
+@dataclass(frozen=True)
+class Server:
+    """How a host's entry names a server. With neither an address nor an id it is a cloud machine."""
+
+    address: str = ""
+    port: int = 22
+    host_id: str = ""
+
+
+_PAIRS = (
+    (Server("a.example"), Server("b.example")),
+    (Server("a.example"), Server("a.example", 2222)),
+    (Server("a.example"), Server(host_id="pooled")),
+    (Server("a.example", host_id="one"), Server("a.example", host_id="two")),
+    (Server("a.example", host_id="one"), Server("b.example", 2222)),
+    (Server("a.example"), Server()),
+)
+"""Two different servers, which often look alike."""
+
+
+@dataclass(frozen=True)
+class Terms:
+    """The template and the schedule of a set.
+
+    :ivar source: the kind that has the windows; ``Played`` is a third party's.
+    :ivar layers: the kinds that pass its verdict on, innermost first.
+    """
+
+    side: str
+    windows: Spans
+    source: str
+    layers: tuple[str, ...]
+    deadline: int
+    grace: int
+    drain: int
+    on_failure: str
+    boot: int
+    teardown: int
+
+
+@dataclass(frozen=True, order=True)
+class Incident:
+    """Something that happens. Its details are drawn when it does, from what exists then."""
+
+    at: float
+    what: str
+    lasts: int
+
+
+@dataclass(frozen=True)
+class LifePlan:
+    """Two sets, two servers, and what happens to them.
+
+    :ivar latency: of every creation, so that two decisions overlap.
+    """
+
+    servers: tuple[Server, ...]
+    latency: float
+    sides: tuple[Terms, ...] = field(repr=False)
+    incidents: list[Incident] = field(repr=False)
+
+
+def draw_life(random: Random) -> LifePlan:
+    # The second set opens with the first, during its window, or in the instant of its close.
+    sides = _terms(random, "east", 0), _terms(random, "west", random.choice((0, 0, 300, 900)))
+    incidents = []
+    while len(incidents) < 7:
+        # Incidents come in groups, so that they meet. They begin between two seconds, so that no rule breaks a tie.
+        around = random.randint(200, END - 1100)
+        for what in random.choices(list(_INCIDENTS), list(_INCIDENTS.values()), k=random.randint(1, 3)):
+            at = around + random.randint(-190, 190) + 0.5
+            incidents.append(Incident(at, what, min(random.choice((40, 300, 700, 1200, 1900)), END - 200 - int(at))))
+    return LifePlan(random.choice(_PAIRS), random.choice((0, 0, 0.4)), sides, sorted(incidents))
+
+
+def _terms(random, side, shift):
+    openings = (number * _ROUND + 120 + shift for number in range(_ROUNDS))
+    return Terms(
+        side,
+        Spans((opening, opening + 900) for opening in openings),
+        source=random.choice(("TimeBasedSpotSchedule", "TimeBasedSpotSchedule", "Played")),
+        layers=tuple(random.sample(("ManualSchedule", "CompositeSchedule"), random.choice((0, 0, 1, 1, 2)))),
+        deadline=random.choice((0, 0, 120, 300)),
+        grace=random.choice((0, 60, 120)),
+        drain=random.choice((40, 100)),
+        on_failure=random.choice(("Keep", "HandBack")),
+        boot=random.choice((0, 20)),
+        teardown=random.choice((0, 10, 10, 10, 150)),
+    )
