@@ -21,6 +21,7 @@ from structlog.testing import capture_logs
 from simulation.answers import Case, cases, play
 from simulation.disaster_day import DisasterDay
 from simulation.handback_day import HandbackDay
+from simulation.life_day import LifeDay
 from simulation.mutants import MUTANTS
 from simulation.random_day import RandomDay
 from simulation.runner import TooLongError, cpu_limit, kind_of, run_day, start_worker
@@ -58,7 +59,16 @@ def simulation(budget: Budget) -> Result:
 
 def handback(budget: Budget) -> Result:
     """Run days of hand-backs from the seed on."""
-    log = _run_cases("handback", budget, count(budget.seed), _handback_day)
+    return _days("handback", budget, _handback_day)
+
+
+def life(budget: Budget) -> Result:
+    """Run days in the life of lent servers from the seed on."""
+    return _days("life", budget, _life_day)
+
+
+def _days(name: str, budget: Budget, day: Callable[[int], tuple[int, str]]) -> Result:
+    log = _run_cases(name, budget, count(budget.seed), day)
     days = sum(1 for _ in takewhile(lambda seed: str(seed) in log, count(budget.seed)))
     return log.result([("Days", f"{days}, seeds {budget.seed} to {budget.seed + days - 1}")])
 
@@ -142,6 +152,12 @@ PROOFS = (
         600.0,
     ),
     Proof(
+        "life",
+        "The four guarantees hold through renames, typos, stops, outages, restores and moves.",
+        life,
+        600.0,
+    ),
+    Proof(
         "answers",
         "Whatever the API server answers to any request of any plan, the status shows it within a minute, nothing is "
         "done against the schedule, and the machine converges once the errors end.",
@@ -205,6 +221,11 @@ def _day(seed: int) -> tuple[int, str]:
 def _handback_day(seed: int) -> tuple[int, str]:
     failure = run_day(seed, _CPU_LIMIT, HandbackDay).failure
     return seed, failure and f"{failure} (`./dev simulate --handbacks --replay {seed}`)"
+
+
+def _life_day(seed: int) -> tuple[int, str]:
+    failure = run_day(seed, _CPU_LIMIT, LifeDay).failure
+    return seed, failure and f"{failure} (`./dev simulate --life --replay {seed}`)"
 
 
 def _answer(case: Case) -> tuple[Case, str]:

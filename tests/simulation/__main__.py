@@ -13,7 +13,8 @@ from multiprocessing import get_context
 from typing import Final
 
 from simulation.handback_day import HandbackDay
-from simulation.runner import DayResult, run_day, start_worker
+from simulation.life_day import LifeDay
+from simulation.runner import Day, DayResult, run_day, start_worker
 
 DESCRIPTION: Final = """\
 Run random days of the whole system in virtual time: fivespot's managers, a simulated Cluster API, random edits by
@@ -25,10 +26,12 @@ A day follows from its seed and can be replayed. About a second of CPU time each
   ./dev simulate --for 600                        as many as fit in ten minutes
   ./dev simulate --replay 17                      one day, with its events and the managers' logs
   ./dev simulate --handbacks                      days of machines with deadlines instead
+  ./dev simulate --life                           days of renames, typos, stops, outages, restores and moves instead
 
 Progress goes to standard error; each failure is one line on standard output, with the command that replays it.
 Exit code: 0 all days passed, 1 some failed, 2 wrong arguments, 130 interrupted.
 """
+_OPTIONS: Final = {None: "", HandbackDay: " --handbacks", LifeDay: " --life"}
 _PROGRESS: Final = 30.0
 """Seconds between lines of progress without a terminal."""
 
@@ -86,12 +89,12 @@ def run(seeds: Iterator[int], progress: Progress, arguments: argparse.Namespace)
             done, under_way = wait(under_way, return_when=FIRST_COMPLETED)
             for future in done:
                 day = future.result()
-                progress.add(day, f"./dev simulate{' --handbacks' if arguments.kind else ''} --replay {day.seed}")
+                progress.add(day, f"./dev simulate{_OPTIONS[arguments.kind]} --replay {day.seed}")
             if time.monotonic() < end and len(progress.failed) < arguments.failures:
                 waiting.extend(islice(seeds, len(done)))
 
 
-def replay(seed: int, limit: float, kind: type[HandbackDay] | None) -> int:
+def replay(seed: int, limit: float, kind: type[Day] | None) -> int:
     """Run one day and print its log."""
     day = run_day(seed, limit, kind)
     log = "\n".join(day.log)
@@ -112,8 +115,12 @@ def _parser() -> argparse.ArgumentParser:
         "--limit", type=float, default=120.0, metavar="SECONDS", help="limit of CPU time for a day (120)"
     )
     parser.add_argument("--replay", type=int, metavar="SEED", help="run one day and print its log")
-    parser.add_argument(
+    kinds = parser.add_mutually_exclusive_group()
+    kinds.add_argument(
         "--handbacks", dest="kind", action="store_const", const=HandbackDay, help="days of machines with deadlines"
+    )
+    kinds.add_argument(
+        "--life", dest="kind", action="store_const", const=LifeDay, help="days that test the four guarantees"
     )
     return parser
 

@@ -9,16 +9,19 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from types import FrameType
-from typing import Final, NoReturn
+from typing import Final, NoReturn, TypeAlias
 
 import structlog
 
 from simulation.disaster_day import DisasterDay
 from simulation.handback_day import HandbackDay
 from simulation.hostile_day import HostileDay
+from simulation.life_day import LifeDay
 from simulation.random_day import RandomDay
 
-__all__ = ["TEST_SEEDS", "DayResult", "TooLongError", "chosen_seeds", "cpu_limit", "kind_of", "run_day", "start_worker"]
+__all__ = ["TEST_SEEDS", "Day", "DayResult", "TooLongError", "chosen_seeds", "cpu_limit", "kind_of", "run_day", "start_worker"]
+
+Day: TypeAlias = RandomDay | HandbackDay | LifeDay
 
 TEST_SEEDS: Final = (1, 2, 3, 4, 5, 6, 9)
 """The seeds that the tests run: two for each arrangement of managers, and those that the mutants need."""
@@ -55,7 +58,7 @@ def kind_of(seed: int) -> type[RandomDay]:
     return HostileDay if seed % 5 else DisasterDay
 
 
-def run_day(seed: int, limit: float, kind: type[RandomDay | HandbackDay] | None = None) -> DayResult:
+def run_day(seed: int, limit: float, kind: type[Day] | None = None) -> DayResult:
     """Run one day.
 
     :param limit: seconds of CPU time.
