@@ -1,5 +1,7 @@
 # A server that keeps its operating system and joins over SSH at night: k0smotron 2.0 or newer.
-# It needs a Cluster "prod" and the Secret "desk-1-ssh", whose key "value" holds the private key.
+# It needs a Cluster "prod" and a Secret with the private key, labelled so that clusterctl move takes it along:
+#   kubectl create secret generic desk-1-ssh --from-file=value=KEYFILE
+#   kubectl label secret desk-1-ssh clusterctl.cluster.x-k8s.io/move=
 # Read the traps in docs/machine-providers.md.
 apiVersion: spotschedules.5spot.finos.org/v1alpha1
 kind: TimeBasedSpotSchedule

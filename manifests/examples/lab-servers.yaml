@@ -1,5 +1,7 @@
 # Several servers that join over SSH at night, two at a time, and are back at 07:00: k0smotron 2.0 or newer.
-# It needs a Cluster "prod" and the Secret "lab-ssh", whose key "value" holds the private key.
+# It needs a Cluster "prod" and a Secret with the private key, labelled so that clusterctl move takes it along:
+#   kubectl create secret generic lab-ssh --from-file=value=KEYFILE
+#   kubectl label secret lab-ssh clusterctl.cluster.x-k8s.io/move=
 apiVersion: spotschedules.5spot.finos.org/v1alpha1
 kind: TimeBasedSpotSchedule
 metadata:

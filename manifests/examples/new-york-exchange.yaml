@@ -1,5 +1,8 @@
 # Open while the New York Stock Exchange is, from the end of 2026 through 2027, with which the schedule ends
 # (validUntil): add the next year's dates in time, and move it.
+# The machine needs a Secret with the private key, labelled so that clusterctl move takes it along:
+#   kubectl create secret generic pricing-worker-ssh --from-file=value=KEYFILE
+#   kubectl label secret pricing-worker-ssh clusterctl.cluster.x-k8s.io/move=
 apiVersion: spotschedules.5spot.finos.org/v1alpha1
 kind: CapitalMarketsSchedule
 metadata:

@@ -1,4 +1,7 @@
 # A machine for the working day in Berlin, up from 07:45 so that it is ready at eight.
+# The machine needs a Secret with the private key, labelled so that clusterctl move takes it along:
+#   kubectl create secret generic build-worker-ssh --from-file=value=KEYFILE
+#   kubectl label secret build-worker-ssh clusterctl.cluster.x-k8s.io/move=
 apiVersion: spotschedules.5spot.finos.org/v1alpha1
 kind: TimeBasedSpotSchedule
 metadata:

@@ -172,6 +172,7 @@ def test_doctor_finds_a_fault_of_each_sort(own_environment: Callable[..., Enviro
             "policies": ["PolicyNotInForce"],
             "clock": ["ManagerClockSkew"],
             "providers": ["ProviderSilent", "ScheduleNotReady"],
+            "keys": [],
             "machines": ["MachineFailed"],
             "orphans": ["Orphan"],
             "finalizers": ["FinalizerStuck"],

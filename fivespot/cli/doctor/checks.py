@@ -16,6 +16,7 @@ from .coverage import check_namespaces
 from .definitions import check_crds, check_versions, is_installed
 from .findings import CheckResult
 from .installation import Installation
+from .keys import check_keys
 from .leaders import check_clock, check_manager
 from .leftovers import check_finalizers, check_orphans
 from .objects import check_machines, check_providers
@@ -34,6 +35,7 @@ _CHECKS: Final[dict[str, Callable[[Installation, CheckResult], Awaitable[None]]]
     "policies": check_policies,
     "clock": check_clock,
     "providers": check_providers,
+    "keys": check_keys,
     "machines": check_machines,
     "orphans": check_orphans,
     "finalizers": check_finalizers,
