@@ -4,38 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import pytest
 
-from controlplane import Api, clusterctl, select
-from harness import MANAGER_USER
 from support.environment import Environment
 from support.live_scenario import LiveScenario
 from support.machines import MACHINE, SCHEDULE, reference, schedule
+from support.moves import as_clusterctl_installs, move, written
 
-CRD = ("apiextensions.k8s.io/v1", "CustomResourceDefinition")
-MOVABLE = "clusterctl.cluster.x-k8s.io"
 ALWAYS = {"windows": [{"days": ["mon-sun"], "start": "00:00", "end": "24:00"}]}
-OWN_GROUPS = {"5spot.finos.org", "spotschedules.5spot.finos.org"}
-
-
-def as_clusterctl_installs(api: Api) -> None:
-    """Add the label that clusterctl selects CRDs by. Our own CRDs must already have it."""
-    for definition in api.list(*CRD):
-        group = definition["spec"]["group"]
-        if group.endswith("cluster.x-k8s.io"):
-            api.patch(*CRD, definition["metadata"]["name"], None, {"metadata": {"labels": {MOVABLE: ""}}})
-        elif group in OWN_GROUPS and not definition["metadata"]["name"].startswith("played"):
-            assert MOVABLE in definition["metadata"]["labels"]
-
-
-def written(environment: Environment, mark: Any, namespace: str) -> list[str]:
-    """Return the manager's creations and deletions in a namespace since a mark, Events excepted."""
-    events = select(
-        environment.plane.audit(since=mark), user=MANAGER_USER, verbs=("create", "delete"), namespace=namespace
-    )
-    return [f"{e['verb']} {e['objectRef']['resource']}" for e in events if e["objectRef"]["resource"] != "events"]
 
 
 @pytest.mark.contract("B6.3")
@@ -53,16 +30,7 @@ def test_a_moved_cluster_keeps_its_machines_and_follows_their_schedules(
     before = source.run(active=None, schedule=reference(), nodeDrainTimeout="0s")
     marks = [(w, w.plane.audit_log.mark()) for w in (environment, target)]
 
-    clusterctl(
-        *("move", "--namespace", namespace),
-        *(
-            "--kubeconfig",
-            str(environment.plane.admin_kubeconfig),
-            "--to-kubeconfig",
-            str(target.plane.admin_kubeconfig),
-        ),
-        folder=tmp_path,
-    )
+    move(environment, target, namespace, tmp_path)
 
     assert source.find() is None
     assert source.present() == []
