@@ -30,7 +30,9 @@ class Backup:
             for resource in _RESOURCES.values()
             for entry in self._store.collection(resource.group, resource.plural).entries.values()
         ]
-        self._objects = [entry.decode() | {"apiVersion": each.api_version, "kind": each.kind} for each, entry in self._entries]
+        self._objects = [
+            entry.decode() | {"apiVersion": each.api_version, "kind": each.kind} for each, entry in self._entries
+        ]
 
     def at_rest(self):
         """Whether nothing is half made or being deleted. Neither tool carries that over."""
@@ -51,7 +53,7 @@ class Backup:
     async def bring(self, random, *, linked, machines_first):
         """Create the copies in a random order, with pauses.
 
-        :param linked: as clusterctl, which brings owners first and links their dependents, and overwrites what it finds.
+        :param linked: as clusterctl, which brings owners first, links their dependents, and overwrites what it finds.
             Otherwise as Velero, which drops owner references and leaves what it finds; it brings members before sets.
         :param machines_first: ScheduledMachines come after their three objects, as in Velero's default order.
         """

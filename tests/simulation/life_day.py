@@ -152,10 +152,10 @@ class LifeDay:
     def _stored(self, _group, plural, event):
         self.notes.follow(self._now, plural, event)
         lending = self.notes.lent(event.new.name) if plural == MACHINES.plural else None
-        if lending and not lending.job and lending.deleted == inf and int(lending.created + self.seed) % 3 == 0:
-            if node := (event.new.decode().get("status") or {}).get("nodeRef"):
-                lending.job = True
-                self._tasks.create_task(self._start_job(node["name"]))
+        busy = lending and not lending.job and lending.deleted == inf and int(lending.created + self.seed) % 3 == 0
+        if busy and (node := (event.new.decode().get("status") or {}).get("nodeRef")):
+            lending.job = True
+            self._tasks.create_task(self._start_job(node["name"]))
 
     async def _start_job(self, node):
         pod = manifest(PODS, node, {"nodeName": node, "containers": [{"name": "job", "image": "job"}]})
@@ -237,7 +237,7 @@ class LifeDay:
         await self._write_lists()
 
     async def swap_addresses(self, _):
-        """Exchange the servers of two names. Which server a stop means is then a matter of taste, so none may meet it."""
+        """Exchange the servers of two names. Neither is ever stopped, since a stop could mean either server."""
         listed = [(hosts, name) for hosts in self._hosts.values() for name in hosts]
         pair = self._random.sample(listed, 2)
         servers = [hosts[name][0] for hosts, name in pair]
@@ -398,7 +398,9 @@ class LifeDay:
         slow = random.choice(schedules(self._terms[side]))
         if random.random() < 0.5 and ("broken", side) not in self._in_force:
             backup.leave_out(slow)
-            await self._break(side, min(lasts, 700), "slow schedule", lambda on: asyncio.sleep(0) if on else self._create(slow))
+            await self._break(
+                side, min(lasts, 700), "slow schedule", lambda on: asyncio.sleep(0) if on else self._create(slow)
+            )
         await self._attend(guard != "no manager" and ("outage",) not in self._in_force)
         await backup.bring(random, linked=linked, machines_first=guard == "order")
         for each in self._terms:

@@ -93,6 +93,7 @@ class Notes:
     :ivar broken: by side, whether something is wrong with a schedule.
     :ivar frozen: whether the Cluster is paused, or the administrator's stop is in force.
     :ivar arriving: whether a restore or a move is under way.
+    :ivar carrying: it is removing or bringing an object, which changes nothing on a server.
     """
 
     log: list[str]
@@ -104,6 +105,7 @@ class Notes:
     attended: History[bool] = field(default_factory=History)
     frozen: History[bool] = field(default_factory=History)
     arriving: History[bool] = field(default_factory=History)
+    carrying: bool = False
     _objects: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
 
     def when(self, name, test=lambda seen: True):
@@ -129,7 +131,7 @@ class Notes:
     def _scheduled_machine(self, at, name, seen):
         before = self.seen[name].now if self.seen[name] else None
         if _summary(before) != _summary(seen):
-            self.note(at, f"{name}: {_summary(seen)}{seen and f' | {seen.message}' or ''}")
+            self.note(at, f"{name}: {_summary(seen)} | {seen.message if seen else ''}")
         self.seen[name].record(at, seen)
 
     def _child(self, at, plural, event):
@@ -137,7 +139,7 @@ class Notes:
         (self._objects[name].discard if event.deleted else self._objects[name].add)(plural)
         if plural == "machines":
             self.stored[name].record(at, not event.deleted)
-        if self._carried(event):
+        if self.carrying and (event.deleted or event.old is None):
             return
         if event.old is None and plural == "machines":
             seen = next(seen for _, _, seen in reversed(list(self.seen[name].spans())) if seen)
@@ -154,12 +156,6 @@ class Notes:
         if not self._objects[name]:
             lending.gone = at
             self.note(at, f"{name}: GONE")
-
-    carrying: bool = False
-    """The day itself removes or brings an object, which changes nothing on a server."""
-
-    def _carried(self, event):
-        return self.carrying and (event.deleted or event.old is None)
 
 
 def _summary(seen):

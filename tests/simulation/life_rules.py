@@ -174,7 +174,7 @@ class _Member:
                 yield f"was not back for {close}, and its history does not say so at {looked:.1f}"
 
     def kept(self):
-        """The drain begins as planned, with ``HandBack`` whatever the schedule does, and the machine then stays down."""
+        """The drain begins as planned, with ``HandBack`` whatever the schedule does. The machine stays down."""
         hands_back = self.when(lambda seen: seen.hands_back)
         for lending, close, binding in self.promises():
             due = binding & Spans([(close - self.lead, inf)])
@@ -248,11 +248,22 @@ class _Member:
             taken_back = self.own["reclaim"] | self.others_stop(lending) | self.blocked
             # What no manager saw cannot have ended a grace period.
             graced = (gentle | taken_back | self.closing(ROUNDING) | ~self.attended).lasted(self.terms.grace - ROUNDING)
-            deadline = Spans((close - self.lead - ROUNDING, (self.terms.windows - self.broken).first(close)) for _, close in self.terms.windows)
+            deadline = Spans(
+                (close - self.lead - ROUNDING, (self.terms.windows - self.broken).first(close))
+                for _, close in self.terms.windows
+            )
             # B5.3: a verdict that was held may be out of date.
-            held_verdict = Spans((close, (self.terms.windows - self.broken & self.attended).first(close)) for _, close in self.terms.windows) & self.broken
+            held_verdict = (
+                Spans(
+                    (close, (self.terms.windows - self.broken & self.attended).first(close))
+                    for _, close in self.terms.windows
+                )
+                & self.broken
+            )
             may = (gentle & graced | deadline | held_verdict) - self.held | taken_back & graced
-            may |= (deadline | held_verdict) & (taken_back | self.own["emergency"]) | self.own["emergency"] | self.deleting
+            may |= (
+                (deadline | held_verdict) & (taken_back | self.own["emergency"]) | self.own["emergency"] | self.deleting
+            )
             may = (may - self.frozen | self.own["kill"]).lately(ROUNDING)
             if lending.deleted < inf and lending.deleted not in may:
                 yield f"was deleted at {lending.deleted:.1f} without a cause, or too soon"
@@ -296,7 +307,11 @@ class _Member:
                 continue
             self.counts["drains"] += 1
             going = Spans([(lending.deleted - ROUNDING, lending.released + ROUNDING)])
-            cut = Spans((close + self.terms.deadline - RESERVE, inf) for _, close in self.terms.windows if close > lending.created or lending.created in self.broken)
+            cut = Spans(
+                (close + self.terms.deadline - RESERVE, inf)
+                for _, close in self.terms.windows
+                if close > lending.created or lending.created in self.broken
+            )
             limits = ((self.own["kill"], 0), (self.own["emergency"], _EMERGENCY_DRAIN), (cut, MIN_DRAIN))
             least = min([drain, *(seconds for cause, seconds in limits if cause & going)])
             if lending.released - lending.deleted < least - ROUNDING:

@@ -19,7 +19,17 @@ from simulation.hostile_day import HostileDay
 from simulation.life_day import LifeDay
 from simulation.random_day import RandomDay
 
-__all__ = ["TEST_SEEDS", "Day", "DayResult", "TooLongError", "chosen_seeds", "cpu_limit", "kind_of", "run_day", "start_worker"]
+__all__ = [
+    "TEST_SEEDS",
+    "Day",
+    "DayResult",
+    "TooLongError",
+    "chosen_seeds",
+    "cpu_limit",
+    "kind_of",
+    "run_day",
+    "start_worker",
+]
 
 Day: TypeAlias = RandomDay | HandbackDay | LifeDay
 
