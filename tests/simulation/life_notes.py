@@ -31,10 +31,11 @@ class Seen:
     :ivar side: whose terms it has.
     :ivar misspelt: its reference names no schedule.
     :ivar late: the status and the reason of condition Late.
-    :ivar late_handbacks: the total of its history.
+    :ivar totals: of its history: seconds ready, activations, late starts, hand-backs and late hand-backs.
     """
 
     uid: str
+    set_name: str
     side: str
     misspelt: bool
     server: Server
@@ -49,7 +50,7 @@ class Seen:
     late: tuple[str, str] | None
     close: float | None
     deadline: float | None
-    late_handbacks: int
+    totals: tuple[int, ...]
 
 
 @dataclass
@@ -93,7 +94,9 @@ class Notes:
     :ivar broken: by side, whether something is wrong with a schedule.
     :ivar frozen: whether the Cluster is paused, or the administrator's stop is in force.
     :ivar arriving: whether a restore or a move is under way.
-    :ivar carrying: it is removing or bringing an object, which changes nothing on a server.
+    :ivar former: by set, the totals that it keeps of its former hosts.
+    :ivar departed: the last state of each ScheduledMachine that went since the last restore or move.
+    :ivar carrying: a restore or a move is removing or bringing an object, which changes nothing on a server.
     """
 
     log: list[str]
@@ -105,6 +108,8 @@ class Notes:
     attended: History[bool] = field(default_factory=History)
     frozen: History[bool] = field(default_factory=History)
     arriving: History[bool] = field(default_factory=History)
+    former: dict[str, tuple[int, ...]] = field(default_factory=dict)
+    departed: list[Seen] = field(default_factory=list)
     carrying: bool = False
     _objects: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
 
@@ -125,6 +130,13 @@ class Notes:
         """Note a change of the store."""
         if plural == "scheduledmachines":
             self._scheduled_machine(at, event.new.name, None if event.deleted else _read(event.new.decode()))
+            if event.deleted:
+                self.departed = [] if self.carrying else [*self.departed, _read(event.new.decode())]
+        elif plural == "scheduledmachinesets":
+            former = (event.new.decode().get("status") or {}).get("formerHosts") or {}
+            self.former[event.new.name] = _totals(former.get("total") or {}, *(former.get("leaving") or {}).values())
+            if event.deleted:
+                del self.former[event.new.name]
         elif plural in CHILDREN:
             self._child(at, plural, event)
 
@@ -164,16 +176,16 @@ def _summary(seen):
     flags = {"misspelt": seen.misspelt, "disabled": not seen.enabled, "deleting": seen.deleting, "held": seen.held}
     flags["unresolved"] = seen.unresolved
     shown = " ".join(flag for flag, value in flags.items() if value)
-    return f"{seen.phase} close={seen.close} late={seen.late} counted={seen.late_handbacks} {shown}"
+    return f"{seen.phase} close={seen.close} late={seen.late} counted={seen.totals[4]} {shown}"
 
 
 def _read(obj):
     metadata, spec, status = obj["metadata"], obj["spec"], obj.get("status") or {}
     conditions = {each["type"]: (each["status"], each["reason"]) for each in status.get("conditions") or ()}
     infrastructure, (side, _, typo) = spec["infrastructureSpec"]["spec"], spec["schedule"]["name"].partition("-")
-    months = (status.get("history") or {}).get("months", "").splitlines()
     return Seen(
         uid=metadata["uid"],
+        set_name=metadata.get("labels", {}).get("5spot.finos.org/set", ""),
         side=side,
         misspelt=bool(typo),
         server=Server(infrastructure.get("address", ""), infrastructure.get("port", 22), spec.get("hostID", "")),
@@ -188,8 +200,13 @@ def _read(obj):
         late=conditions.get("Late"),
         close=_seconds(status.get("handbackClose")),
         deadline=_seconds(status.get("handbackDeadline")),
-        late_handbacks=sum(int(month.split()[5]) for month in months),
+        totals=_totals(status.get("history") or {}),
     )
+
+
+def _totals(*records):
+    months = [line.split() for record in records for line in record.get("months", "").splitlines()]
+    return tuple(sum(int(month[column]) for month in months) for column in range(1, 6))
 
 
 def _seconds(text):

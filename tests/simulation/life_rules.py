@@ -39,12 +39,28 @@ def judge(plan, notes, listed, counts):
     for name, side in listed.items():
         if name not in present or (present[name].side, present[name].enabled) != (side, True):
             found.append(f"server/listed: {name} is not an enabled member of {side} at the end")
+    found += (f"server/forgotten: {what}" for what in _forgotten(notes, counts))
     for name in notes.seen:
         for terms in plan.sides:
             member = _Member(name, terms, notes, counts)
             for guarantee, checks in member.checks().items() if member.exists else ():
                 found += (f"{guarantee}/{check.__name__}: {name} {what}" for check in checks for what in check())
     return found
+
+
+def _forgotten(notes, counts):
+    """A set keeps the hours and lateness of the members that it has deleted, and counts none twice."""
+    for name, kept in notes.former.items():
+        own = [seen.totals for seen in notes.departed if seen.set_name == name and not seen.enabled]
+        # It may miss a member that somebody else deletes, and may inherit one of a set that is gone.
+        possible = [
+            seen.totals for seen in notes.departed if seen.set_name == name or seen.set_name not in notes.former
+        ]
+        counts["former hosts"] += len(own)
+        for column, total in enumerate(kept):
+            least, most = (sum(totals[column] for totals in each) for each in (own, possible))
+            if not least <= total <= most:
+                yield f"set {name} has {total} in column {column} of its former hosts, not {least} to {most}"
 
 
 def _span(lending):
@@ -167,7 +183,7 @@ class _Member:
                 continue
             begin, end = next((begin, end) for begin, end in self.exists if begin <= missed.first(0) < end)
             looked = self.attended.lasted(_MINUTE).first(missed.first(0))
-            totals = [(at, seen.late_handbacks) for at, _, seen in self.notes.seen[self.name].spans() if seen]
+            totals = [(at, seen.totals[4]) for at, _, seen in self.notes.seen[self.name].spans() if seen]
             opening = max(opening for opening, _ in self.terms.windows if opening < close)
             before = max((total for at, total in totals if begin <= at <= opening), default=0)
             if looked < end and max(total for at, total in totals if begin <= at <= looked) <= before:
