@@ -102,7 +102,7 @@ def test_the_machine_status_holds_the_memory_of_a_reconcile() -> None:
     members = status["properties"]
     assert set(members) == {
         *("phase", "message", "conditions", "inSchedule", "ready", "providerID", "nodeRef", "machineRef"),
-        *("launchCheckHash", "kataHash"),
+        *("launchCheckHash", "kataHash", "kubeconfig"),
         *("bootstrapRef", "infrastructureRef", "observedGeneration", "lastScheduledTime", "nextCleanup"),
         *("shutdownRequestedTime", "spotSchedule", "replacements", "shortestGraceSeconds"),
         *("startRequestedTime", "handbackClose", "handbackStart", "handbackDeadline", "history"),
@@ -249,7 +249,7 @@ def test_the_machine_controller_has_exactly_its_rights() -> None:
         | grant(
             "bootstrap.cluster.x-k8s.io infrastructure.cluster.x-k8s.io k0smotron.io",
             "*",
-            "get list watch create delete",
+            "get list watch create patch delete",
         )
         | grant("spotschedules.5spot.finos.org", "*", "list watch")
         | grant("admissionregistration.k8s.io", "validatingadmissionpolicies validatingadmissionpolicybindings", "get")
