@@ -21,6 +21,8 @@ __all__ = ["judge"]
 _MINUTE = 60
 _DUE = 30
 """Seconds for which a change that a schedule announced is waited for (A3)."""
+_LOOK = 20
+"""Seconds between two of Cluster API's checks of a drain."""
 _EMERGENCY_DRAIN = 60
 _BACK = ("Inactive", "Disabled", "Terminated")
 
@@ -96,7 +98,15 @@ class _Member:
 
     def checks(self):
         return {
-            "deadline": (self.announced, self.erased, self.at_risk, self.untold, self.uncounted, self.kept),
+            "deadline": (
+                self.announced,
+                self.erased,
+                self.at_risk,
+                self.untold,
+                self.uncounted,
+                self.kept,
+                self.cut_off,
+            ),
             "server": (self.lent_against_owner, self.not_given_back, self.not_started, self.waits_silently),
             "back": (self.said_back, self.lost, self.stays),
             "order": (self.created, self.obeyed, self.drained),
@@ -195,7 +205,7 @@ class _Member:
         for lending, close, binding in self.promises():
             due = binding & Spans([(close - self.lead, inf)])
             must = due & (hands_back | ~self.broken) & Spans([(lending.created, lending.deleted)])
-            must &= self.free - self.held - self.disabled - self.taken_back - self.others_stop(lending)
+            must &= self.free - self.held
             self.counts["hand-backs without a verdict"] += bool(due & self.broken & hands_back & _span(lending))
             if overdue := must.lasted(PROMPT + (_DUE if self.lead <= 0 else 0)):
                 yield f"had to be deleted for {close} from {overdue}"
@@ -203,6 +213,14 @@ class _Member:
             for later in self.lendings:
                 if later.created > lending.created and later.created in down:
                     yield f"was created at {later.created:.1f}, after it went for {close}"
+
+    def cut_off(self):
+        """No drain runs into the reserve, whatever began it."""
+        for lending, close, binding in self.promises():
+            end = max(close + self.terms.deadline - RESERVE, lending.deleted + MIN_DRAIN)
+            draining = Spans([(end, lending.released)]) & binding & self.free - self.held - self.broken
+            if overdue := draining.lasted(_LOOK + PROMPT):
+                yield f"was still drained for {close} from {overdue}"
 
     # 2. A server has one Machine at a time, and none while it is taken back.
 
@@ -256,32 +274,21 @@ class _Member:
 
     def lost(self):
         """No Machine is deleted without a cause, or before the grace that its cause has."""
+        working = self.terms.windows - self.broken & self.attended
+        deadline = Spans((close - self.lead - ROUNDING, working.first(close)) for _, close in self.terms.windows)
+        # B1.22: a changed reference that has never resolved asks for the removal.
+        gentle = self.closed | self.disabled | self.when(lambda seen: seen.misspelt)
+        # A schedule that fails keeps its last verdict (A8).
+        gentle |= Spans((close, working.first(close)) for _, close in self.terms.windows) & self.broken
         for lending in self.lendings:
             self.counts["machines that were restored or moved"] += bool(self.arriving & _span(lending))
-            # B1.22: a changed reference that has never resolved asks for the removal.
-            misspelt = self.when(lambda seen: seen.misspelt)
-            gentle = self.closed | self.disabled | misspelt
-            taken_back = self.own["reclaim"] | self.others_stop(lending) | self.blocked
+            taken_back = self.own["reclaim"] | self.others_stop(lending)
             # What no manager saw cannot have ended a grace period.
-            graced = (gentle | taken_back | self.closing(ROUNDING) | ~self.attended).lasted(self.terms.grace - ROUNDING)
-            deadline = Spans(
-                (close - self.lead - ROUNDING, (self.terms.windows - self.broken).first(close))
-                for _, close in self.terms.windows
-            )
-            # B5.3: a verdict that was held may be out of date.
-            held_verdict = (
-                Spans(
-                    (close, (self.terms.windows - self.broken & self.attended).first(close))
-                    for _, close in self.terms.windows
-                )
-                & self.broken
-            )
-            may = (gentle & graced | deadline | held_verdict) - self.held | taken_back & graced
-            may |= (
-                (deadline | held_verdict) & (taken_back | self.own["emergency"]) | self.own["emergency"] | self.deleting
-            )
-            may = (may - self.frozen | self.own["kill"]).lately(ROUNDING)
-            if lending.deleted < inf and lending.deleted not in may:
+            unwanted = gentle | taken_back | self.closing(ROUNDING) | ~self.attended
+            due = unwanted.lasted(self.terms.grace - ROUNDING) | deadline | self.deleting
+            may = (gentle | deadline | self.deleting) - self.held | taken_back
+            may = (may & due | self.own["emergency"]) - self.frozen | self.own["kill"]
+            if lending.deleted < inf and lending.deleted not in may.lately(ROUNDING):
                 yield f"was deleted at {lending.deleted:.1f} without a cause, or too soon"
 
     def stays(self):
@@ -306,7 +313,7 @@ class _Member:
         grace = self.terms.grace
         controls = {
             "the kill switch": self.own["kill"] & self.attended,
-            "its deletion": self.deleting & self.free,
+            "its deletion": self.deleting & self.free - self.held,
             "an emergency": self.own["emergency"] & self.free,
             "a reclaim": (self.own["reclaim"] & self.free).lasted(grace),
             "enabled: false": (self.disabled & self.free - self.held).lasted(grace),
