@@ -100,8 +100,10 @@ class LifeDay:
             await self._attend(False)
 
     async def _begin(self):
-        for server in self.plan.servers:
-            self._list(self._random.choice(("east", "east", "west")), server)
+        first, second = self.plan.servers
+        # The second entry is often for the first server again: one host for two sets, in turn.
+        self._list("east", first)
+        self._list(self._random.choice(("east", "west")), self._random.choice((first, second, second)))
         for terms in self.plan.sides:
             for body in schedules(terms):
                 await self._create(body)
@@ -262,8 +264,10 @@ class LifeDay:
     # The owners of the servers
 
     def _any_member(self):
-        found = [name for name, seen in self.notes.present().items() if not seen.deleting]
-        return self._random.choice(found) if found else None
+        """Return the name of a member. Those that wait for another's server are the likeliest."""
+        found = {name: seen for name, seen in self.notes.present().items() if not seen.deleting}
+        weights = [5 if "WaitingForServer" in seen.reasons else 1 for seen in found.values()]
+        return self._random.choices(list(found), weights)[0] if found else None
 
     async def _annotate(self, name, key, value):
         await self._patch(SCHEDULED_MACHINES, name, {"metadata": {"annotations": {key: value}}})
@@ -340,7 +344,8 @@ class LifeDay:
 
     async def _break(self, side, lasts, how, switch):
         async def noted(on):
-            self.notes.broken[side].record(self._now, on)
+            # A misspelt reference concerns only the members that it reaches, and shows in their spec.
+            self.notes.broken[side].record(self._now, on and how != "misspelt reference")
             await switch(on)
             await self._provide(side)
 

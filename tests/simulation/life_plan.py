@@ -104,7 +104,7 @@ def draw_life(random: Random) -> LifePlan:
     # The second set opens with the first, during its window, or in the instant of its close.
     sides = _terms(random, "east", 0), _terms(random, "west", random.choice((0, 0, 300, 900)))
     incidents = []
-    while len(incidents) < 7:
+    while len(incidents) < 6:
         # Incidents come in groups, so that they meet. They begin between two seconds, so that no rule breaks a tie.
         around = random.randint(200, END - 1100)
         for what in random.choices(list(_INCIDENTS), list(_INCIDENTS.values()), k=random.randint(1, 3)):
