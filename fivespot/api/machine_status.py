@@ -135,6 +135,8 @@ class ScheduledMachineStatus(ApiModel):
     """The schedule's verdict."""
     blocks_server: bool | None = None
     """True while a reclaim or the kill switch of this object also keeps other ScheduledMachines of its server down."""
+    stopped_on: str | None = None
+    """The server that the machine was on when that stop began. It stays blocked if the spec comes to name another."""
     replacements: Replacements | None = None
     """Replacements that the schedule did not ask for."""
     launch_check_hash: str | None = None

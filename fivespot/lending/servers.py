@@ -71,9 +71,9 @@ def server_of(spec: Mapping[str, Any]) -> Server | None:
     return server_at(spec.get("hostID"), fields.get("address"), fields.get("port"))
 
 
-def read_server(text: str | None) -> Server | None:
+def read_server(text: object) -> Server | None:
     """Read what :meth:`Server.encode` wrote; None for anything else."""
-    if text is None:
+    if not isinstance(text, str):
         return None
     try:
         server = msgspec.json.decode(text, type=Server)

@@ -338,3 +338,30 @@ async def test_a_machine_that_lost_its_bootstrap_object_is_replaced_after_its_ti
     await managed.at("00:40")
     status = await managed.status("a")
     assert (status["ready"], status["machineRef"] != before) == (True, True)
+
+
+@pytest.mark.contract("B15.3")
+async def test_a_reclaim_keeps_the_server_that_its_machine_ran_on_whatever_the_spec_says(managed):
+    await managed.lend("a", at={"address": "rack7"})
+    await managed.at("00:10")
+    await managed.edit("a", {"spec": {"infrastructureSpec": {"spec": {"address": "rack8"}}}})
+    await managed.lend("b", at={"address": "rack7"})
+    await managed.annotate("a", ANNOTATION_RECLAIM, '{"now":true}')
+    await managed.at("00:30")
+    assert (await managed.machines(), await managed.reason("b", "Scheduled")) == ([], "ServerTakenBack")
+    await managed.annotate("a", ANNOTATION_RECLAIM, None)
+    await managed.at("00:30:10")
+    assert await managed.machines() == ["a", "b"]
+
+
+@pytest.mark.contract("B15.3", "B13.2")
+async def test_a_stop_under_an_idle_name_is_not_called_done_while_the_server_is_lent(managed):
+    await managed.lend("idle", hostID="sn-7", enabled=False)
+    await managed.lend("busy", hostID="sn-7", gracefulShutdownTimeout="1h")
+    await managed.at("00:10")
+    await managed.annotate("idle", ANNOTATION_RECLAIM, '{"until":"2026-01-05T00:30:00Z"}')
+    await managed.at("00:20")
+    status = await managed.status("idle")
+    assert (status["phase"], "ScheduledMachine busy" in status["message"]) == ("ShuttingDown", True)
+    await managed.at("00:35")
+    assert await managed.warnings() == ["ReclaimUnmet"]

@@ -8,6 +8,7 @@ from fivespot.api import Reason, names
 from fivespot.contract import EffectiveVerdict
 from fivespot.runtime.objects import replace
 
+from ..observe.cluster_api import Known
 from ..observe.snapshot import Snapshot
 from .common_plans import error, known_refusal, waking
 from .plan import DropFinalizer, PatchMachine, Plan, Want
@@ -17,6 +18,8 @@ def with_adoption(s: Snapshot, plan: Plan) -> Plan:
     """Begin a plan with the adoption of a restored Machine, which the plan already treats as ours."""
     machine = s.restored_machine
     if machine is None or plan.quiet or DropFinalizer() in plan.steps:
+        return plan
+    if s.ruling().freezes or (s.world.cluster.exists is Known.UNKNOWN and not plan.steps):
         return plan
     if (refused := known_refusal(s, plan.verdict, plan.want)) is not None:
         return refused
@@ -40,4 +43,5 @@ def left_alone(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan | Non
         f"Machine {s.head.namespace}/{s.head.name} is no longer controlled by this ScheduledMachine ({cause}) "
         f"and is left alone: delete it, or {remedy}"
     )
-    return error(s, verdict, want, Reason.MACHINE_DELETION_FAILED, message, stalled=True)
+    reason = Reason.MACHINE_DELETION_FAILED if want.down else Reason.MACHINE_CREATION_FAILED
+    return error(s, verdict, want, reason, message, stalled=True)

@@ -42,10 +42,10 @@ def decide(s: Snapshot) -> Plan:
     verdict, want = wanted(s)
     plan = (decide_down if want.down else decide_up)(s, verdict, want)
     plan = _hold_when_unreadable(s, plan)
-    plan = with_adoption(s, plan)
     plan = _respect_pause(s, plan)
     plan = _respect_stop(s, plan)
     plan = _await_due_change(s, plan)
+    plan = with_adoption(s, plan)
     plan = _bridge_recreation(s, plan)
     plan = _retry_preparation(s, plan)
     if (reclaim := s.reclaim or s.others.taken_back) is not None:

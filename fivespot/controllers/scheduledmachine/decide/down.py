@@ -274,6 +274,10 @@ def _settled(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     phase = Phase.DISABLED if cause.rests_in is Phase.INACTIVE and not s.spec.enabled else cause.rests_in
     unknown = want is Want.INACTIVE and not verdict.known
     message = _without_verdict(s) if unknown else in_words(cause.rests, s, verdict, want)
+    if s.others.in_use and not s.head.deleting and s.stored.blocks_server(cause):
+        # B15.3: the owner has asked for the server, and does not have it yet.
+        waits = Plan(want, verdict, Phase.SHUTTING_DOWN, Reason.WAITING_FOR_SERVER, s.others.in_use)
+        return replace(waits, nothing_left=True, replaced=s.stored.replaced)
     return Plan(
         want,
         verdict,

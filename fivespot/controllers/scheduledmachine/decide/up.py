@@ -12,6 +12,7 @@ from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import whole_second
 from ..observe.snapshot import Child, CreationHold, Question, Slot, Snapshot
 from ..observe.stored_status import ReplacementCount
+from .adoption import left_alone
 from .common_plans import ask, child_in, error, invalid, known_refusal, search_needed, unprepared, unreadable, waiting
 from .drain import DRAIN_AGAIN
 from .launchable import cluster_missing, foreign_objects, kata_missing, version_problem
@@ -45,7 +46,8 @@ def decide_up(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     elif s.releasing_machine is not None:
         plan = releasing(s, _awaiting_leftovers(s, verdict), s.releasing_machine)
     elif s.world.machine is not None:
-        plan = error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, foreign_objects(s), stalled=True)
+        taken = error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, foreign_objects(s), stalled=True)
+        plan = left_alone(s, verdict, want) or taken
     else:
         plan = _absent(s, verdict, want)
     return while_removing(s, plan)

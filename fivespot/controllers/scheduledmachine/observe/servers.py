@@ -19,6 +19,8 @@ from .snapshot import ALONE, Others, TakenBack
 from .stored_status import StoredStatus, stored_status_of
 
 _INDEX: Final = "server"
+_STOPPED_ON: Final = b'"stoppedOn"'
+"""Searched for in the bytes, so that the status writes of an ordinary flip are not decoded."""
 _LONGEST_FIELD: Final = 2048
 
 
@@ -133,7 +135,7 @@ class ServerUsers:
         old, key = change.old, change.key
         if change.initial or (change.same_generation and old and old.head.annotations == change.head.annotations):
             return
-        servers = [server_named(obj) for obj in (old, change.object) if obj is not None]
+        servers = [read(obj) for obj in (old, change.object) if obj is not None for read in (server_named, _stopped_on)]
         servers += [_mark(head) for _, head in self._objects(key)]
         self._enqueue_others(key, {server for server in servers if server is not None})
 
@@ -145,10 +147,9 @@ class ServerUsers:
 
     def _users(self, key: Key, server: Server) -> Iterator[tuple[Key, Object | None, list[tuple[bool, Head]]]]:
         """Yield each other name of a server, its ScheduledMachine, and those of its objects that are on the server."""
-        naming = self._naming(key, server)
-        for other in sorted({*naming, *self._marked(key, server)}):
+        for other in sorted({*self._naming(key, server), *self._marked(key, server)}):
             owner, objects = self._scheduled_machines.get(other), self._objects(other)
-            named = server_named(owner) if objects and owner is not None and other in naming else None
+            named = server_named(owner) if objects and owner is not None else None
             on_it = [found for found in objects if any(map(server.same_as, _occupied(found[1], named)))]
             yield other, owner, on_it
 
@@ -159,6 +160,8 @@ class ServerUsers:
             return found
         machine = next((head for is_machine, head in objects if is_machine), None)
         words = f"server {server} is in use by {names.KIND} {other.name}"
+        if self._scheduled_machines.get(other) is None:
+            words = f"server {server} is in use by a machine that the deleted {names.KIND} {other.name} left behind"
         shared = f"{words} as well; both keep running until one is disabled, or each server has its own spec.hostID"
         return Others(
             found.taken_back,
@@ -229,7 +232,15 @@ def _values(head: Head, server: Server | None) -> tuple[str, ...]:
 
 
 def _by_spec(change: Change) -> Iterable[str] | None:
-    return None if change.same_generation else _values(change.head, server_named(change.object))
+    obj, old = change.object, change.old
+    if _STOPPED_ON in obj.raw:
+        return {*_values(obj.head, server_named(obj)), *_values(obj.head, _stopped_on(obj))}
+    unchanged = change.same_generation and old is not None and _STOPPED_ON not in old.raw
+    return None if unchanged else _values(obj.head, server_named(obj))
+
+
+def _stopped_on(obj: Object) -> Server | None:
+    return read_server(stored_status_of(obj).raw.get("stoppedOn")) if _STOPPED_ON in obj.raw else None
 
 
 def _by_mark(change: Change) -> Iterable[str]:

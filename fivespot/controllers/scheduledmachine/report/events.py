@@ -73,10 +73,10 @@ def _deadline_events(s: Snapshot, plan: Plan) -> Iterator[EventNote]:
     if s.spec.handback is not None and (missed := timeliness(s, plan).missed) is not None:
         message = f"the machine was to be gone by {rfc3339(missed)}, and stayed: no manager acted at that time"
         yield EventNote(reason=HANDBACK_OVERDUE, message=message, warning=True)
-    if plan.want is Want.HANDING_BACK and plan.nothing_left and before in ("", Want.INACTIVE):
+    if plan.want is Want.HANDING_BACK and plan.nothing_left and before == Want.INACTIVE:
         message = f"no machine is lent in this window: {plan.message}; shorten nodeDrainTimeout or the reserve"
         yield EventNote(reason=Reason.WINDOW_SKIPPED, message=message, warning=True)
-    lendable = plan.want is Want.ACTIVE and before == Want.RECLAIMED
+    lendable = plan.want is Want.ACTIVE and before in (Want.RECLAIMED, Want.TAKEN_BACK)
     if lendable and machine is not None and machine.head.uid == s.stored.machine_uid:
         message = "the reclaim has ended before the machine was gone, so the server was not given back"
         yield EventNote(reason=Reason.RECLAIM_UNMET, message=message, warning=True)

@@ -13,6 +13,7 @@ from fivespot.contract import (
 )
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.lending.controls import CAUSES
+from fivespot.lending.servers import read_server
 from fivespot.runtime import Condition, find_condition, set_conditions
 from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
 
@@ -48,11 +49,12 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness | None = None) -> di
         "lastScheduledTime": s.stored.raw.get("lastScheduledTime"),
         "shortestGraceSeconds": int(s.shortest_grace.total_seconds()) or None,
         "spotSchedule": _spot_schedule(s, plan),
-        "blocksServer": s.stored.blocks_server(CAUSES[plan.want]) or None,
         "launchCheckHash": status_inputs(s, plan),
         "kataHash": s.stored.raw.get("kataHash") if s.spec.access else None,
         "kubeconfig": s.stored.raw.get("kubeconfig") if s.spec.access else None,
     }
+    if s.stored.blocks_server(CAUSES[plan.want]):
+        status |= {"blocksServer": True, "stoppedOn": _stopped_on(s)}
     if machine is not None:
         status["machineRef"] = {
             "apiVersion": machine.api_version,
@@ -98,6 +100,13 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness | None = None) -> di
         }
     status["conditions"] = _conditions(s, plan, unreadable, times.condition)
     return with_history(s, plan, times, {name: value for name, value in status.items() if value is not None})
+
+
+def _stopped_on(s: Snapshot) -> str | None:
+    """B15.3: return the server that a stop was meant for: that of its machine, whatever the spec says by now."""
+    made_for = s.machine.head.annotations.get(names.ANNOTATION_SERVER) if s.machine is not None else None
+    server = read_server(s.stored.raw.get("stoppedOn")) or read_server(made_for) or s.spec.server
+    return server.encode() if server is not None else None
 
 
 def _machine_unreadable(s: Snapshot, plan: Plan) -> str:

@@ -777,6 +777,10 @@ spec:
                 description: True while a reclaim or the kill switch of this object also keeps other ScheduledMachines
                   of its server down.
                 type: boolean
+              stoppedOn:
+                description: The server that the machine was on when that stop began. It stays blocked if the spec
+                  comes to name another.
+                type: string
               replacements:
                 description: Replacements that the schedule did not ask for.
                 type: object
