@@ -46,6 +46,16 @@ async def test_a_machine_goes_on_time_for_a_close_that_is_certain_without_a_memb
     assert ("machineRef" in status, find_condition(status["conditions"], "Late")) == (False, None)
 
 
+@pytest.mark.contract("C16", "B11.2")
+async def test_a_machine_that_is_lent_after_the_loss_of_a_member_goes_on_time(schedules):
+    dawn = daily("dawn", "00:20", "01:30")
+    await schedules.create(dawn, composite("it", any=[dawn, ON]))
+    status = await machine(schedules, 30)
+    assert (status["ready"], status["handbackDeadline"]) == (True, "2026-01-05T01:30:00Z")
+    assert "machineRef" not in await machine(schedules, 89)
+    assert "machineRef" not in await machine(schedules, 100)
+
+
 @pytest.mark.contract("C17")
 async def test_a_lag_bridges_a_blip_and_the_deadline_is_kept_when_it_is_none(schedules):
     await schedules.create(ON, composite("it", all=[ON], lagTime="15m"))

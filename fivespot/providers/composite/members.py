@@ -46,6 +46,7 @@ class Member(NamedTuple):
     :param doubt: what is certain of it if it, or a schedule below it, is late or has failed; else None.
     :param announced: the change that its status announces and that is in doubt. It may be overdue.
     :param silent: it has stayed late, and its status counts as it stands.
+    :param unresolved: it, or a schedule below it, gives no verdict.
     """
 
     outlook: Outlook
@@ -54,6 +55,7 @@ class Member(NamedTuple):
     doubt: Outlook | None = None
     announced: datetime | None = None
     silent: bool = False
+    unresolved: bool = False
 
     @property
     def certain(self) -> Outlook:
@@ -61,7 +63,7 @@ class Member(NamedTuple):
         return self.doubt or self.outlook
 
 
-_UNRESOLVED: Final = Member(_NOTHING, doubt=_NOTHING)
+_UNRESOLVED: Final = Member(_NOTHING, doubt=_NOTHING, unresolved=True)
 
 
 def wait_for(late: Target) -> NoVerdict:
@@ -87,20 +89,21 @@ def follow(
     changed = parse_rfc3339(since) if since and source not in graph.objects else None
     until = resolved.until if resolved.until is not None and resolved.until > at else None
     in_doubt = member.doubt is not None or lookahead.withheld
+    doubt = Doubt(member.certain, member.announced if resolved.active else None, member.unresolved)
     return Verdict(
         resolved.active,
         until,
         message=", and its status is overdue" if member.silent else "",
         foreseen=False,
         rule=partial(_followed, member.outlook, changed, at),
-        doubt=Doubt(member.certain, member.announced if resolved.active else None) if in_doubt else None,
+        doubt=doubt if in_doubt else None,
     )
 
 
 def doubt_of(source: Target, graph: ReferenceGraph, at: datetime, context: Context, *, specs: Specs) -> Doubt:
     """Return what is certain of a followed schedule that gives no verdict."""
     lookahead = Lookahead(specs, at, context.monotonic)
-    return Doubt(Members(graph, lookahead, waited=context.undecided_for).get(source).certain)
+    return Doubt(Members(graph, lookahead, waited=context.undecided_for).get(source).certain, lasting=True)
 
 
 def _followed(outlook: Outlook, changed: datetime | None, now: datetime, at: datetime) -> Verdict | None:
@@ -138,7 +141,7 @@ class Members:
     def _unresolved(self, target: Target, resolution: Unresolved | Unreadable) -> Member:
         if isinstance(resolution, Unreadable) or resolution.display.reason not in _FAILED_BELOW:
             return _UNRESOLVED
-        return Member(_NOTHING, doubt=self._doubt_from_below(target) or _NOTHING)
+        return _UNRESOLVED._replace(doubt=self._doubt_from_below(target) or _NOTHING)
 
     def _resolved(self, target: Target, resolved: Resolved) -> Member:
         member, now = self._member(target, resolved), self._lookahead.now
@@ -148,8 +151,10 @@ class Members:
             return Member(constant(resolved.active), doubt=_NOTHING, announced=change, silent=True)
         if member.late:
             return member._replace(doubt=_NOTHING)
-        doubt = self._doubt_from_below(target)
-        return member if doubt is None else member._replace(doubt=doubt, announced=change)
+        if (doubt := self._doubt_from_below(target)) is None:
+            return member
+        unresolved = any(self.get(each).unresolved for each in self._graph.edges[target])
+        return member._replace(doubt=doubt, announced=change, unresolved=unresolved)
 
     def _doubt_from_below(self, target: Target) -> Outlook | None:
         below = {each.reference: self.get(each) for each in self._graph.edges.get(target, ())}

@@ -109,7 +109,8 @@ def _doubt(rule: Composition, members: Mapping[Reference, Member], at: datetime,
         if member.announced is not None and member.outlook(at).state is clause.active
     ]
     certain = {reference: member.certain for reference, member in members.items()}
-    return Doubt(rule.evaluate(certain, context.status, at).outlook, min(closing, default=None))
+    lasting = any(member.unresolved for member in members.values())
+    return Doubt(rule.evaluate(certain, context.status, at).outlook, min(closing, default=None), lasting)
 
 
 def _missing_member(

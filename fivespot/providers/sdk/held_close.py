@@ -1,7 +1,8 @@
 """The close that a schedule announces while something that it builds on has failed (contract C16). Pure.
 
 A failure makes a part of the future unknown. A close that was announced stays where it is unless what is still known
-contradicts it, because a machine takes a close that disappears for one that was called off.
+contradicts it, because a machine takes a close that disappears for one that was called off. A schedule that opens
+during a failure announces the end of what is known, so that no machine is lent without a deadline.
 """
 
 from __future__ import annotations
@@ -61,15 +62,18 @@ def held_close(
     """Return the close of an active schedule. It is in the past if it is overdue.
 
     That is the first instant at which the schedule is certainly inactive or, from the announced close on, is not
-    certainly active.
+    certainly active. One that opens with nothing announced closes where it ceases to be certainly active.
     """
     was_active = stored_active(status) is True
     announced = (stored_instant(status, "nextTransitionTime") if was_active else None) or doubt.close
+    opens_in_doubt = doubt.lasting and not was_active and announced is None
     at = now
     for _ in range(_STEPS):
         state, until = _span(doubt, records, at)
         if state is False and at > now:
             return Close(at, certain=True)
+        if state and opens_in_doubt and until < NEVER:
+            announced = until
         if not state and announced is not None and announced < until:
             # Readers take an announcement that is not after the last change for one that was kept.
             since = (stored_since(status) if was_active else None) or now.replace(microsecond=0)

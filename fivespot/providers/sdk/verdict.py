@@ -22,10 +22,12 @@ class Doubt(NamedTuple):
 
     :param outlook: returns the state that is certain at an instant, or None, and the instant up to which that holds.
     :param close: the close that follows from the other one's last announcement.
+    :param lasting: the other one gives no verdict, so the doubt is no brief wait for a write or a look-ahead.
     """
 
     outlook: Callable[[datetime], tuple[bool | None, datetime]]
     close: datetime | None = None
+    lasting: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -109,6 +109,51 @@ async def test_a_lost_member_neither_drops_nor_moves_nor_invents_a_close(schedul
         assert await closes(schedules, *chain) == (True, close, False)
 
 
+DAWN, DAY, GONE = daily("dawn", "01:00", "02:30"), daily("day", "01:00", "04:00"), switch("gone", False)
+INNER = composite("inner", all=[DAY, GONE])
+
+
+@pytest.mark.parametrize(
+    ("it", "close"),
+    [
+        (composite("it", any=[DAWN, GONE]), "02:30"),
+        (composite("it", any=[DAWN, DAY, GONE], lagTime="20m"), "04:20"),
+        (body(COMPOSITE, "it", {"atLeast": 2, "of": [ref(DAWN), ref(DAY), ref(GONE)]}), "02:30"),
+        (composite("it", any=[DAWN, INNER]), "02:30"),
+    ],
+    ids=["any", "lag", "atLeast", "nested"],
+)
+async def test_an_opening_after_the_loss_of_a_member_has_the_close_of_the_others(schedules, it, close):
+    await schedules.create(DAWN, DAY, GONE, INNER, *(chain := [it, *above(it)]))
+    async with schedules.manager():
+        await schedules.sleep_until(0.5)
+        await schedules.delete(GONE)
+        await schedules.sleep_until(1.1)
+        assert await closes(schedules, *chain) == (True, close, False)
+        await schedules.sleep_until(int(close[:2]) + (int(close[3:]) + 5) / 60)
+        assert await closes(schedules, *chain) == (False, close, False)
+
+
+async def test_an_opening_has_a_close_where_a_member_that_has_a_verdict_will_lose_it(schedules):
+    inner = composite("inner", all=[noon := daily("noon", "02:00", "13:00"), GONE])
+    it = composite("it", any=[DAWN, inner])
+    await schedules.create(DAWN, noon, inner, *(chain := [it, *above(it)]))
+    async with schedules.manager():
+        await schedules.sleep_until(1.1)
+        assert await closes(schedules, *chain) == (True, "02:30", False)
+
+
+@pytest.mark.contract("C17")
+async def test_an_opening_takes_the_withheld_end_of_a_lag_for_no_close(schedules):
+    lagging = composite("lagging", all=[ON], lagTime="40m")
+    await schedules.create(DAY, ON, lagging, it := composite("it", all=[DAY, lagging]))
+    async with schedules.manager():
+        await schedules.sleep_until(59 / 60)
+        await schedules.edit(ON, enabled=False)
+        await schedules.sleep_until(61 / 60)
+        assert await closes(schedules, it) == (True, "04:00", False)
+
+
 async def test_a_held_close_outlasts_a_time_without_a_verdict_and_a_restart_and_follows_an_extension(schedules):
     await schedules.create(EARLY, OFF, it := composite("it", any=[EARLY, OFF]))
     async with schedules.manager():
