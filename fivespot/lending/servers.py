@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
+from ipaddress import IPv6Address
 from typing import Any, Final
 
 import msgspec
@@ -18,7 +20,7 @@ class Server(msgspec.Struct, frozen=True, gc=False, omit_defaults=True):
     """A physical or otherwise lasting server. At least one of the two fields is set.
 
     :param host_id: ``spec.hostID``.
-    :param endpoint: address and port of the infrastructure spec, in lower case.
+    :param endpoint: address and port of the infrastructure spec, in one spelling.
     """
 
     host_id: str = msgspec.field(default="", name="hostID")
@@ -58,9 +60,19 @@ def server_at(host_id: object, address: object, port: object) -> Server | None:
     if isinstance(address, str) and 0 < len(address := address.strip()) <= _LONGEST:
         given = str(port) if isinstance(port, int | str) else ""
         number = int(given) if given.isdecimal() and len(given) <= 5 else 0
-        endpoint = f"{address.lower()}:{number or _SSH_PORT}"
+        endpoint = f"{_canonical(address)}:{number or _SSH_PORT}"
     named = host_id if isinstance(host_id, str) else ""
     return Server(named, endpoint) if named or endpoint else None
+
+
+def _canonical(address: str) -> str:
+    """Return the one spelling of a host name or an IP address. An IPv4 address has no other."""
+    address = address.lower()
+    if ":" in address:
+        with suppress(ValueError):
+            parsed = IPv6Address(address.removeprefix("[").removesuffix("]"))
+            return str(parsed.ipv4_mapped or parsed)
+    return address.removesuffix(".") or address
 
 
 def server_of(spec: Mapping[str, Any]) -> Server | None:

@@ -24,6 +24,12 @@ def server(host_id=None, **infrastructure):
         (server("sn-1", address="gate"), server("sn-2", address="gate"), False),
         (server("sn-1", address="rack7"), server(address="rack7"), True),
         (server("sn-1"), server(address="rack7"), False),
+        (server(address="rack7.example."), server(address="rack7.example"), True),
+        (server(address="2001:DB8:0:0::07"), server(address="[2001:db8::7]"), True),
+        (server(address="::ffff:c633:6407"), server(address="198.51.100.7"), True),
+        (server(address="2001:db8::7", port=22), server(address="2001:db8::7:22"), False),
+        (server(address="fe80::7%eth0"), server(address="fe80::7%eth1"), False),
+        (server(address="rack:7"), server(address="Rack:7"), True),
     ],
 )
 def test_ids_decide_and_else_address_and_port(first, second, same):
