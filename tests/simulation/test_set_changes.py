@@ -81,6 +81,7 @@ async def test_a_server_that_is_taken_back_stays_so_when_its_set_is_replaced(lab
     assert [each["metadata"]["name"] for each in lab.checker.objects(SETS)] == ["next"]
     assert (lent(lab), lab.trouble) == ({"c": 3}, dict.fromkeys(("a", "renamed"), "ServerTakenBack"))
     assert (lab.status["blocked"], lab.condition("Stalled")) == (2, None)
+    assert lab.status["message"] == "1 of 1 ready, 2 blocked"
     await lab.managers.kill("fleet")
     for name in "ab":
         await lab.change(name, **end)
@@ -269,3 +270,14 @@ async def test_the_totals_of_a_deleted_sets_hosts_go_to_the_set_that_lists_them(
     await lab.delete()
     await asyncio.sleep(60)
     assert (await totals(lab), lab.members["a"]["metadata"]["labels"][names.LABEL_SET]) == ({"next": before}, "next")
+
+
+@pytest.mark.contract("D11")
+async def test_the_totals_of_a_deleted_sets_hosts_follow_their_servers_to_other_names(lab):
+    await lab.create([at("a", 1), at("b", 2) | {"hostID": "SN-2"}, at("c", 3)], wait=600)
+    await lab.turn(on=False)
+    await lab.client.create(SETS, manifest([at("x", 1), at("y", 9) | {"hostID": "SN-2"}], name="next"))
+    await lab.client.create(SETS, manifest([at("z", 3, port=2222)], name="apart"))
+    await lab.delete()
+    await asyncio.sleep(60)
+    assert {name: each.handbacks for name, each in (await totals(lab)).items()} == {"next": 2, "apart": 0}

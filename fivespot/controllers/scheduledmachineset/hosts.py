@@ -10,6 +10,7 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.api.scheduledmachineset import PLURAL, VERSION
+from fivespot.lending.servers import server_at
 from fivespot.runtime.objects import Key, Object, Resource
 
 __all__ = [
@@ -22,6 +23,7 @@ __all__ = [
     "host_keys",
     "may_set",
     "read_set",
+    "server_keys",
     "stops_of",
     "without_stops",
 ]
@@ -85,9 +87,25 @@ class _Set(msgspec.Struct):
     spec: _Listed = msgspec.field(default_factory=_Listed)
 
 
+class _Servers(msgspec.Struct):
+    spec: dict[str, Any] = {}
+
+
 def host_keys(obj: Object) -> list[str]:
     """Return the keys that the members of a set's hosts have, without expanding the set."""
     return [str(Key(obj.head.namespace, host.name)) for host in obj.read(_Set).spec.hosts]
+
+
+def server_keys(obj: Object) -> list[str]:
+    """Return the keys of the servers of a set's hosts, each with the namespace, without expanding the set."""
+    spec = obj.read(_Servers).spec
+    shared = spec.get("template", {}).get("spec", {}).get("infrastructureSpec", {}).get("spec") or {}
+    keys: list[str] = []
+    for host in spec.get("hosts", ()):
+        fields = {**shared, **(host.get("infrastructure") or {})}
+        server = server_at(host.get("hostID"), fields.get("address"), fields.get("port"))
+        keys += [f"{obj.head.namespace}/{key}" for key in server.keys] if server is not None else []
+    return keys
 
 
 def read_set(name: str, spec: Mapping[str, Any], created: str = "", admitted: str = "") -> SetSpec:

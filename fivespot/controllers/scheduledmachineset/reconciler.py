@@ -16,6 +16,7 @@ from fivespot.api import Reason, names
 from fivespot.contract import clean
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Holds, conceal
+from fivespot.lending.servers import server_of
 from fivespot.runtime import (
     DONE,
     AlreadyExistsError,
@@ -49,7 +50,7 @@ from fivespot.runtime.telemetry import EventNote
 
 from . import events, writes
 from .decide import Action, Obstacle, Snapshot, Step, decide, is_over
-from .hosts import SETS, SetSpec, host_keys, read_set
+from .hosts import SETS, SetSpec, host_keys, read_set, server_keys
 from .ledger import Account, Ledger, account_of, read_ledger
 from .member import Member, Note, Stage, left_by_set, read_member
 from .status import build_status
@@ -59,6 +60,7 @@ __all__ = ["build"]
 CONTROLLER: Final = "scheduledmachineset"
 _BY_SET: Final = "set"
 _BY_HOST: Final = "host"
+_BY_SERVER: Final = "server"
 _WRITERS: Final = 10
 _WRITES_PER_RUN: Final = 100
 """A large set goes on in another run, which sees a kill switch or an edit that came in between."""
@@ -120,6 +122,7 @@ class SetReconciler:
         self.records = Records(_Record, dropped=lambda key, _: context.plans.forget(CONTROLLER, key))
         self.sets = context.cache.informer(SETS)
         self.sets.add_index(_BY_HOST, lambda change: host_keys(change.object))
+        self.sets.add_index(_BY_SERVER, lambda change: None if change.same_generation else server_keys(change.object))
         self.members = context.cache.informer(SCHEDULED_MACHINES, selector=Selector(Exists(names.LABEL_SET)))
         self.members.add_index(_BY_SET, lambda change: [_owner(change.head.namespace, change.head.labels)])
         self._context = context
@@ -140,7 +143,7 @@ class SetReconciler:
             return DONE
 
     def member_changed(self, change: Change) -> list[Key]:
-        """Note what only the deletion of a member tells; return the other sets that list its name."""
+        """Note what only the deletion of a member tells; return the sets that list its name or get its totals."""
         head = change.head
         owner = Key(head.namespace, head.labels.get(names.LABEL_SET, ""))
         others = sorted(key for key in self.sets.keys_by_index(_BY_HOST, str(change.key)) if key != owner)
@@ -156,10 +159,17 @@ class SetReconciler:
                 record.obstacles[Action.CREATE, head.name] = Obstacle(note, due, lasting=False)
         elif head.deleting and (account := account_of(change.object, self._context.clock.now())) is not None:
             # D11: the totals of a deleted set's member go to the set that takes its host over.
-            heirs = [obj for obj in map(self.sets.get, (owner, *others)) if obj is not None and not obj.head.deleting]
-            if heirs and (record := self.records.get(heirs[0].key)) is not None:
+            sets = map(self.sets.get, (owner, *others, *self._listing_server(change.object)))
+            heir = next((obj.key for obj in sets if obj is not None and not obj.head.deleting), None)
+            if heir is not None and (record := self.records.get(heir)) is not None:
                 record.gone[head.uid] = account
+                return [*others, heir]
         return others
+
+    def _listing_server(self, member: Object) -> list[Key]:
+        server = server_of(member.decode(truncate=True).get("spec") or {})
+        values = [f"{member.head.namespace}/{value}" for value in server.searches] if server is not None else []
+        return sorted({key for value in values for key in self.sets.keys_by_index(_BY_SERVER, value)})
 
     async def _run(self, obj: Object, record: _Record) -> Result:
         s = self._observe(obj, record)

@@ -46,7 +46,7 @@ def build_status(s: Snapshot, plan: Plan, stored: Mapping[str, Any], generation:
     refused = [(step.name, obstacle.note) for step, obstacle in failed]
     for name, note in (*refused, *troubled, *blocked, *_remarks(s, listed, kept)):
         notes.setdefault(name, note)
-    message = _message(counts, unwanted=len(listed) - counts["wanted"])
+    message = _message(counts, unwanted=sum(not (member.wanted or member.blocked) for _, member in listed))
     stalled = next((obstacle.note for _, obstacle in failed if obstacle.lasting), None)
     unsettled = [member for _, member in listed if not member.settled or member.doomed]
     unsettled += [member for member in s.awaited.values() if not (member.down and member.taken_back(s.now))]
