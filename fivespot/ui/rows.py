@@ -54,6 +54,7 @@ _PINNED: Final[Mapping[str, str]] = {
     Reason.SCHEDULE_DISABLED: "Disabled",
     Reason.CLUSTER_DELETING: "Cluster deleting",
     Reason.RECLAIMED: "Reclaimed",
+    Reason.SERVER_TAKEN_BACK: "Taken back",
 }
 _ANY_CLOSE: Final = datetime(2000, 1, 1, tzinfo=UTC)
 

@@ -138,15 +138,24 @@ export function reclaimEnd(machine, windows, now) {
   return (end === "opening" ? windows.find(([opens]) => opens > now)?.[0] : end) ?? Infinity;
 }
 
-/** The coming windows of a machine's schedule, as far as a reclaim leaves them; `used` unless one is too short. */
+/** The close for which the drain has begun. The machine stays down until then, even if the schedule has moved it. */
+function goneUntil({ handback, handback_start: start, handback_close: close }, now) {
+  // An earlier drain had another cause, such as a reclaim.
+  return handback && close + handback[0] <= start && start <= now && now < close ? close : null;
+}
+
+/** The coming windows that a reclaim or a hand-back under way leaves to a machine; `used` unless one is too short. */
 export function lendings(machine, windows, end, now) {
-  const earliest = machine.reclaim ? reclaimEnd(machine, windows, now) : -Infinity;
+  const reclaimed = machine.reclaim ? reclaimEnd(machine, windows, now) : -Infinity;
+  const earliest = Math.max(reclaimed, goneUntil(machine, now) ?? -Infinity);
   return windows
     .filter(([, to]) => to > Math.max(now, earliest))
     .map(([opens, close]) => {
       const start = Math.max(opens, earliest);
       const down = close < end || close === machine.parent.next ? shutdown(machine, close) : null;
-      return { start, close, down, used: !down || start < down.unwanted };
+      // The outlook cuts off the opening of the present window, but status has a close only if a machine was lent.
+      const due = start <= now && down?.unwanted <= now;
+      return { start, close, down, used: due ? Boolean(machine.handback_close) : !down || start < down.unwanted };
     });
 }
 
@@ -162,7 +171,8 @@ function machineChange(machine, schedule, now) {
 function scheduledChange(machine, { change, outlook }, now) {
   if (!followsSchedule(machine) && !(machine.pinned === "Reclaimed" && outlook)) return null;
   if (!machine.handback && !machine.reclaim) return change;
-  const stops = !machine.reclaim && change && !change.up && shutdown(machine, change.at).unwanted;
+  const away = machine.reclaim || goneUntil(machine, now);
+  const stops = !away && change && !change.up && shutdown(machine, change.at).unwanted;
   if (stops > now) return { at: stops, up: false };
   if (!outlook?.end) return change?.up ? change : null;
   const next = lendings(machine, outlook.windows, outlook.end, now).find(({ start, used }) => used && start > now);
