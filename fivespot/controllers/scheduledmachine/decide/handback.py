@@ -94,7 +94,7 @@ def early_message(s: Snapshot, verdict: EffectiveVerdict) -> str:
     """Say why a machine is down, or going, while its schedule is active."""
     close = close_of(s, verdict)
     if close is None or close <= s.now:
-        return f"{s.spec.schedule} announced its close, and has given no verdict since"
+        return f"{s.spec.schedule} announced its close, and now gives no verdict"
     return f"{s.spec.schedule} closes at {rfc3339(close)}, and spec.handback leaves no more time for the machine"
 
 
