@@ -211,6 +211,8 @@ def _headline(j: Evaluated, settled: Settled, message: str, late: Said | None) -
         return f"{name} is stuck on the way {wanted}: {message}"
     if isinstance(resolution, Unresolved) and plan.want.by_schedule:
         held = f"the last verdict is held ({wanted})" if plan.verdict.known else "there has never been a verdict"
+        if plan.want is Want.HANDING_BACK:
+            held = "spec.handback keeps to the close that was announced"
         return f"{name} is {_where(s)}, and its schedule gives no verdict; {held}: {resolution.message}"
     if isinstance(resolution, Unresolved):
         return f"{name} is {_where(s)} whatever its schedule says, which gives no verdict: {resolution.message}"

@@ -28,6 +28,8 @@ from fivespot.runtime.objects import rfc3339
 
 __all__ = ["Remedy", "remedies", "right_to_read"]
 
+_TAKEN_BY: Final = re.compile(rf" is taken back by {names.KIND} ([a-z0-9.-]+): ")
+
 _CLUSTERS: Final = "clusters.cluster.x-k8s.io"
 _MACHINES: Final = "machines.cluster.x-k8s.io"
 _OWN: Final = names.PLURAL
@@ -92,9 +94,10 @@ def _decisions(j: Evaluated) -> Iterator[Remedy]:
         yield Remedy("the kill switch is on; to let the schedule decide", _patch(j, '{"spec":{"killSwitch":false}}'))
     if j.plan.want is Want.RECLAIMED:
         yield Remedy("it is reclaimed; to end that", f"fivespot reclaim {s.head.namespace}/{s.head.name} --end")
-    if j.plan.want is Want.TAKEN_BACK:
-        advice = "a reclaim or kill switch on another ScheduledMachine of its server keeps it down; to see which"
-        yield Remedy(advice, f"kubectl -n {s.head.namespace} get sm -o wide")
+    stop = s.others.taken_back if j.plan.want is Want.TAKEN_BACK else None
+    if stop is not None and (other := _TAKEN_BY.search(stop.words)):
+        advice = f"a stop on {names.KIND} {other[1]} keeps its server down; to see how to end it"
+        yield Remedy(advice, f"fivespot why {s.head.namespace}/{other[1]}")
     if j.plan.want in (Want.DISABLED, Want.RECLAIMED, Want.TAKEN_BACK) and not s.spec.enabled:
         yield Remedy("it is disabled; to let the schedule decide", _patch(j, '{"spec":{"enabled":true}}'))
 

@@ -23,7 +23,7 @@ def caveat(reclaim: Reclaim, spec: SpecView, status: Mapping[str, Any], now: dat
         find_condition(status.get("conditions"), each) or {}
         for each in (ConditionType.SCHEDULED, ConditionType.PAUSED, ConditionType.READY)
     )
-    if scheduled.get("reason") != Reason.RECLAIMED or not status.get("machineRef"):
+    if scheduled.get("reason") not in (Reason.RECLAIMED, Reason.SERVER_TAKEN_BACK) or not status.get("machineRef"):
         return ""
     stopped = paused.get("reason") == Reason.STOPPED
     # Cluster API finishes a deletion that has begun, whatever the manager is told.

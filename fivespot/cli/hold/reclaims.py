@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import Final
+from typing import Final, NamedTuple
 
-from fivespot.api import Reason
+from msgspec import structs
+
+from fivespot.api import Reason, names
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.summaries import summarize_machine
+from fivespot.contract import clean
 from fivespot.contract.reclaim import (
     ANNOTATION_EMERGENCY,
     ANNOTATION_RECLAIM,
@@ -20,14 +23,17 @@ from fivespot.contract.reclaim import (
     read_emergency,
     read_ordinary_reclaim,
 )
-from fivespot.controllers.scheduledmachine import Answers
+from fivespot.controllers.scheduledmachine import TEXT_BYTES, Answers, read_stored_status, reported_others
 from fivespot.explanation.explain import Explanation, Settled, explain
 from fivespot.explanation.judge import judge_object
 from fivespot.explanation.live import LiveInputs
+from fivespot.lending.controls import CAUSES, Want
+from fivespot.lending.servers import server_of
 from fivespot.runtime import Clock, ConfigError, FivespotError, Key, Object
 
 from .annotation import Annotator, Outcome, Terms
 from .caveats import caveat
+from .other_names import LentServers
 
 __all__ = ["end_reclaims", "set_reclaims"]
 
@@ -89,7 +95,9 @@ async def end_reclaims(run: Annotator) -> list[Outcome]:
     async def write(obj: Object) -> Outcome:
         before, emergency = read_ordinary_reclaim(obj.head.annotations), read_emergency(obj.head.annotations)
         if before is None and emergency is None:
-            return Outcome(obj.key, "is not reclaimed")
+            stop = reported_others(read_stored_status(obj.decode(truncate=True))).taken_back
+            elsewhere = f", but {clean(stop.words, 4 * TEXT_BYTES)}; end it there" if stop is not None else ""
+            return Outcome(obj.key, f"is not reclaimed{elsewhere}")
         if run.in_the_way(before):
             return Outcome(obj.key, f"is {before}; --force ends a reclaim that is not yours", before, failed=True)
         if emergency is not None and obj.key in in_bulk and run.in_the_way(emergency):
@@ -108,30 +116,75 @@ async def end_reclaims(run: Annotator) -> list[Outcome]:
 
 async def _with_consequences(run: Annotator, outcomes: list[Outcome], changed: dict[Key, Object]) -> list[Outcome]:
     """Add what follows for each changed object. This comes after all writes, and its failure does not hide them."""
-    foreseen: dict[Key, _Events] = {key: [(None, f"to see what follows: fivespot why {key}")] for key in changed}
-    warnings: dict[Key, str] = {}
+    foreseen = {key: _Consequences([(None, f"to see what follows: fivespot why {key}")]) for key in changed}
     with suppress(FivespotError, TimeoutError):
         async with asyncio.timeout(_LOOK_AHEAD):
-            client, clock = run.session.snapshot, await server_clock(run.session.connection)
-            patience = clock.monotonic() + _CONTROLLER
+            clock = await server_clock(run.session.connection)
+            preview = _Preview(run, clock, patience=clock.monotonic() + _CONTROLLER)
             for number, (key, obj) in enumerate(changed.items()):
                 run.step(f"looking ahead for {number} of {len(changed)} machines")
-                inputs = LiveInputs(client, None)
-                judged = await judge_object(client, clock, obj, inputs, capi_version=None, answers=Answers())
-                found, s, status = explain(judged), judged.snapshot, judged.status
-                if found.settled is not Settled.CANNOT_TELL:
-                    foreseen[key] = [*_state(found), *((each.at, each.what) for each in found.next)]
-                elif not run.dry_run and (answer := await _reported(run, obj, clock, patience)):
-                    summary, status = summarize_machine(answer), answer.decode(truncate=True).get("status") or {}
-                    foreseen[key] = [
-                        (None, f"now: {_DOWN if summary.message == summary.taken_back else summary.message}")
-                    ]
-                else:
-                    continue
-                warnings[key] = caveat(s.reclaim, s.spec, status, s.now) if s.reclaim is not None else ""
-    return [
-        replace(each, next=foreseen.get(each.machine, ()), warning=warnings.get(each.machine, "")) for each in outcomes
-    ]
+                foreseen[key] = await preview.of_server(obj) or await preview.of_machine(obj) or foreseen[key]
+    found = ((each, foreseen.get(each.machine, _Consequences([]))) for each in outcomes)
+    return [replace(each, next=follows.next, warning=follows.warning) for each, follows in found]
+
+
+class _Consequences(NamedTuple):
+    next: _Events
+    warning: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class _Preview:
+    """:param patience: the time on the monotonic clock up to which the controller is waited for."""
+
+    run: Annotator
+    clock: Clock
+    patience: float
+    lent: dict[str, LentServers] = field(default_factory=dict)
+
+    async def of_machine(self, obj: Object) -> _Consequences | None:
+        """Return what becomes of an object's own machine; None if that cannot be told."""
+        client = self.run.session.snapshot
+        inputs = LiveInputs(client, None)
+        judged = await judge_object(client, self.clock, obj, inputs, capi_version=None, answers=Answers())
+        found, s, status = explain(judged), judged.snapshot, judged.status
+        if found.settled is not Settled.CANNOT_TELL:
+            events = [*_state(found), *((each.at, each.what) for each in found.next)]
+        elif not self.run.dry_run and (answer := await _reported(self.run, obj, self.clock, self.patience)):
+            summary, status = summarize_machine(answer), answer.decode(truncate=True).get("status") or {}
+            events = [(None, f"now: {_DOWN if summary.message == summary.taken_back else summary.message}")]
+        else:
+            return None
+        return _Consequences(events, caveat(s.reclaim, s.spec, status, s.now) if s.reclaim is not None else "")
+
+    async def of_server(self, obj: Object) -> _Consequences | None:
+        """Return what a reclaim does to the Machine of another name; None unless only such a one has the server."""
+        body, head = obj.decode(truncate=True), obj.head
+        server, stored = server_of(body.get("spec") or {}), read_stored_status(body)
+        reclaim = read_ordinary_reclaim(head.annotations)
+        if server is None or reclaim is None or stored.raw.get("machineRef"):
+            return None
+        if head.namespace not in self.lent:
+            self.lent[head.namespace] = await LentServers.read(self.run.session, head.namespace)
+        if (other := self.lent[head.namespace].other(head.name, server)) is None:
+            return None
+        name = f"{names.KIND} {other.name}"
+        lent: _Events = [(None, f"now: server {server} is in use by {name}")]
+        if other.owner is None:
+            return _Consequences(lent, f"{name} is deleted, so its Machine stays until you delete it")
+        if not stored.blocks_server(CAUSES[Want.RECLAIMED]):
+            return _Consequences(
+                lent, "a reclaim from an earlier release blocks no other name; end it and set it again"
+            )
+        # B15.3: the other name goes as if it had the reclaim itself.
+        annotations = {**other.owner.head.annotations, ANNOTATION_RECLAIM: reclaim.encode()}
+        follows = await self.of_machine(
+            Object(other.owner.raw, structs.replace(other.owner.head, annotations=annotations))
+        )
+        if follows is None:
+            return _Consequences([*lent, (None, f"to see what follows: fivespot why {other.owner.key}")])
+        events = [(at, f"{other.name}: {what.removeprefix('now: ')}") for at, what in follows.next]
+        return _Consequences([*lent, *events], follows.warning and f"{name}: {follows.warning}")
 
 
 def _state(found: Explanation) -> _Events:

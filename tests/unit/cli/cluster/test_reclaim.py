@@ -15,7 +15,7 @@ from fivespot.controllers.scheduledmachine import Holds
 from fivespot.runtime import Cache, Key
 from fivespot.runtime.clock import system_random
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
-from simulation.fleet import SCHEDULED_MACHINES
+from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
 from unit.cli.cluster.terminal import Terminal
 
 
@@ -219,3 +219,57 @@ def test_an_emergency_is_shown_and_is_ended_only_on_purpose(terminal: Terminal, 
     assert terminal.run("reclaim --node desk --end").exit_code == 0
     terminal.wait(10)
     assert (stored(terminal), phase(terminal)) == (None, "Active")
+
+
+def two_names(terminal: Terminal, **spec: str) -> None:
+    """Let ``busy`` have the Machine of a server that ``idle`` names too."""
+    terminal.add_machine("idle", hostID="sn-7", enabled=False)
+    terminal.add_machine("busy", hostID="sn-7", **spec)
+    terminal.wait(30)
+
+
+@pytest.mark.contract("B15.3")
+def test_under_an_idle_name_it_tells_of_the_machine_that_has_the_server(terminal: Terminal) -> None:
+    two_names(terminal, gracefulShutdownTimeout="4m", nodeDrainTimeout="50m")
+    [short] = terminal.json("reclaim idle --for 30m --dry-run")
+    assert all(word in short["warning"] for word in ("busy", "nodeDrainTimeout"))
+    [result] = terminal.json("reclaim idle --for 2h")
+    assert "warning" not in result
+    assert all("busy" in each["what"] and "is down" not in each["what"] for each in result["next"])
+    terminal.wait(5)
+    drain = terminal.machine("busy")["status"]["nextCleanup"]
+    assert [each["at"] for each in result["next"]] == [None, drain, result["reclaim"]["until"]]
+    terminal.wait(300)
+    assert "the machine is down" in terminal.run("reclaim idle --for 3h").output
+
+
+@pytest.mark.contract("B15.3")
+def test_under_an_idle_name_it_warns_of_a_pause_on_the_server_that_the_machine_was_made_for(terminal: Terminal) -> None:
+    two_names(terminal)
+    terminal.patch(MACHINES, "busy", metadata={"annotations": {ANNOTATION_PAUSED: ""}})
+    terminal.patch(SCHEDULED_MACHINES, "busy", spec={"hostID": "sn-8"})
+    terminal.wait(5)
+    [result] = terminal.json("reclaim idle --for 5h --now")
+    assert all(word in result["warning"] for word in ("busy", "pause"))
+
+
+def test_a_name_that_another_keeps_down_points_to_that_one(terminal: Terminal) -> None:
+    two_names(terminal)
+    terminal.run("reclaim idle --for 1h")
+    terminal.wait(60)
+    assert "ScheduledMachine idle" in terminal.run("reclaim busy --end").output
+    assert f"fivespot why {terminal.namespace}/idle" in terminal.run("why busy").output
+    assert stored(terminal, "idle") is not None
+
+
+def test_why_calls_no_verdict_held_when_the_deadline_takes_the_machine(terminal: Terminal) -> None:
+    handback = {"deadline": "0s", "onScheduleFailure": "HandBack"}
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={"handback": handback, "nodeDrainTimeout": "1m"})
+    terminal.patch(SWITCHES, "hours", spec={"enabled": False})
+    terminal.run("override set manual/hours --on --for 10m")
+    terminal.wait(120)
+    terminal.delete(SWITCHES, "hours")
+    terminal.wait(600)
+    text = " ".join(terminal.run("why web").output.split())
+    assert "down (HandingBack)" in text
+    assert ("held: active" in text, "held (down)" in text, "since, since" in text) == (True, False, False)
