@@ -50,21 +50,18 @@ class Backup:
     def leave_out(self, body):
         self._objects = [obj for obj in self._objects if _identity(obj) != _identity(body)]
 
-    async def bring(self, random, *, linked, machines_first):
+    async def bring(self, random, *, linked):
         """Create the copies in a random order, with pauses.
 
         :param linked: as clusterctl, which brings owners first, links their dependents, and overwrites what it finds.
             Otherwise as Velero, which drops owner references and leaves what it finds; it brings members before sets.
-        :param machines_first: ScheduledMachines come after their three objects, as in Velero's default order.
         """
         waiting, uids = random.sample(self._objects, len(self._objects)), {}
 
         def awaits(obj, other):
             if linked:
                 return other["metadata"]["uid"] in (each["uid"] for each in obj["metadata"].get("ownerReferences", ()))
-            if obj["kind"] == SETS.kind:
-                return other["kind"] == SCHEDULED_MACHINES.kind
-            return machines_first and obj["kind"] == SCHEDULED_MACHINES.kind and _RESOURCES[other["kind"]] in _CHILDREN
+            return (obj["kind"], other["kind"]) == (SETS.kind, SCHEDULED_MACHINES.kind)
 
         while waiting:
             obj = next(obj for obj in waiting if not any(awaits(obj, other) for other in waiting))

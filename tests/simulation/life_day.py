@@ -323,6 +323,7 @@ class LifeDay:
         name = self._any_member()
         if name and not any(stop.name == name and stop.end > self._now for stop in self.notes.stops):
             self._note("delete", name)
+            self.notes.deleted_by_hand.add(self.notes.present()[name].uid)
             await self._delete(SCHEDULED_MACHINES, name)
 
     # Schedules
@@ -342,10 +343,13 @@ class LifeDay:
             client = self._cluster.client
             await client.patch_status(PLAYED, await client.get(PLAYED, Key("default", side)), status)
 
-    async def _break(self, side, lasts, how, switch):
+    async def _break(self, side, lasts, how, switch, *, certain=False):
+        """:param certain: the close is certain all the same, because what fails is the other member of an ``all``."""
+
         async def noted(on):
             # A misspelt reference concerns only the members that it reaches, and shows in their spec.
             self.notes.broken[side].record(self._now, on and how != "misspelt reference")
+            self.notes.certain[side].record(self._now, on and certain)
             await switch(on)
             await self._provide(side)
 
@@ -374,7 +378,7 @@ class LifeDay:
         source = ("silent provider", silence) if terms.source == PLAYED.kind else ("misspelt zone", misspell_zone)
         deleted = f"deleted {body['kind']}", remove
         how = self._random.choice((source, source, deleted, deleted, ("misspelt reference", misspell_reference)))
-        await self._break(side, lasts, *how)
+        await self._break(side, lasts, *how, certain=how is deleted and body["metadata"]["name"] != side)
 
     # Restores and moves
 
@@ -391,7 +395,7 @@ class LifeDay:
             if self._now < END - 600:
                 self._at(self._now + 70, partial(self._carry, lasts, linked=linked))
             return
-        guard = "paused" if linked else random.choice(("paused", "no manager", "order"))
+        guard = "paused" if linked else random.choice(("paused", "no manager", "nothing", "nothing"))
         self._note("move" if linked else "restore", f"guarded by: {guard}")
         self.notes.arriving.record(self._now, True)
         await self._attend(False)
@@ -401,13 +405,17 @@ class LifeDay:
         backup.take_away()
         side = random.choice(sorted(self._terms))
         slow = random.choice(schedules(self._terms[side]))
+
+        async def bring_late(missing):
+            if not missing:
+                await self._create(slow)
+
         if random.random() < 0.5 and ("broken", side) not in self._in_force:
             backup.leave_out(slow)
-            await self._break(
-                side, min(lasts, 700), "slow schedule", lambda on: asyncio.sleep(0) if on else self._create(slow)
-            )
+            certain = slow["metadata"]["name"] != side
+            await self._break(side, min(lasts, 700), "slow schedule", bring_late, certain=certain)
         await self._attend(guard != "no manager" and ("outage",) not in self._in_force)
-        await backup.bring(random, linked=linked, machines_first=guard == "order")
+        await backup.bring(random, linked=linked)
         for each in self._terms:
             await self._provide(each)
         self._in_force.discard(("paused for a move",))

@@ -92,10 +92,12 @@ class Notes:
     :ivar seen: by name; None while there is no such ScheduledMachine.
     :ivar stored: by name, whether a Machine is stored.
     :ivar broken: by side, whether something is wrong with a schedule.
+    :ivar certain: by side, whether its close is certain despite that.
     :ivar frozen: whether the Cluster is paused, or the administrator's stop is in force.
     :ivar arriving: whether a restore or a move is under way.
     :ivar former: by set, the totals that it keeps of its former hosts.
     :ivar departed: the last state of each ScheduledMachine that went since the last restore or move.
+    :ivar deleted_by_hand: the uids of those that a user deleted.
     :ivar carrying: a restore or a move is removing or bringing an object, which changes nothing on a server.
     """
 
@@ -105,11 +107,13 @@ class Notes:
     lendings: list[Lending] = field(default_factory=list)
     stops: list[Stop] = field(default_factory=list)
     broken: dict[str, History[bool]] = field(default_factory=lambda: defaultdict(History))
+    certain: dict[str, History[bool]] = field(default_factory=lambda: defaultdict(History))
     attended: History[bool] = field(default_factory=History)
     frozen: History[bool] = field(default_factory=History)
     arriving: History[bool] = field(default_factory=History)
     former: dict[str, tuple[int, ...]] = field(default_factory=dict)
     departed: list[Seen] = field(default_factory=list)
+    deleted_by_hand: set[str] = field(default_factory=set)
     carrying: bool = False
     _objects: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
 

@@ -13,7 +13,7 @@ from operator import or_
 
 from .histories import PROMPT, ROUNDING
 from .life_notes import one_server
-from .life_plan import MIN_DRAIN, RESERVE
+from .life_plan import END, MIN_DRAIN, RESERVE
 from .spans import Spans
 
 __all__ = ["judge"]
@@ -24,6 +24,10 @@ _DUE = 30
 _LOOK = 20
 """Seconds between two of Cluster API's checks of a drain."""
 _EMERGENCY_DRAIN = 60
+_URGENT = ("kill", "emergency")
+_STOPS = (*_URGENT, "reclaim")
+_RESTORE_WAIT = 120
+"""Seconds for which a copy waits for its Machine (B16.2)."""
 _BACK = ("Inactive", "Disabled", "Terminated")
 
 
@@ -53,11 +57,11 @@ def judge(plan, notes, listed, counts):
 def _forgotten(notes, counts):
     """A set keeps the hours and lateness of the members that it has deleted, and counts none twice."""
     for name, kept in notes.former.items():
-        own = [seen.totals for seen in notes.departed if seen.set_name == name and not seen.enabled]
-        # It may miss a member that somebody else deletes, and may inherit one of a set that is gone.
-        possible = [
-            seen.totals for seen in notes.departed if seen.set_name == name or seen.set_name not in notes.former
-        ]
+        departed = [seen for seen in notes.departed if seen.set_name == name or seen.set_name not in notes.former]
+        by_hand = [seen for seen in departed if seen.uid in notes.deleted_by_hand]
+        # It may inherit a member of a set that is gone. It may miss one that a user deletes, or add its last period.
+        own = [seen.totals for seen in departed if seen.set_name == name and seen not in by_hand]
+        possible = [seen.totals for seen in departed] + [(END, 0, 0, 1, 1)] * len(by_hand)
         counts["former hosts"] += len(own)
         for column, total in enumerate(kept):
             least, most = (sum(totals[column] for totals in each) for each in (own, possible))
@@ -86,13 +90,18 @@ class _Member:
         self.watched = Spans.where(notes.attended) & self.exists
         self.attended = self.watched - self.arriving
         self.frozen, self.held = Spans.where(notes.frozen), self.when(lambda seen: seen.held)
-        self.deleting, self.disabled = self.when(lambda seen: seen.deleting), self.when(lambda seen: not seen.enabled)
+        self.disabled = self.when(lambda seen: not seen.enabled)
+        # A deletion can be over in the instant in which it begins.
+        deleting = (span for span in notes.seen[name].spans() if span[2] and span[2].deleting)
+        self.deleting = Spans((begin, max(end, begin + 0.01)) for begin, end, _ in deleting)
         self.free = self.attended - self.frozen
         self.broken = Spans.where(notes.broken[terms.side]) | self.when(lambda seen: seen.misspelt)
+        self.doubtful = self.broken - (Spans.where(notes.certain[terms.side]) - self.when(lambda seen: seen.misspelt))
+        """The time in which a failure leaves the close in doubt (C16)."""
         self.closed = ~terms.windows
         self.lead = RESERVE + terms.drain - terms.deadline
         """Seconds from the planned start of the drain to the close."""
-        self.own = {kind: self.stops(kind, own=True) for kind in ("kill", "emergency", "reclaim")}
+        self.own = {kind: self.stops(kind, own=True) for kind in _STOPS}
         self.taken_back = _union(self.own.values())
         self.blocked = self.stops()
 
@@ -124,9 +133,9 @@ class _Member:
             if (stop.name == self.name) == own and kind in (None, stop.kind)
         )
 
-    def others_stop(self, lending):
+    def others_stop(self, lending, kinds=_STOPS):
         """The time in which another name of a lending's server is stopped."""
-        stops = (stop for stop in self.notes.stops if stop.name != self.name)
+        stops = (stop for stop in self.notes.stops if stop.name != self.name and stop.kind in kinds)
         return Spans((stop.begin, stop.end) for stop in stops if one_server(stop.server, lending.server))
 
     def closing(self, margin=0.0):
@@ -168,7 +177,7 @@ class _Member:
         unresolved = self.when(lambda seen: seen.unresolved and not seen.hands_back and not seen.misspelt)
         wanted = self.running - self.disabled - self.deleting - self.taken_back - self.blocked
         for _, close, binding in self.promises():
-            must = (binding & unresolved & wanted & self.attended).lasted(PROMPT)
+            must = (binding & unresolved & self.doubtful & wanted & self.attended).lasted(PROMPT)
             self.counts["closes at risk"] += bool(must)
             if silent := must - self.when(lambda seen: seen.late):
                 yield f"was not reported as at risk for {close} from {silent}"
@@ -204,7 +213,7 @@ class _Member:
         hands_back = self.when(lambda seen: seen.hands_back)
         for lending, close, binding in self.promises():
             due = binding & Spans([(close - self.lead, inf)])
-            must = due & (hands_back | ~self.broken) & Spans([(lending.created, lending.deleted)])
+            must = due & (hands_back | ~self.doubtful) & Spans([(lending.created, lending.deleted)])
             must &= self.free - self.held
             self.counts["hand-backs without a verdict"] += bool(due & self.broken & hands_back & _span(lending))
             if overdue := must.lasted(PROMPT + (_DUE if self.lead <= 0 else 0)):
@@ -226,21 +235,21 @@ class _Member:
 
     def lent_against_owner(self):
         for lending in self.lendings:
-            # A stop that a restore has not brought yet cannot be known.
-            if lending.created in (self.taken_back | self.others_stop(lending) - self.arriving).lasted(ROUNDING):
+            if lending.created in (self.taken_back | self.others_stop(lending)).lasted(ROUNDING):
                 yield f"was created at {lending.created:.1f}, while its server was taken back"
 
     def not_given_back(self):
-        """A stop under another name takes the machine away, with its grace."""
+        """A stop under another name takes the machine away; only a reclaim leaves it its grace."""
         for lending in self.lendings:
-            must = self.others_stop(lending) & Spans([(lending.created, lending.deleted)]) & self.free
+            running = Spans([(lending.created, lending.deleted)]) & self.free
+            must, urgent = self.others_stop(lending) & running, self.others_stop(lending, _URGENT) & running
             self.counts["machines stopped under another name"] += bool(must)
-            if overdue := must.lasted(self.terms.grace + PROMPT):
+            if overdue := (must.lasted(self.terms.grace) | urgent).lasted(PROMPT):
                 yield f"ran on a server that was taken back from {overdue}"
 
     def wanted(self):
         unwanted = self.closing(PROMPT) | self.broken | self.disabled | self.deleting | self.taken_back | self.blocked
-        return self.free - unwanted - self.held
+        return self.free - unwanted - self.held - self.arriving.lately(_RESTORE_WAIT)
 
     def occupied(self):
         """Yield the lendings of other names, with the time for which each has the server that this spec has."""
@@ -287,7 +296,9 @@ class _Member:
             unwanted = gentle | taken_back | self.closing(ROUNDING) | ~self.attended
             due = unwanted.lasted(self.terms.grace - ROUNDING) | deadline | self.deleting
             may = (gentle | deadline | self.deleting) - self.held | taken_back
-            may = (may & due | self.own["emergency"]) - self.frozen | self.own["kill"]
+            may = (may & due | self.own["emergency"] | self.others_stop(lending, _URGENT)) - self.frozen | self.own[
+                "kill"
+            ]
             if lending.deleted < inf and lending.deleted not in may.lately(ROUNDING):
                 yield f"was deleted at {lending.deleted:.1f} without a cause, or too soon"
 
