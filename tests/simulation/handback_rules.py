@@ -80,12 +80,10 @@ class _Rules:
         self.blocked = plan.stopped | (loan.held - loan.reclaimed)
         self.paused = plan.stopped | loan.held
         stale = Spans((max(begin, said.announced or inf), end) for begin, end, said in self.said)
+        self.unready = Spans((begin, end) for begin, end, said in self.said if not said.ready)
+        self.stale, self.no_verdict = stale, stale | self.unready
         # B12.4: the deadline of a close that was announced and is not reported has passed.
-        self.unreported = Spans(
-            (max(begin, said.announced + loan.deadline), end)
-            for begin, end, said in self.said
-            if said.announced is not None and said.ready
-        )
+        self.unreported = self.standing(0)
         self.awaited = stale - (stale & attended).lasted(_DUE + ROUNDING)
         self.free = attended - self.blocked - self.awaited
         self.lead = lead = loan.reserve + loan.drain + self.shortest
@@ -96,8 +94,7 @@ class _Rules:
         # It may also stay down if it was still going for another cause when its hand-back came due.
         going = Spans((life.deleted, life.gone) for life in self.lives) & self.handing_back
         overtaken = Spans((at, self.announced(min(at + ROUNDING, end)) or at) for at, end in going)
-        resting = away | overtaken | (stale if lead >= loan.deadline else Spans())
-        self.unready = Spans((begin, end) for begin, end, said in self.said if not said.ready)
+        resting = away | overtaken | self.standing(lead + ROUNDING)
         self.wanted = ~(self.unwanted | self.handing_back | resting | self.unready)
         self.may_be_wanted = ~(self.unwanted | self.closing(lead - ROUNDING) | away)
 
@@ -113,6 +110,12 @@ class _Rules:
         """The time in which a deadline is known and at most ``lead`` seconds away."""
         ahead = self.loan.deadline - lead
         return Spans(span for close, known in self.closes() for span in known & Spans([(close + ahead, inf)]))
+
+    def standing(self, lead):
+        """As :meth:`closing`, for an announcement that the schedule neither confirms nor withdraws (B11.7)."""
+        ahead = self.loan.deadline - lead
+        announced = ((begin, end, said.announced) for begin, end, said in self.said if said.announced is not None)
+        return Spans((max(begin, close + ahead), end) for begin, end, close in announced) & self.no_verdict
 
     def may_close(self, lead):
         """As :meth:`closing`, with two more closes that a manager may go by.
@@ -154,6 +157,8 @@ class _Rules:
         may = self.unwanted & (going | ~self.attended).lasted(grace - ROUNDING)
         graced = (going | ~self.attended).lasted(self.shortest - ROUNDING)
         may |= self.may_close(loan.reserve + loan.drain + ROUNDING) & graced
+        # B11.3: a close that stands shortens the grace of a machine that goes for another cause.
+        may |= self.standing(loan.reserve + loan.drain + ROUNDING) & self.unwanted & graced
         for life in self.lives:
             if life.deleted not in (may | at_once) - self.blocked:
                 yield f"was deleted at {life.deleted:.1f} without a cause"
@@ -175,15 +180,14 @@ class _Rules:
                 "the provider overran the reserve": loan.teardown + _LOOK + PROMPT > loan.reserve,
                 "a hook blocked": hook,
                 "no manager ran": before - self.attended,
-                "something outranked it": before & (self.paused | loan.disabled)
+                "something outranked it": before & self.paused
                 or life.deleted in self.limited.lasted(1),
                 "the close came without enough notice": before - known or before & self.awaited,
             }
             cause = next((cause for cause, applies in causes.items() if applies), None)
             self.counts[f"missed: {cause}"] += 1
-            whole_drain = loan.disabled & Spans([(life.deleted, life.gone)])
             latest = max(cut + _LOOK, life.deleted + hook + _LOOK) + loan.teardown + PROMPT
-            if cause is None or (life.gone > latest and not whole_drain):
+            if cause is None or life.gone > latest:
                 yield f"was gone at {life.gone:.1f}, not by {deadline:.0f}; {cause or 'nothing was in its way'}"
 
     def handbacks(self):
@@ -201,7 +205,7 @@ class _Rules:
             if life.released < end - ROUNDING:
                 self.counts["jobs cut off by a deadline"] += 1
                 lead = loan.reserve + ROUNDING
-                cut = (self.may_close(lead) - loan.disabled) | self.passed(life, lead)
+                cut = self.may_close(lead) | self.standing(lead) | self.passed(life, lead)
                 since = Spans([(life.deleted, life.released + ROUNDING)])
                 if life.released < life.deleted + self.floor - ROUNDING or not cut & since:
                     yield f"had its drain cut at {life.released:.1f}"
@@ -218,8 +222,9 @@ class _Rules:
         """A machine comes up while it is wanted, but not before the close that it went for, nor just before one."""
         if missing := (self.wanted & self.free - self.exists).lasted(PROMPT):
             yield f"had to be created from {missing}"
+        unconfirmed = self.standing(self.lead - ROUNDING) & self.stale
         for life in self.lives:
-            if life.created not in self.may_be_wanted - self.blocked:
+            if life.created not in self.may_be_wanted - self.blocked - unconfirmed:
                 yield f"was created at {life.created:.1f}"
             if life.gone == inf:
                 yield "is left at the end of the day"
@@ -240,7 +245,7 @@ class _Rules:
         serving = Spans((begin, (~self.wanted).first(begin)) for begin, _ in (ready & self.attended).lasted(PROMPT))
         waiting = (self.may_be_wanted | ~self.attended) - serving - (ready & self.attended).lasted(PROMPT)
         return {
-            ("HandbackOverdue", "HeldPastClose"): (overdue - loan.disabled, may_be_overdue),
+            ("HandbackOverdue", "HeldPastClose"): (overdue, may_be_overdue),
             ("NotReadyInTime",): (
                 (starting & self.wanted & self.free).lasted(loan.ready_timeout),
                 waiting.lasted(loan.ready_timeout - ROUNDING),
@@ -257,7 +262,7 @@ class _Rules:
                 yield f"was not reported as {reasons[0]} from {silent}"
             if wrong := said - self.noticed(may):
                 yield f"was reported as {' or '.join(reasons)} from {wrong}"
-        doomed = self.closing(self.loan.reserve - ROUNDING) & self.running & self.blocked - self.loan.disabled
+        doomed = self.closing(self.loan.reserve - ROUNDING) & self.running & self.blocked
         doomed &= Spans((begin, end - self.loan.reserve) for begin, end in self.blocked)
         if silent := (doomed & self.attended).lasted(PROMPT) - Spans.where(late):
             yield f"was not reported as at risk from {silent}"

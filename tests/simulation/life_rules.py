@@ -185,25 +185,26 @@ class _Member:
     def missed(self):
         for lending, close, binding in self.promises():
             if overdue := binding & Spans([(close + self.terms.deadline, lending.gone)]):
-                yield close, overdue
+                yield lending, close, overdue
 
     def untold(self):
         """Late is true within a minute of the deadline."""
         late = self.when(lambda seen: seen.late in (("True", "HandbackOverdue"), ("True", "HeldPastClose")))
-        for close, overdue in self.missed():
+        for _, close, overdue in self.missed():
             if silent := (overdue & self.attended).lasted(_MINUTE) - late:
                 yield f"was not back for {close}, and not late, from {silent}"
 
     def uncounted(self):
         """The record counts a missed deadline, also one that no manager saw pass."""
-        for close, overdue in self.missed():
+        for lending, close, overdue in self.missed():
             self.counts["missed deadlines"] += 1
-            if not (missed := overdue.lasted(_MINUTE)):
+            opening = max(opening for opening, _ in self.terms.windows if opening < close)
+            # A Machine that is still going from an earlier window was counted then.
+            if not (missed := overdue.lasted(_MINUTE)) or lending.deleted < opening:
                 continue
             begin, end = next((begin, end) for begin, end in self.exists if begin <= missed.first(0) < end)
             looked = self.attended.lasted(_MINUTE).first(missed.first(0))
             totals = [(at, seen.totals[4]) for at, _, seen in self.notes.seen[self.name].spans() if seen]
-            opening = max(opening for opening, _ in self.terms.windows if opening < close)
             before = max((total for at, total in totals if begin <= at <= opening), default=0)
             if looked < end and max(total for at, total in totals if begin <= at <= looked) <= before:
                 yield f"was not back for {close}, and its history does not say so at {looked:.1f}"
