@@ -220,6 +220,9 @@ def _end_if_over(history: History, period: Period, facts: Facts, at: datetime, *
         teardown = teardown if teardown <= facts.watched_for else 0
         _count(history, at, Totals(handbacks=int(due), late_handbacks=int(late), longest_teardown=teardown))
         period.late_handback |= late
+    elif stayed and not period.late_handback:
+        # The next period sees the removal end, and does not count it.
+        _count(history, at, Totals(handbacks=1))
     line = msgspec.to_builtins(period.wanted)
     for instant in (period.ready, period.unwanted or at, period.gone):
         line += " -" if instant is None else f" {max(instant - period.wanted, timedelta()) // _SECOND}"
