@@ -102,6 +102,9 @@ def _starting(s: Snapshot, plan: Plan) -> Timeliness:
     due = since + (s.spec.ready_timeout or s.ready_timeout)
     if s.now < due:
         return Timeliness(due=due, start_requested=since)
+    if isinstance(s.world.resolution, Unreadable) and s.unreadable_for < s.timings.unreadable_limit:
+        # A new leader has not read the schedule yet, which may have closed long ago.
+        return Timeliness(_still(s, NOT_READY_IN_TIME), start_requested=since)
     message = f"the machine has been wanted since {rfc3339(since)}, and was to be ready by {rfc3339(due)}"
     return Timeliness(Condition(LATE, "True", NOT_READY_IN_TIME, message), start_requested=since)
 
