@@ -120,7 +120,7 @@ class _Rules:
     def may_close(self, lead):
         """As :meth:`closing`, with two more closes that a manager may go by.
 
-        One is the last that it saw announced before an outage (B11.1), the other a stale one whose hand-back had begun.
+        One is the last that it saw announced (B11.1, B11.7), the other a stale one whose hand-back had begun.
         """
         spans, seen = [], None
         for begin, end, said in self.said:
@@ -129,8 +129,7 @@ class _Rules:
             if watched := self.attended & Spans([(begin, end)]):
                 close = said.announced or inf
                 begun = watched & Spans([(close + self.loan.deadline - self.lead, close)])
-                expired = (watched & Spans([(close, inf)])).lasted(_DUE + PROMPT)
-                seen = None if expired and not begun else said.announced
+                seen = said.announced
                 spans += [(max(close, close + self.loan.deadline - lead), end)] if begun else []
         return self.closing(lead) | Spans(spans)
 
@@ -180,8 +179,7 @@ class _Rules:
                 "the provider overran the reserve": loan.teardown + _LOOK + PROMPT > loan.reserve,
                 "a hook blocked": hook,
                 "no manager ran": before - self.attended,
-                "something outranked it": before & self.paused
-                or life.deleted in self.limited.lasted(1),
+                "something outranked it": before & self.paused or life.deleted in self.limited.lasted(1),
                 "the close came without enough notice": before - known or before & self.awaited,
             }
             cause = next((cause for cause, applies in causes.items() if applies), None)

@@ -23,16 +23,30 @@ def ruled(**answers):
 
 
 MUTANTS = {
-    "forgets the close": ("deadline/erased", 0, (handback, "_unconfirmed_close", lambda s: None)),
-    "warns nobody": ("deadline/at_risk", 0, (late, "_without_verdict", lambda s, terms, close, found: found)),
-    "is never late": ("deadline/untold", 0, (late, "_going", lambda s, plan, found: found)),
-    "overlooks an outage": ("deadline/uncounted", 0, (late, "_missed", lambda s, close: None)),
-    "always keeps": ("deadline/kept", 0, (handback, "_has_failed", lambda s: False)),
-    "claims no server": ("server/doubled", 0, (servers.ServerUsers, "claim", lambda *_: None)),
-    "stops one name": ("server/lent_against_owner", 0, ignored(taken_back=False)),
-    "adopts nothing": ("back/stays", 0, (snapshot.Snapshot, "restored_machine", property(lambda s: None))),
-    "gives no grace": ("back/lost", 0, ruled(grace=False)),
-    "never freezes": ("order/created", 0, ruled(freezes=())),
-    "ignores a reclaim": ("order/obeyed", 0, ignored(reclaimed=False)),
-    "never drains": ("order/drained", 0, (Handback, "cut_off", lambda terms, close, started, drain: started)),
+    "forgets the close": ("deadline/erased", 3, (handback, "_unconfirmed_close", lambda s: None)),
+    "warns nobody": ("deadline/at_risk", 3, (late, "_without_verdict", lambda s, terms, close, found: found)),
+    "is never late": ("deadline/untold", 3, (late, "_going", lambda s, plan, found: found)),
+    "overlooks an outage": ("deadline/uncounted", 7, (late, "_missed", lambda s, close: None)),
+    "always keeps": ("deadline/kept", 17, (handback, "_has_failed", lambda s: False)),
+    "claims no server": ("server/doubled", 4, (servers.ServerUsers, "claim", lambda *_: None)),
+    "stops one name": ("server/lent_against_owner", 1, ignored(taken_back=False)),
+    "adopts nothing": ("back/stays", 3, (snapshot.Snapshot, "restored_machine", property(lambda s: None))),
+    "gives no grace": ("back/lost", 4, ruled(grace=False)),
+    "never freezes": ("order/created", 29, ruled(freezes=())),
+    "ignores a reclaim": ("order/obeyed", 1, ignored(reclaimed=False)),
+    "never drains": ("order/drained", 3, (Handback, "cut_off", lambda terms, close, started, drain: started)),
 }
+
+
+@pytest.mark.contract("A6", "B11.7", "B11.8", "B15.2", "B15.3", "B16.1", "B16.3", "D11")
+@pytest.mark.parametrize("seed", sorted({seed for _, seed, _ in MUTANTS.values()}))
+def test_the_guarantees_hold_through_the_events_of_a_day(seed):
+    LifeDay(seed).play()
+
+
+@pytest.mark.parametrize("name", MUTANTS)
+def test_the_rules_detect_a_mutant(name, monkeypatch):
+    broken, seed, change = MUTANTS[name]
+    monkeypatch.setattr(*change)
+    with pytest.raises(AssertionError, match=f"{broken}: host-"):
+        LifeDay(seed).play()
