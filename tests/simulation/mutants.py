@@ -94,7 +94,7 @@ def grace_is_skipped(patch: pytest.MonkeyPatch) -> None:
 
 
 def replacement_backoff_is_off(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(up, "_brake", lambda s, replaced: None)
+    patch.setattr(up, "delayed_until", lambda s, replaced: None)
 
 
 def foreign_objects_are_adopted(patch: pytest.MonkeyPatch) -> None:
