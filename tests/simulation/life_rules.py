@@ -315,9 +315,11 @@ class _Member:
 
     def created(self):
         """Every control prevents a creation."""
-        forbidden = self.frozen | self.held | self.disabled | self.deleting | self.closing() - self.broken.lately(_DUE)
+        controls = self.frozen, self.held, self.disabled, self.deleting, self.closing() - self.broken.lately(_DUE)
+        # One that begins in the instant in which another ends may come too late.
+        forbidden = _union(control.lasted(ROUNDING) for control in controls)
         for lending in self.lendings:
-            if lending.created in forbidden.lasted(ROUNDING):
+            if lending.created in forbidden:
                 yield f"was created at {lending.created:.1f}"
 
     def obeyed(self):

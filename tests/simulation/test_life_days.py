@@ -9,7 +9,6 @@ from fivespot.contract.handback import Handback
 from fivespot.controllers.scheduledmachine.decide import handback, late
 from fivespot.controllers.scheduledmachine.observe import servers, snapshot
 from fivespot.lending.controls import rule
-from fivespot.lending.servers import Server
 
 from .life_day import LifeDay
 
