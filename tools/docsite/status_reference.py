@@ -60,7 +60,7 @@ def written_names() -> dict[str, dict[str, str]]:
             "contract/*.py",
             "lending/*.py",
         ],
-        names.SET_KIND: [f"controllers/scheduledmachineset/{module}.py" for module in ("status", "reconciler")],
+        names.SET_KIND: [f"controllers/scheduledmachineset/{each}.py" for each in ("status", "reconciler", "events")],
         "ScheduledCapacity": ["controllers/scheduledcapacity/*.py", "contract/resolution.py"],
         _ANY_SCHEDULE: ["providers/*.py", "providers/sdk/*.py"],
     }

@@ -271,7 +271,8 @@ def _settled(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
         if refused is not None:
             return refused
     cause = CAUSES[want]
-    phase = Phase.DISABLED if cause.rests_in is Phase.INACTIVE and not s.spec.enabled else cause.rests_in
+    # When a reclaim ends, a disabled machine stays down.
+    phase = Phase.DISABLED if want in (Want.RECLAIMED, Want.TAKEN_BACK) and not s.spec.enabled else cause.rests_in
     unknown = want is Want.INACTIVE and not verdict.known
     message = _without_verdict(s) if unknown else in_words(cause.rests, s, verdict, want)
     if s.others.in_use and not s.head.deleting and s.stored.blocks_server(cause):

@@ -96,7 +96,7 @@ def _starting(s: Snapshot, plan: Plan) -> Timeliness:
     if _kept_down(s, plan) if machine is None else (machine.ready and not machine.deleting):
         return _ON_TIME
     since = min(s.stored.start_requested or _unready_since(s) or whole_second(s.now), whole_second(s.now))
-    if (before.get("ready") is True and _was_in_use(s, plan)) or late_reason(before) == NODE_LOST:
+    if _was_lost(s, plan) or late_reason(before) == NODE_LOST:
         message = f"the machine was ready, and has not been since {rfc3339(since)}"
         return Timeliness(Condition(LATE, "True", NODE_LOST, message), start_requested=since)
     due = since + (s.spec.ready_timeout or s.ready_timeout)
@@ -114,13 +114,16 @@ def _kept_down(s: Snapshot, plan: Plan) -> bool:
     return plan.stopped or (plan.paused and s.own_pause is not None) or plan.reason == Reason.WAITING_FOR_TURN
 
 
-def _was_in_use(s: Snapshot, plan: Plan) -> bool:
-    """Whether the machine that status shows has lost its node, or was deleted for another cause than a shutdown."""
-    machine = plan.machine
+def _was_lost(s: Snapshot, plan: Plan) -> bool:
+    """Whether a ready machine has lost its node, or was deleted for another cause than a shutdown."""
+    machine, was_ready = plan.machine, s.stored.raw.get("ready") is True
     if machine is not None and not machine.deleting:
-        return bool(machine.node) and machine.head.uid == s.stored.machine_uid
-    shut_down = s.stored.shutdown_requested is not None or s.stored.machine_uid == s.cancelled_uid
-    return not shut_down and plan.shutdown_requested is None and "nodeRef" in s.stored.raw
+        return was_ready and bool(machine.node) and machine.head.uid == s.stored.machine_uid
+    if s.stored.shutdown_requested is not None or plan.shutdown_requested is not None:
+        return False
+    if machine is not None:
+        return (was_ready or machine.ready) and bool(machine.node)
+    return was_ready and "nodeRef" in s.stored.raw and s.stored.machine_uid != s.cancelled_uid
 
 
 def _unready_since(s: Snapshot) -> datetime | None:
