@@ -79,6 +79,15 @@ class Replacements(ApiModel):
     """Uid of the Machine that was counted last, so that each is counted once."""
 
 
+class KubeconfigReference(ApiModel):
+    """A kubeconfig in a Secret of the same namespace."""
+
+    name: str | None = None
+    """Name of the Secret."""
+    key: str | None = None
+    """Key of the kubeconfig in the Secret."""
+
+
 class ScheduledMachineStatus(ApiModel):
     """The observed state of the machine, and the reason for it."""
 
@@ -124,6 +133,10 @@ class ScheduledMachineStatus(ApiModel):
     """Time by which the machine must be gone."""
     spot_schedule: SpotScheduleStatus | None = None
     """The schedule's verdict."""
+    blocks_server: bool | None = None
+    """True while a reclaim or the kill switch of this object also keeps other ScheduledMachines of its server down."""
+    stopped_on: str | None = None
+    """The server that the machine was on when that stop began. It stays blocked if the spec comes to name another."""
     replacements: Replacements | None = None
     """Replacements that the schedule did not ask for."""
     launch_check_hash: str | None = None
@@ -132,3 +145,6 @@ class ScheduledMachineStatus(ApiModel):
     """The last periods and monthly totals, which fivespot report prints."""
     kata_hash: str | None = None
     """Hash of the Kata configuration that the next machine gets."""
+    kubeconfig: KubeconfigReference | None = None
+    """The kubeconfig by which the workload cluster is reached. It stays in use until the Machine is gone, also when
+    the spec no longer asks for access."""

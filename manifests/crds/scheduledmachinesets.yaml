@@ -6,6 +6,8 @@ metadata:
   labels:
     clusterctl.cluster.x-k8s.io: ''
     clusterctl.cluster.x-k8s.io/move: ''
+  annotations:
+    5spot.finos.org/release: 0.4.0
 spec:
   group: 5spot.finos.org
   scope: Namespaced
@@ -125,15 +127,12 @@ spec:
                         type: boolean
                         default: true
                       clusterName:
-                        description: Name of the Cluster API Cluster that the machine joins. It cannot be changed.
+                        description: Name of the Cluster API Cluster that the machines join. A change replaces all
+                          ScheduledMachines, each once it is down.
                         type: string
                         pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                         maxLength: 63
                         minLength: 1
-                        x-kubernetes-validations:
-                        - message: 'clusterName is immutable: machines of the old cluster would be orphaned; create
-                            a new ScheduledMachine'
-                          rule: self == oldSelf
                       bootstrapSpec:
                         description: The bootstrap object to create, such as a K0sWorkerConfig.
                         type: object
@@ -294,6 +293,14 @@ spec:
                         - apiVersion
                         - kind
                         - spec
+                      hostID:
+                        description: Identity of the server, such as its serial number. ScheduledMachines of a namespace
+                          with the same hostID take turns, and a reclaim or kill switch on one keeps all of them
+                          down. Without it, the address and port in infrastructureSpec identify the server; pools
+                          and selectors have neither, and need a hostID.
+                        type: string
+                        maxLength: 253
+                        minLength: 1
                       machineTemplate:
                         description: Labels, annotations and version of the Machine.
                         type: object
@@ -444,6 +451,15 @@ spec:
                                 ? ''; did you mean "'' + self + ''s'' + ''"?'' : (''''))))'
                               rule: "self.matches('^[+]?(0|(0*[0-9]{1,5}([.][0-9]*)?h|0*[0-9]{1,9}([.][0-9]*)?m?s|0*[0-9]{1,6}([.][0-9]*)?m|0*[0-9]{1,15}([.][0-9]*)?[nu\xB5\
                                 \u03BC]s|[.][0-9]+([nu\xB5\u03BCm]?s|m|h))+)$') && duration(self) <= duration('24h')"
+                          onScheduleFailure:
+                            description: 'What happens to an announced close while the schedule gives no verdict.
+                              Keep, the default: the machine stays, and is reported as at risk and then as late.
+                              HandBack: the drain begins at the planned time all the same, and the machine stays
+                              down until there is a verdict.'
+                            type: string
+                            enum:
+                            - Keep
+                            - HandBack
                         required:
                         - deadline
                       readyTimeout:
@@ -597,6 +613,11 @@ spec:
                     - infrastructureSpec
                 required:
                 - spec
+                x-kubernetes-validations:
+                - message: 'spec.hostID must not be set in the template, or all hosts would be one server: set it
+                    in spec.hosts'
+                  reason: FieldValueForbidden
+                  rule: '!has(self.spec.hostID)'
               hosts:
                 description: The servers, at most 2000. One that is taken off the list is disabled, and deleted
                   once it is down.
@@ -610,6 +631,11 @@ spec:
                       type: string
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       maxLength: 63
+                      minLength: 1
+                    hostID:
+                      description: 'Identity of the server, such as its serial number: spec.hostID of its ScheduledMachine.'
+                      type: string
+                      maxLength: 253
                       minLength: 1
                     labels:
                       description: Labels of the ScheduledMachine, over those of the template. Keys with a reserved
@@ -680,7 +706,8 @@ spec:
                 description: The numbers in a sentence.
                 type: string
               conditions:
-                description: 'Ready: every host is settled as wanted. Stalled: a ScheduledMachine cannot be written.'
+                description: 'Ready: every host is settled as wanted, and launchable. Stalled: a ScheduledMachine
+                  cannot be written.'
                 type: array
                 items:
                   description: A condition, as in the Kubernetes API conventions.
@@ -734,6 +761,9 @@ spec:
               waiting:
                 description: Wanted hosts that maxStarting holds back.
                 type: integer
+              blocked:
+                description: Hosts whose server another ScheduledMachine still has, or has taken back.
+                type: integer
               late:
                 description: Hosts with condition Late, also those that are being removed.
                 type: integer
@@ -766,6 +796,44 @@ spec:
                   required:
                   - name
                   - reason
+              formerHosts:
+                description: The hours and lateness of ScheduledMachines that were deleted.
+                type: object
+                properties:
+                  total:
+                    description: The sum of those that are gone.
+                    type: object
+                    properties:
+                      since:
+                        description: Time from which they count.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      months:
+                        description: Up to 13 months, in the format of a ScheduledMachine's status.history.months.
+                        type: string
+                      name:
+                        description: Name of the ScheduledMachine, if they are of one.
+                        type: string
+                  leaving:
+                    description: Those that are not in the sum yet, by uid. An entry counts once no ScheduledMachine
+                      has its uid.
+                    type: object
+                    additionalProperties:
+                      description: Monthly totals of one or more ScheduledMachines.
+                      type: object
+                      properties:
+                        since:
+                          description: Time from which they count.
+                          type: string
+                          format: date-time
+                          maxLength: 64
+                        months:
+                          description: Up to 13 months, in the format of a ScheduledMachine's status.history.months.
+                          type: string
+                        name:
+                          description: Name of the ScheduledMachine, if they are of one.
+                          type: string
         required:
         - spec
         x-kubernetes-validations:
@@ -799,6 +867,10 @@ spec:
     - name: Waiting
       type: integer
       jsonPath: .status.waiting
+      priority: 1
+    - name: Blocked
+      type: integer
+      jsonPath: .status.blocked
       priority: 1
     - name: Removing
       type: integer

@@ -252,6 +252,54 @@ def test_a_machine_of_ours_cannot_be_made_another(thief: Api, admin: Api, namesp
     assert "nothing of an existing object but a Machine's marks and drain settings" in policy_message(caught.value)
 
 
+def patch_refusal(api, kind, name, namespace, change, **options):
+    try:
+        api.patch(*kind, name, namespace, change, **options)
+    except ApiError as error:
+        return policy_message(error)
+    return ""
+
+
+def test_a_restored_machine_is_adopted_and_no_other(thief, admin, namespace):
+    uid = admin.create(machine("ours", namespace))["metadata"]["uid"]
+    keeper = admin.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": namespace}})
+    other = {"apiVersion": "v1", "kind": "ConfigMap", "name": "a", "uid": keeper["metadata"]["uid"]}
+
+    def adopt(name="ours", owners=None, recorded=uid, **more):
+        owners = [other, owner(name, uid, blockOwnerDeletion=True)] if owners is None else owners
+        metadata = {"ownerReferences": owners, "annotations": {UID: recorded}}
+        return patch_refusal(thief, CAPI_MACHINE, name, namespace, {"metadata": metadata, **more})
+
+    for name, marks in {
+        "ours": {"label": "ours", "uid": "before", "owner": other},
+        "unlabelled": {"uid": "before", "owner": other},
+        "let-go": {"label": "let-go", "uid": uid, "owner": other},
+        "controlled": {"label": "controlled", "uid": "before", "owner": other | {"controller": True}},
+    }.items():
+        admin.create(child(CAPI_MACHINE, name, namespace, **marks))
+    assert adopt("unlabelled")
+    assert adopt("let-go")
+    assert adopt("controlled")
+    assert adopt(recorded="another")
+    assert adopt(recorded=None)
+    assert adopt(spec={"providerID": "cloud://other"})
+    for wrong in (owner("else", uid), owner("ours", uid, kind="MachineSet"), owner("ours", uid, controller=False)):
+        assert adopt(owners=[other, wrong])
+    assert adopt(owners=[other])
+    assert adopt(owners=[owner("ours", uid)])
+    assert adopt(owners=[other, owner("ours", uid), owner("more", controller=False)])
+    assert adopt() == ""
+    assert adopt(owners=[other, owner("ours", "next")], recorded="next")
+
+
+@pytest.mark.parametrize("kind", [BOOTSTRAP, INFRASTRUCTURE], ids=lambda kind: kind[1])
+def test_the_other_objects_of_a_restored_machine_are_not_changed(thief, admin, namespace, kind):
+    admin.create(child(kind, "ours", namespace, label="ours", uid="before"))
+    with pytest.raises(ApiError) as refused:
+        thief.patch(*kind, "ours", namespace, {"metadata": {"annotations": {UID: "now"}}})
+    assert refused.value.status == 403
+
+
 def test_the_drain_of_a_machine_of_ours_can_be_set(thief: Api, admin: Api, namespace: str) -> None:
     admin.create(child(CAPI_MACHINE, "ours", namespace, label="ours", uid="u"))
     annotations = {

@@ -18,7 +18,7 @@ import yaml
 import fivespot
 from fivespot.api import names, scheduledcapacity
 from fivespot.contract import late
-from fivespot.contract.precedence import Want
+from fivespot.lending.controls import Want
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime.status_writer import ANOTHER_WRITER
 
@@ -54,8 +54,13 @@ def meanings() -> dict[str, dict[str, str]]:
 def written_names() -> dict[str, dict[str, str]]:
     """Return kind -> condition or reason -> the type of its own event, or "" if it has none."""
     sources = {
-        names.KIND: ["controllers/scheduledmachine/**/*.py", "controllers/workload/*.py", "contract/*.py"],
-        names.SET_KIND: [f"controllers/scheduledmachineset/{module}.py" for module in ("status", "reconciler")],
+        names.KIND: [
+            "controllers/scheduledmachine/**/*.py",
+            "controllers/workload/*.py",
+            "contract/*.py",
+            "lending/*.py",
+        ],
+        names.SET_KIND: [f"controllers/scheduledmachineset/{each}.py" for each in ("status", "reconciler", "events")],
         "ScheduledCapacity": ["controllers/scheduledcapacity/*.py", "contract/resolution.py"],
         _ANY_SCHEDULE: ["providers/*.py", "providers/sdk/*.py"],
     }

@@ -6,6 +6,8 @@ metadata:
   labels:
     clusterctl.cluster.x-k8s.io: ''
     clusterctl.cluster.x-k8s.io/move: ''
+  annotations:
+    5spot.finos.org/release: 0.4.0
 spec:
   group: spotschedules.5spot.finos.org
   scope: Namespaced
@@ -354,6 +356,12 @@ spec:
                   openingTime:
                     description: Time from which they are expected to hold again, so that a window during downtime
                       gets its lagTime.
+                    type: string
+                    format: date-time
+                    maxLength: 64
+                  announcementTime:
+                    description: After a closing that was not expected, the time at which the end of lagTime will
+                      be announced.
                     type: string
                     format: date-time
                     maxLength: 64

@@ -6,13 +6,16 @@ import asyncio
 
 import pytest
 
+from fivespot.api.names import ANNOTATION_PAUSED
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.session import Session
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Emergency, Reclaim, read_reclaim
+from fivespot.controllers.scheduledmachine import Holds
 from fivespot.runtime import Cache, Key
 from fivespot.runtime.clock import system_random
-from simulation.fleet import SCHEDULED_MACHINES
+from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
+from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
 from unit.cli.cluster.terminal import Terminal
 
 
@@ -117,6 +120,71 @@ def test_the_reclaim_of_somebody_else_changes_only_by_force(terminal: Terminal, 
     assert stored(terminal) != Reclaim("bob")
 
 
+@pytest.mark.parametrize("first", ["--until forever", "--for 3d"])
+@pytest.mark.parametrize("choice", ["web", "--all"])
+def test_ones_own_reclaim_is_shortened_only_by_force(terminal: Terminal, first: str, choice: str) -> None:
+    terminal.run(f"reclaim web {first} --reason 'bad memory'")
+    before = stored(terminal)
+    assert (terminal.run(f"reclaim {choice} --for 2h").exit_code, stored(terminal)) == (1, before)
+    assert terminal.run(f"reclaim {choice} --for 2h --force").exit_code == 0
+    shortened = stored(terminal)
+    assert terminal.run(f"reclaim {choice} --for 3h").exit_code == 0
+    assert shortened.until < stored(terminal).until
+
+
+def test_ending_the_reclaims_of_a_group_leaves_a_machine_that_was_taken_out_for_good(terminal: Terminal) -> None:
+    terminal.add_machine("db")
+    terminal.run("reclaim web --until forever")
+    terminal.run("reclaim --all --for 2h")
+    assert terminal.run("reclaim --all --end").exit_code == 1
+    assert (stored(terminal, "db"), stored(terminal).until) == (None, None)
+    assert (terminal.run("reclaim --all --end --force").exit_code, stored(terminal)) == (0, None)
+
+
+@pytest.mark.parametrize(
+    ("terms", "warned"),
+    [
+        ("--for 5m", True),
+        ("--for 70m", True),
+        ("--for 70m --now", False),
+        ("--for 50m --now", True),
+        ("--for 2h", False),
+    ],
+)
+def test_it_warns_of_an_end_that_grace_and_drain_may_use_up(terminal: Terminal, terms: str, warned: bool) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={"gracefulShutdownTimeout": "15m", "nodeDrainTimeout": "1h"})
+    [result] = terminal.json(f"reclaim web {terms} --dry-run")
+    assert ("warning" in result) is warned
+    assert ("warning" in terminal.run(f"reclaim web {terms}").output) is warned
+
+
+def test_a_machine_that_is_down_uses_nothing_up(terminal: Terminal) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={"enabled": False})
+    terminal.wait(60)
+    assert "warning" not in terminal.json("reclaim web --for 1m")[0]
+
+
+@pytest.mark.contract("B13.2")
+@pytest.mark.parametrize("obstacle", ["Cluster", "Machine", "stop"])
+def test_it_says_what_keeps_the_machine_and_promises_no_deletion(
+    terminal: Terminal, obstacle: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={"gracefulShutdownTimeout": "2m"})
+    if obstacle == "Cluster":
+        terminal.patch(CLUSTERS, terminal.machine()["spec"]["clusterName"], spec={"paused": True})
+    elif obstacle == "Machine":
+        terminal.patch(MACHINES, "web", metadata={"annotations": {ANNOTATION_PAUSED: ""}})
+    else:
+        monkeypatch.setattr(Holds, "stopped", property(lambda _: "stopped for an audit"), raising=False)
+        terminal.patch(SCHEDULED_MACHINES, "web", spec={"gracefulShutdownTimeout": "3m"})
+    terminal.wait(5)
+    [result] = terminal.json("reclaim web --for 5h")
+    assert obstacle in result["warning"]
+    assert [each["at"] for each in result["next"] if each["at"]] == [result["reclaim"]["until"]]
+    terminal.wait(300)
+    assert terminal.machine()["status"]["ready"]
+
+
 def test_nothing_is_written_after_a_mistake(terminal: Terminal) -> None:
     assert "--for or --until" in terminal.refusal("reclaim web")
     assert "--for or --until" in terminal.refusal("reclaim web --for 1h --until 20:00")
@@ -151,3 +219,57 @@ def test_an_emergency_is_shown_and_is_ended_only_on_purpose(terminal: Terminal, 
     assert terminal.run("reclaim --node desk --end").exit_code == 0
     terminal.wait(10)
     assert (stored(terminal), phase(terminal)) == (None, "Active")
+
+
+def two_names(terminal: Terminal, **spec: str) -> None:
+    """Let ``busy`` have the Machine of a server that ``idle`` names too."""
+    terminal.add_machine("idle", hostID="sn-7", enabled=False)
+    terminal.add_machine("busy", hostID="sn-7", **spec)
+    terminal.wait(30)
+
+
+@pytest.mark.contract("B15.3")
+def test_under_an_idle_name_it_tells_of_the_machine_that_has_the_server(terminal: Terminal) -> None:
+    two_names(terminal, gracefulShutdownTimeout="4m", nodeDrainTimeout="50m")
+    [short] = terminal.json("reclaim idle --for 30m --dry-run")
+    assert all(word in short["warning"] for word in ("busy", "nodeDrainTimeout"))
+    [result] = terminal.json("reclaim idle --for 2h")
+    assert "warning" not in result
+    assert all("busy" in each["what"] and "is down" not in each["what"] for each in result["next"])
+    terminal.wait(5)
+    drain = terminal.machine("busy")["status"]["nextCleanup"]
+    assert [each["at"] for each in result["next"]] == [None, drain, result["reclaim"]["until"]]
+    terminal.wait(300)
+    assert "the machine is down" in terminal.run("reclaim idle --for 3h").output
+
+
+@pytest.mark.contract("B15.3")
+def test_under_an_idle_name_it_warns_of_a_pause_on_the_server_that_the_machine_was_made_for(terminal: Terminal) -> None:
+    two_names(terminal)
+    terminal.patch(MACHINES, "busy", metadata={"annotations": {ANNOTATION_PAUSED: ""}})
+    terminal.patch(SCHEDULED_MACHINES, "busy", spec={"hostID": "sn-8"})
+    terminal.wait(5)
+    [result] = terminal.json("reclaim idle --for 5h --now")
+    assert all(word in result["warning"] for word in ("busy", "pause"))
+
+
+def test_a_name_that_another_keeps_down_points_to_that_one(terminal: Terminal) -> None:
+    two_names(terminal)
+    terminal.run("reclaim idle --for 1h")
+    terminal.wait(60)
+    assert "ScheduledMachine idle" in terminal.run("reclaim busy --end").output
+    assert f"fivespot why {terminal.namespace}/idle" in terminal.run("why busy").output
+    assert stored(terminal, "idle") is not None
+
+
+def test_why_calls_no_verdict_held_when_the_deadline_takes_the_machine(terminal: Terminal) -> None:
+    handback = {"deadline": "0s", "onScheduleFailure": "HandBack"}
+    terminal.patch(SCHEDULED_MACHINES, "web", spec={"handback": handback, "nodeDrainTimeout": "1m"})
+    terminal.patch(SWITCHES, "hours", spec={"enabled": False})
+    terminal.run("override set manual/hours --on --for 10m")
+    terminal.wait(120)
+    terminal.delete(SWITCHES, "hours")
+    terminal.wait(600)
+    text = " ".join(terminal.run("why web").output.split())
+    assert "down (HandingBack)" in text
+    assert ("held: active" in text, "held (down)" in text, "since, since" in text) == (True, False, False)
