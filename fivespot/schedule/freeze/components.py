@@ -50,7 +50,9 @@ _DAMAGED: Final = re.compile(
 """The beginning of a line that was meant as a property which must not be lost."""
 _VALUE: Final = re.compile(r'(?:[^":]++|"[^"]*+")*+:|[^:]*+:')
 """A name and its parameters, which may have a colon in quotes, or a quote that is not closed."""
+_BEGIN: Final = "BEGIN:VCALENDAR"
 _END: Final = "END:VCALENDAR"
+_BLANK: Final = " \t\xa0\ufeff"
 _MAX_DEPTH: Final = 8
 _MAX_LINE: Final = 16_384
 _MAX_PROPERTIES: Final = 80_000
@@ -173,7 +175,7 @@ def _begins_calendar(number: int, line: str) -> bool:
     upper = line.upper()
     if upper in ("BEGIN:VEVENT", "END:VEVENT"):
         raise _error(number, "expected BEGIN:VCALENDAR; this event is outside of it")
-    return upper == "BEGIN:VCALENDAR"
+    return upper == _BEGIN
 
 
 def _check_stray(number: int, line: str, parent: Component, before: str) -> None:
@@ -190,13 +192,29 @@ def printable(text: str, limit: int = 64) -> str:
     return f"{shown}..." if len(text) > limit else shown
 
 
+def _lines(text: str) -> Iterator[str]:
+    """Yield the lines without the indentation that a calendar gets when it is pasted after another."""
+    indent, outside, begun = "", True, False
+    for match in _LINE.finditer(text):
+        # Files that were joined on Windows each keep their byte order mark, and `copy` appends Ctrl-Z.
+        line = match[1].lstrip("\ufeff").removesuffix("\x1a")
+        bare = line.lstrip(_BLANK)
+        if begun and bare:
+            # The line after BEGIN continues nothing, so its indentation is that of the whole calendar.
+            indent, begun = line[: len(line) - len(bare)] if _NAME.match(bare) else "", False
+        if outside and bare.rstrip().upper() == _BEGIN:
+            line, outside, begun = bare, False, True
+        else:
+            line = line.removeprefix(indent)
+            outside = outside or line.rstrip().upper() == _END
+        yield line
+
+
 def _unfold(text: str) -> Iterator[tuple[int, str]]:
     """Yield unfolded lines with their numbers, and an empty one for each continuation so that the caller can pause."""
     first = 1
     pieces: list[str] = []
-    for number, match in enumerate(_LINE.finditer(text), 1):
-        # Files that were joined on Windows each keep their byte order mark, and `copy` appends Ctrl-Z.
-        line = match[1].lstrip("\ufeff").removesuffix("\x1a")
+    for number, line in enumerate(_lines(text), 1):
         if not line or line[0] in " \t":
             pieces.append(line[1:])
             yield number, ""
@@ -205,8 +223,9 @@ def _unfold(text: str) -> Iterator[tuple[int, str]]:
             if line[: len(_END)].upper() == _END:
                 # Without a final line break, the next file or a server's remark follows on the same line.
                 yield number, _END
-                line = line[len(_END) :].lstrip("\ufeff")
-            first, pieces = number, [line]
+                first, pieces = number, [line[len(_END) :].lstrip(_BLANK)]
+            else:
+                first, pieces = number, [line]
     yield first, "".join(pieces).rstrip()
 
 

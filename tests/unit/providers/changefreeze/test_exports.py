@@ -3,6 +3,7 @@
 import random
 from base64 import b64encode
 from datetime import UTC, datetime, timedelta
+from textwrap import indent
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -42,6 +43,10 @@ QUIRKS = {
     "a duration and an end without length": feed(event(EVENING[0], "DTEND:20270201T180000Z", "DURATION:PT4H")),
     "headers of a response": f"HTTP/1.1 200 OK\r\nContent-Type: text/calendar\r\n\r\n{CLEAN}",
     "a remark of the server": f"{CLEAN.rstrip()}<!-- 0.2 s -->\n  </body>",
+    "files joined with blank lines and spaces": f"\n {feed()}\n \n\t  {CLEAN}",
+    "files joined with a space": f"{feed().rstrip()} {CLEAN}",
+    "an indented file after another": feed() + "\n" + indent(CLEAN.replace("DTEND:2027", "DTEND:20\r\n 27"), "  "),
+    "a file after an indented one": indent(feed(), " ") + CLEAN.replace("DTEND:2027", "DTEND:20\r\n 27"),
     "files joined without a line break": feed().rstrip() + "\ufeff" + CLEAN,
 }
 
