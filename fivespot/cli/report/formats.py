@@ -17,10 +17,15 @@ from .rows import Report, Row
 __all__ = ["as_csv", "as_json", "as_text", "on_time"]
 
 _HEADINGS: Final = ("HOURS", "ACTIVATIONS", "LATE STARTS", "LATE BACK", "ON TIME", "LEAD TIME", "RESERVE")
-_NOT_TEXT: Final = re.compile(
-    r"[^a-z]|(?:true|false)$|(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*[-./ ]?[0-9]", re.IGNORECASE
+_MONTH: Final = (
+    "jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?|sep(?:t|tember)?|oct(?:ober)?"
+    "|nov(?:ember)?|dec(?:ember)?"
 )
-"""The beginnings that a spreadsheet takes for a formula, a number, a truth value or a date."""
+_NOT_TEXT: Final = re.compile(
+    rf"(?!\([a-z]+\)$)[^a-z0-9]|(?:true|false)$|(?=.*[0-9])(?:[0-9]|{_MONTH})(?:[-0-9.,:/ %e]|{_MONTH})*(?:[ap]m?)?$",
+    re.IGNORECASE,
+)
+"""The names that a spreadsheet takes for a formula, a number, a truth value or a date."""
 
 
 def as_text(report: Report, *, all_namespaces: bool) -> str:

@@ -66,10 +66,18 @@ def test_the_table_has_a_row_for_each_machine_and_the_total() -> None:
     ]
 
 
-@pytest.mark.parametrize("name", ["=1+1", "+1", "-1", "@a", "\ta", "007", "1e5", "mar-1", "true"])
+@pytest.mark.parametrize(
+    "name", ["=1+1", "+1", "-1", "@a", "\ta", "007", "1e5", "mar-1", "true", "(1)", "1-june", "sept2", "3-4", "9am"]
+)
 def test_names_stay_text_in_a_spreadsheet(name) -> None:
     text = as_csv(build_report([record(name), record('market,"1"')], None, "machine", NOW))
     assert {row["name"] for row in csv.DictReader(text.splitlines())} == {f"'{name}", 'market,"1"'}
+
+
+@pytest.mark.parametrize("name", ["marvin-2", "decoder7", "junction-10", "may", "3d-render", "mar-1-gpu", "(none)"])
+def test_names_that_a_spreadsheet_leaves_alone_stay_plain(name) -> None:
+    text = as_csv(build_report([record(name)], None, "machine", NOW))
+    assert [row["name"] for row in csv.DictReader(text.splitlines())] == [name]
 
 
 def test_the_picture_shows_the_figures() -> None:
