@@ -154,7 +154,8 @@ def _as_list(value: object) -> str:
 def _as_text(value: object) -> str:
     if isinstance(value, bool):
         return ": write it with quotes, because YAML takes on, off, yes, no, true and false for a truth value"
-    return f': write "{value}" with quotes' if isinstance(value, int | float) else ""
+    # The number is not what the file has if that is 010 or 1.30.
+    return ": put quotes around it, as it is written" if isinstance(value, int | float) else ""
 
 
 def _repaired(model: type[BaseModel], whole: object, detail: ErrorDetails, problem: Problem, at: str) -> Problem:

@@ -87,7 +87,7 @@ PYTHON: dict[str, tuple[type[Any], Json, str]] = {
     "text for a list": (TimeBasedSpotScheduleSpec, {"daysOfWeek": "mon-fri"}, "must be a list: write [mon-fri]"),
     "text to quote for a list": (TimeBasedSpotScheduleSpec, {"hoursOfDay": "9-17"}, 'must be a list: write ["9-17"]'),
     "wrong text for a list": (TimeBasedSpotScheduleSpec, {"daysOfWeek": "Monday"}, 'did you mean "mon"?'),
-    "number for an hour": (TimeBasedSpotScheduleSpec, {"hoursOfDay": [9]}, '9: must be text: write "9" with quotes'),
+    "number for an hour": (TimeBasedSpotScheduleSpec, {"hoursOfDay": [9]}, "9: must be text: put quotes around it"),
     "number for a day": (TimeBasedSpotScheduleSpec, {"daysOfWeek": [1]}, 'did you mean "mon"?'),
     "truth value for a day": (TimeBasedSpotScheduleSpec, {"daysOfWeek": [True]}, "YAML takes on, off, yes, no"),
     "number for a duration": (TimeBasedSpotScheduleSpec, {"leadTime": 900}, 'did you mean "900s"?'),
