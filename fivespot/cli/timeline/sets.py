@@ -2,26 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import Any
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
+from itertools import islice
+from typing import Any, Final
 
-from fivespot.api import InvalidObject, names, validate
+from fivespot.api import InvalidObject, names, scheduledmachine, scheduledmachineset, validate
 from fivespot.api.scheduledmachineset import ScheduledMachineSetSpec
 from fivespot.cli.cluster.summaries import text_at
 from fivespot.controllers.scheduledmachineset import expand, read_set
 from fivespot.forecast.schedules import find_schedules
+from fivespot.forecast.spec_fields import unknown_fields
 from fivespot.runtime import ConfigError
 
 __all__ = ["with_members"]
 
 Json = dict[str, Any]
 
+_NAMED: Final = 5
+
 
 def with_members(objects: Sequence[Json]) -> list[Json]:
     """Return the objects, and after them a ScheduledMachine for each host of their sets.
 
-    :raises ConfigError: a set is invalid, or no schedule is among the objects.
+    :raises ConfigError: a set is invalid, a set or a machine has an unknown field, or no schedule is among the objects.
     """
+    for body in objects:
+        _check_fields(body)
     sets = [body for body in objects if body["kind"] == names.SET_KIND]
     members = [member for body in sets for member in _members(body)]
     if sets and not find_schedules(objects):
@@ -31,6 +38,21 @@ def with_members(objects: Sequence[Json]) -> list[Json]:
             "which is not in the files: add its file with another -f"
         )
     return [*objects, *members]
+
+
+def _check_fields(body: Json) -> None:
+    """Refuse what kubectl would: a preview without a misspelt field shows something else than was meant."""
+    module = {names.KIND: scheduledmachine, names.SET_KIND: scheduledmachineset}.get(body["kind"])
+    for version in _versions(module.definition) if module is not None else ():
+        if body.get("apiVersion") == f"{names.GROUP}/{version['name']}":
+            schema = version["schema"]["openAPIV3Schema"]["properties"]["spec"]
+            if unknown := list(islice(unknown_fields(body.get("spec"), schema), _NAMED)):
+                raise ConfigError(f"{body['kind']}/{text_at(body, 'metadata', 'name')}: {'; '.join(unknown)}")
+
+
+@cache
+def _versions(definition: Callable[[], Json]) -> list[Json]:
+    return list(definition()["spec"]["versions"])
 
 
 def _members(body: Json) -> Iterator[Json]:
