@@ -18,7 +18,7 @@ from .migration import MigratedObject
 
 __all__ = ["dump", "edit", "flow_line", "replace_list"]
 
-_AMBIGUOUS: Final = re.compile(r"[-+.0-9]+([:_eEoOxX].*)?|[yYnN]")
+_AMBIGUOUS: Final = re.compile(r"[-+.0-9]+([:_bBeEoOxX].*)?|[yYnN]")
 """Strings that PyYAML may leave unquoted, and that another parser reads as a number or a boolean."""
 
 
@@ -102,23 +102,30 @@ def flow_line(entry: Json) -> str:
 
 
 def replace_list(text: str, file: str, source: Json, field: str, entries: Sequence[Json]) -> str:
-    """Return the text with a list in the spec of one of its objects replaced, one entry to a line.
+    """Return the text with a list in the spec of one of its objects replaced or added, one entry to a line.
 
     :raises ConfigError: the layout of the text does not allow it, or the edit would change anything else.
     """
     mark, text = "\ufeff" * text.startswith("\ufeff"), text.removeprefix("\ufeff")
     newline = "\r\n" if "\r\n" in text else "\n"
-    with suppress(yaml.YAMLError, ConfigError, ValueError, TypeError):
+    with suppress(yaml.YAMLError, ConfigError, ValueError, TypeError, IndexError):
         documents = load_documents(text, file)
         index = documents.index(source)
         [spec] = [value for key, value in list(compose_documents(text))[index].value if key.value == "spec"]
-        [(key, old)] = [pair for pair in spec.value if pair[0].value == field]
-        lines = "".join(f"{newline}{' ' * key.start_mark.column}  - {flow_line(entry)}" for entry in entries)
-        text = f"{text[: key.start_mark.index]}{field}:{lines}{text[_end(old) :]}"
+        indent = " " * spec.value[0][0].start_mark.column
+        lines = "".join(f"{newline}{indent}  - {flow_line(entry)}" for entry in entries)
+        if found := [pair for pair in spec.value if pair[0].value == field]:
+            [(key, old)] = found
+            text = f"{text[: key.start_mark.index]}{field}:{lines}{text[_end(old) :]}"
+        else:
+            # After the comment that the last line may have. A block of text ends at the start of the next line.
+            end = _end(spec)
+            end = end - len(newline) if text[end - 1] == "\n" else end + len(re.split(r"[\r\n]", text[end:])[0])
+            text = f"{text[:end]}{newline}{indent}{field}:{lines}{text[end:]}"
         documents[index] = source | {"spec": source["spec"] | {field: entries}}
         if load_documents(text, file) == documents:
             return mark + text
-    raise ConfigError(f"{file}: is unchanged; editing needs YAML in block style with spec.{field}, such as {field}: []")
+    raise ConfigError(f"{file}: is unchanged; editing needs YAML in block style with a spec")
 
 
 def _replace(node: yaml.Node, path: Sequence[str], fields: Json) -> Iterator[_Replacement]:
