@@ -9,21 +9,25 @@ from typing import Any, Final
 import click
 
 from fivespot.api import names
-from fivespot.cli.console import count, echo_json, unusable, warn
+from fivespot.cli.console import count, echo_json, printable, unusable, warn
 from fivespot.cli.migrate.command import read_utf8, write_atomically
 from fivespot.cli.migrate.yaml_text import flow_line, replace_list
 from fivespot.cli.timeline.documents import STDIN, objects_of, read_file
 from fivespot.runtime import ConfigError
 
-from .inventory import FIELDS, read_inventory
+from .blocks import Account, Filter, lines_text
+from .columns import FIELDS, Titles
+from .inventory import Reading, read_inventory
+from .values import value_at
 
 __all__ = ["hosts"]
 
 _NAMED: Final = 10
+_PARTS: Final = ("bootstrap", "infrastructure")
 
 
 @click.command()
-@click.argument("file", metavar="FILE.csv", type=click.Path(allow_dash=True))
+@click.argument("file", metavar="FILE", type=click.Path(allow_dash=True))
 @click.option(
     "-c",
     "--column",
@@ -32,48 +36,83 @@ _NAMED: Final = 10
     metavar="TITLE=FIELD",
     help=f"The field for a column with another title: {FIELDS}; nothing leaves the column out. Repeatable.",
 )
+@click.option(
+    "--where",
+    multiple=True,
+    metavar="TITLE=VALUE",
+    help="Only rows with this value in a column, in any case; with != only those without it. Repeatable: several "
+    "values of one column are alternatives.",
+)
+@click.option("--sheet", metavar="NAME", help="The sheet of a workbook; default the only one with a header.")
 @click.option("--into", metavar="SET.yaml", help="Replace spec.hosts in this manifest, and keep the rest of its text.")
 @click.option("-o", "--output", type=click.Choice(["yaml", "json"]), default="yaml", show_default=True)
-def hosts(file: str, columns: tuple[str, ...], into: str | None, output: str) -> None:
+def hosts(
+    file: str, columns: tuple[str, ...], into: str | None, output: str, where: tuple[str, ...], sheet: str | None
+) -> None:
     """Write the hosts of a ScheduledMachineSet from an inventory.
 
-    Reads CSV as spreadsheets save it, with any usual delimiter and encoding and with rows above the header; - is
-    standard input. A column's title is its field: name (or host, hostname, server), priority, labels.KEY,
-    bootstrap.FIELD or infrastructure.FIELD, such as infrastructure.sshKeyRef.name. An empty cell leaves the template's
-    value. A column of whole numbers, or of true and false, gets that type; a field may end in :text, :int, :bool or
-    :json instead. Rows that begin with # are left out.
+    Reads CSV as spreadsheets and NetBox save it, with any usual delimiter and encoding, and with the extra xlsx Excel
+    workbooks; - is standard input. A column's title is its field: name (or host, hostname, server), hostID, priority,
+    labels.KEY, bootstrap.FIELD or infrastructure.FIELD, such as infrastructure.sshKeyRef.name or
+    infrastructure.disks[0].path. An empty cell leaves the template's value. Rows that begin with # are left out.
 
-    Prints spec.hosts, which is also a merge patch. No cluster is contacted.
+    A field gets the type that it has in the template of --into; otherwise a column of whole numbers, or of true and
+    false, gets that type. It may end in :text, :int, :bool, :json or :address instead. An address loses its prefix
+    length, as infrastructure.address does by default.
+
+    Prints spec.hosts, which is also a merge patch. Standard error tells the number of hosts, the rows that were left
+    out and why, and rows that mean the same server. No cluster is contacted.
 
     \b
     Examples:
-      fivespot hosts servers.csv -c "IP address=infrastructure.address" --into set.yaml
+      fivespot hosts servers.xlsx -c Rack=labels.rack --into set.yaml
+      fivespot hosts netbox_devices.csv -c "IP Address=infrastructure.address" --where Status=Active
       fivespot hosts servers.csv > hosts.yaml && kubectl patch sms lab --type merge --patch-file hosts.yaml
     """
     if bad := [each for each in columns if "=" not in each]:
         raise ConfigError(f'--column {bad[0]}: write TITLE=FIELD, such as "IP address=infrastructure.address"')
-    mapping = {title: field.strip() for title, _, field in (each.rpartition("=") for each in columns)}
-    raw, shown = read_file(file), "standard input" if file == STDIN else file
+    titles = Titles({title: field.strip() for title, _, field in (each.rpartition("=") for each in columns)})
+    filters = [Filter.parse(each) for each in where]
+    target = _read_set(into) if into is not None else {}
+    specs = {part: value_at(target, ("spec", "template", "spec", f"{part}Spec", "spec")) for part in _PARTS}
+    listed = value_at(target, ("spec", "hosts"))
+    listed = [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
+    raw, shown, account = read_file(file), "standard input" if file == STDIN else file, Account()
     try:
-        entries = read_inventory(raw, mapping, lambda text: warn(f"{shown}: {text}"))
+        entries = read_inventory(raw, Reading(titles, filters, sheet, specs if target else {}, listed), account)
+        click.echo(f"{shown}: {count(len(entries), 'host')}", err=True)
     except ConfigError as error:
-        raise ConfigError(f"{shown}: {error}") from None
+        raise ConfigError(f"{shown}: {printable(str(error))}") from None
+    finally:
+        _tell(shown, account)
     if into is not None:
-        _write(Path(into), entries)
+        _write(Path(into), target, listed, entries)
     if output == "json":
         echo_json({"spec": {"hosts": entries}})
     elif into is None:
         click.echo("\n".join(["spec:", "  hosts:", *(f"    - {flow_line(entry)}" for entry in entries)]))
 
 
-def _write(path: Path, entries: Sequence[dict[str, Any]]) -> None:
-    raw = read_file(str(path))
-    sets = [each for each in objects_of(raw, str(path), None) if each["kind"] == names.SET_KIND]
+def _tell(shown: str, account: Account) -> None:
+    left_out = (f"left out {lines_text(lines)}: {why}" for why, lines in account.left_out.items())
+    for text in (*left_out, *account.notes):
+        click.echo(printable(f"{shown}: {text}"), err=True)
+    for text in account.warnings:
+        warn(f"{shown}: {text}")
+
+
+def _read_set(path: str) -> dict[str, Any]:
+    sets = [each for each in objects_of(read_file(path), path, None) if each["kind"] == names.SET_KIND]
     if len(sets) != 1:
         raise ConfigError(f"--into {path}: holds {count(len(sets), names.SET_KIND)}; give the set a file of its own")
+    return sets[0]
+
+
+def _write(
+    path: Path, target: dict[str, Any], listed: Sequence[dict[str, Any]], entries: Sequence[dict[str, Any]]
+) -> None:
     with unusable(f"--into {path}"):
-        write_atomically(path.resolve(), replace_list(read_utf8(str(path)), str(path), sets[0], "hosts", entries))
-    listed = [each for each in sets[0]["spec"]["hosts"] or () if isinstance(each, dict)]
+        write_atomically(path.resolve(), replace_list(read_utf8(str(path)), str(path), target, "hosts", entries))
     before = [str(each.get("name")) for each in listed]
     now = {entry["name"] for entry in entries}
     click.echo(f"{path}: {count(len(now), 'host')}, {len(now.difference(before))} new", err=True)

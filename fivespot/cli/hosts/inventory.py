@@ -1,15 +1,10 @@
-"""Reads an inventory as spreadsheets save it into the entries of ``spec.hosts``. Pure."""
+"""Reads an inventory as spreadsheets save it into the entries of ``spec.hosts``, and accounts for every row."""
 
 from __future__ import annotations
 
-import csv
-import difflib
-import io
-import json
-import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from itertools import combinations, islice
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import islice
 from typing import Any, Final
 
 from fivespot.api import InvalidObject, names, validate
@@ -17,208 +12,161 @@ from fivespot.api.scheduledmachineset import MAX_HOSTS, Host, MemberMetadata
 from fivespot.runtime import ConfigError
 from fivespot.schedule.freeze.encodings import decode_feed
 
-__all__ = ["FIELDS", "read_inventory"]
+from .blocks import Account, Block, Filter, lines_text, read_blocks
+from .columns import NAME, Path, Titles, field_name, plain
+from .tables import DELIMITERS, Row, check_quotes, csv_rows, other_format
+from .values import ADDRESS, TYPE_NAMES, Cell, column_type, convert, type_of, value_at
+from .workbook import is_workbook, read_sheets
 
-FIELDS: Final = "name, priority, labels.KEY, bootstrap.FIELD or infrastructure.FIELD"
-
-_FIELD: Final = re.compile(
-    r"(?:(name|priority)|(labels?|bootstrap|infrastructure)\.([^\s:]+))(?::(text|int|bool|json))?", re.IGNORECASE
-)
-_NAME_TITLES: Final = ("hostname", "host", "servername", "server")
-"""Titles that stand for ``name`` where no column has that one."""
-_DELIMITERS: Final = ",;\t|"
 _TITLE_ROWS: Final = 50
-_INTEGER: Final = re.compile(r"-?(0|[1-9][0-9]{0,14})")
-_FORMATTED: Final = re.compile(
-    r"(?![-+]?[0-9]+[.,]000$)([-+]?(?:[0-9]+|[1-9][0-9]{0,2}(?:[., '\u2019\xa0\u202f][0-9]{3})+?))(?:[.,]0{1,2})?"
-)
-"""A whole number with a sign, separators of thousands, or zeros as decimals. 22.000 could be either."""
-_NUMERIC: Final = re.compile(r"[-+]?[0-9]{1,15}([., '\u2019\xa0\u202f][0-9]+){0,2}([eE][-+][0-9]+)?")
-_KEPT_AS_TEXT: Final = re.compile(r'^="(.*)"$|^\'(?=[0-9])')
-"""How exporters keep a spreadsheet from reading a number."""
-_BLANK: Final = " \t\xa0\u200b\x1a"
-_MISSPELT: Final = re.compile(r"(?i:bootstrap|infrastructure)(\..*\s|(\..*)?\.[A-Z])")
-_TRUTH: Final = {
-    **dict.fromkeys(("true", "wahr", "vrai", "verdadero", "verdadeiro", "vero", "waar"), True),
-    **dict.fromkeys(("false", "falsch", "faux", "falso", "onwaar"), False),
-}
-"""A spreadsheet saves these in its own language."""
-_ANSWERS: Final = {**_TRUTH, "yes": True, "no": False, "1": True, "0": False}
-_SPREADSHEET_ERROR: Final = re.compile(r"#(N/A|NV|[A-Z/0]+[!?])")
-_TOTALS: Final = ("total", "totals", "grand total", "subtotal", "sum", "summe", "gesamt")
+_NO_HEADER: Final = 'has no header with a column "name"; add one, or name the column: --column "TITLE=name"'
 
-_Row = tuple[int, list[str]]
-"""The number of its last line, and its cells."""
+Json = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
-class _Column:
-    index: int
-    title: str
-    path: tuple[str, ...]
-    type: str
+class Reading:
+    """How a file is to be read.
+
+    :param template: the specs that hosts are merged over, under ``bootstrap`` and ``infrastructure``.
+    :param listed: the hosts that the set has so far.
+    """
+
+    titles: Titles
+    filters: Sequence[Filter] = ()
+    sheet: str | None = None
+    template: Mapping[str, Any] = field(default_factory=dict)
+    listed: Sequence[Json] = ()
 
 
-def read_inventory(raw: bytes, mapping: Mapping[str, str], warn: Callable[[str], None]) -> list[dict[str, Any]]:
-    """Return one entry for each row below the header.
+def read_inventory(raw: bytes, reading: Reading, account: Account) -> list[Json]:
+    """Return one entry for each row that is a host, and record what became of the others.
 
-    :param mapping: the field for the title of a column; "" leaves the column out.
     :raises ConfigError: with the line, the column and the remedy.
     """
-    if raw.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0")):
-        raise ConfigError("is a workbook; save the sheet as CSV")
-    text, given = decode_feed(raw).lstrip("\ufeff"), {_plain(title): field for title, field in mapping.items()}
-    delimiter, (first, header) = _find_header(text, given)
-    if absent := [title for title in mapping if _plain(title) not in map(_plain, header)]:
-        near = difflib.get_close_matches(absent[0], header, n=1)
-        hint = f'did you mean "{near[0]}"?' if near else f"line {first} has {', '.join(filter(None, header))}"
-        raise ConfigError(f'has no column "{absent[0]}"; {hint}')
-    if odd := [title for title in header if _MISSPELT.match(title) and _plain(title) not in given]:
-        raise ConfigError(
-            f'line {first}: column "{odd[0]}" must spell its field as a manifest does, such as infrastructure.useSudo; '
-            f'correct the title, or say --column "{odd[0]}=FIELD"'
-        )
-    columns = _columns(header, given)
-    for one, other in combinations(columns, 2):
-        if one.path[: len(other.path)] == other.path[: len(one.path)]:
-            raise ConfigError(f'line {first}: columns "{one.title}" and "{other.title}" set the same field; drop one')
-    used = {column.index for column in columns}
-    if left := [title for at, title in enumerate(header) if title and at not in used and _plain(title) not in given]:
-        warn(f'columns left out: {", ".join(left)}; to use one: --column "{left[0]}=infrastructure.FIELD"')
-    [name] = [column for column in columns if column.path == ("name",)]
-    below = [row for row in _rows(text, delimiter) if row[0] > first]
-    for line, cells in below:
-        if any(later.count(delimiter) >= len(header) - 1 > 0 for cell in cells for later in cell.split("\n")[1:]):
-            start = line - sum(cell.count("\n") for cell in cells)
-            raise ConfigError(f"about line {start}: a quote is not closed, which would hide the rows below it")
-    rows = list(_data(below, header, name, warn))
-    if not rows:
-        raise ConfigError(f"has no host below the header in line {first}")
-    bare = [(line, cells[name.index]) for line, cells in rows if sum(map(bool, cells)) == 1]
-    for line, cell in bare if 2 * len(bare) < len(rows) else ():
-        warn(f"line {line}: has only a name, and becomes host {cell}; if it is a heading, put # before it")
-    hosts: dict[int, dict[str, Any]] = {line: {} for line, _ in rows}
-    for column in columns:
-        for line, value in _values(column, rows):
-            place = hosts[line]
-            for step in column.path[:-1]:
-                place = place.setdefault(step, {})
-            place[column.path[-1]] = value
+    rows, header = _from_workbook(raw, reading, account) if is_workbook(raw) else _from_csv(raw, reading)
+    blocks = read_blocks(rows, header, reading.titles, reading.filters, account)
+    _name_unused_columns(blocks, reading, account)
+    hosts: dict[int, Json] = {row.line: {} for block in blocks for row in block.rows}
+    if not hosts:
+        raise ConfigError(f"has no host below the header in line {header.line}")
+    bare = [row for block in blocks for row in block.rows if len(row.filled) == 1 < len(block.header.filled)]
+    for row in bare if 2 * len(bare) < len(hosts) else ():
+        what = f"has only a name, and becomes host {row.filled[0].lower()}"
+        account.warnings.append(f"line {row.line}: {what}; if it is a heading, put # before it")
+    fields: dict[Path, list[Cell]] = {}
+    for block in blocks:
+        for column in block.columns:
+            # An empty cell leaves the template's value.
+            cells = (Cell(row.line, column, row.cells[column.index]) for row in block.rows)
+            fields.setdefault(column.path, []).extend(cell for cell in cells if cell.text)
+    for path, cells_of_field in fields.items():
+        for cell, value in zip(cells_of_field, _values(cells_of_field, reading, account), strict=True):
+            # Host names know no case, and the names of objects are in lower case.
+            _put(hosts[cell.line], path, value.lower() if path == NAME else value)
+    for path in dict.fromkeys(filter(None, map(_list_in, fields))):
+        if value_at(reading.template, path) or not reading.template:
+            account.warnings.append(f"{field_name(path)} is a list, so it replaces the whole list of the template")
+    hosts = {line: _with_lists(host, line, ()) for line, host in hosts.items()}
     _check(hosts)
+    if ADDRESS in fields and (lacking := [line for line, host in hosts.items() if not value_at(host, ADDRESS)]):
+        account.warnings.append(f"{lines_text(lacking)}: no address, so the template's applies if it has one")
     return list(hosts.values())
 
 
-def _plain(title: str) -> str:
-    return re.sub(r"[\s_-]+", "", title.casefold())
+def _from_csv(raw: bytes, reading: Reading) -> tuple[list[Row], Row]:
+    if reading.sheet is not None:
+        raise ConfigError("is no workbook; leave --sheet out")
+    text = decode_feed(raw).lstrip("\ufeff")
+    found = [(best, each) for each in DELIMITERS if (best := _best_header(csv_rows(text, each), reading.titles))]
+    other = other_format(text)
+    if not found or (other == "JSON" and text.rstrip().endswith(("}", "]"))):
+        advice = f'looks like {other}, and only CSV and .xlsx are read; export the hosts as CSV with a column "name"'
+        raise ConfigError(advice if other else _NO_HEADER)
+    (*_, line), delimiter = max(found, key=lambda each: each[0])
+    rows = list(csv_rows(text, delimiter))
+    [header] = [row for row in rows if row.line == -line]
+    check_quotes([row for row in rows if row is not header], delimiter, len(header.cells))
+    return rows, header
 
 
-def _rows(text: str, delimiter: str) -> Iterator[_Row]:
-    reader = csv.reader(io.StringIO(text, newline=None), delimiter=delimiter, skipinitialspace=True)
-    try:
-        for cells in reader:
-            yield reader.line_num, [_KEPT_AS_TEXT.sub(r"\1", cell.strip(_BLANK)) for cell in cells]
-    except csv.Error as error:
-        raise ConfigError(f"line {reader.line_num}: is not CSV: {error}") from None
-
-
-def _find_header(text: str, given: Mapping[str, str]) -> tuple[str, _Row]:
-    """Return the delimiter and the row with the most known titles: above it may be a title, which can be "Server"."""
-    found = []
-    for delimiter in _DELIMITERS:
-        for line, cells in islice(_rows(text, delimiter), _TITLE_ROWS):
-            columns = _columns(cells, given)
-            if any(column.path == ("name",) for column in columns):
-                found.append(((len(columns), sum(map(bool, cells)), -line), delimiter, (line, cells)))
-    if not found:
-        raise ConfigError('has no header with a column "name"; add one, or name the column: --column "TITLE=name"')
-    return max(found, key=lambda each: each[0])[1:]
-
-
-def _columns(header: Sequence[str], given: Mapping[str, str]) -> list[_Column]:
-    columns = []
-    for index, title in enumerate(header):
-        field = given.get(_plain(title), title)
-        if (match := _FIELD.fullmatch(field)) is None:
-            if given.get(_plain(title)):
-                raise ConfigError(f'--column "{title}={field}": the field must be {FIELDS}')
-            continue
-        whole, part, rest, type_ = (text or "" for text in match.groups())
-        if whole:
-            columns.append(_Column(index, title, (whole.lower(),), "text" if whole.lower() == "name" else "int"))
-        elif part.lower().startswith("label"):
-            columns.append(_Column(index, title, ("labels", rest), "text"))
-        else:
-            columns.append(_Column(index, title, (part.lower(), *rest.split(".")), type_.lower()))
-    mapped = {column.path for column in columns if _plain(column.title) in given}
-    columns = [column for column in columns if column.path not in mapped or _plain(column.title) in given]
-    if all(column.path != ("name",) for column in columns):
-        titles = [_plain(title) for title in header]
-        others = [titles.index(title) for title in _NAME_TITLES if title in titles and title not in given]
-        columns += [_Column(index, header[index], ("name",), "text") for index in others[:1]]
-    return sorted(columns, key=lambda column: column.path != ("name",))
-
-
-def _data(rows: Sequence[_Row], header: list[str], name: _Column, warn: Callable[[str], None]) -> Iterator[_Row]:
-    """Yield the rows that are hosts, each as wide as the header."""
-    width = max(at for at, title in enumerate(header, 1) if title)
-    for line, cells in rows:
-        filled = [cell for cell in cells if cell]
-        if not filled or cells == header:
-            continue
-        comment = cells[0].startswith("#") and not _SPREADSHEET_ERROR.match(cells[0])
-        if comment and (name.index == 0 or len(filled) == 1):
-            continue
-        if filled[0].lower().rstrip(":") in _TOTALS:
-            warn(f"line {line}: left out, because it is a total")
-            continue
-        if any(cells[len(header) :]):
-            raise ConfigError(f"line {line}: has more cells than the header; put a value with the delimiter in quotes")
-        if len(cells) < width:
-            warn(f"line {line}: ends after {len(cells)} of {width} cells; is the file complete?")
-        whole = cells + [""] * (width - len(cells))
-        if not whole[name.index]:
-            raise ConfigError(f'line {line}: has nothing in column "{name.title}"; name the host, or delete the row')
-        # Host names know no case, and the names of objects are in lower case.
-        whole[name.index] = whole[name.index].lower()
-        yield line, whole
-
-
-def _values(column: _Column, rows: Sequence[_Row]) -> Iterator[tuple[int, Any]]:
-    """Yield the line and the value of each cell but the empty ones, which leave the template's."""
-    cells = [(line, row[column.index]) for line, row in rows if row[column.index]]
-    type_ = column.type or _guess(column, cells)
-    for line, cell in cells:
-        where = f'line {line}, column "{column.title}": "{cell[:64]}"'
-        if _SPREADSHEET_ERROR.fullmatch(cell) or (cell.count("\n") and column.type not in ("text", "json")):
-            raise ConfigError(f"{where} is the error of a formula, or has a line break; correct the cell or its quotes")
-        try:
-            yield line, _convert(cell, type_)
-        except (KeyError, ValueError, RecursionError):
-            expected = {"int": "a whole number in plain digits", "bool": "true or false", "json": "JSON"}[type_]
-            raise ConfigError(f"{where} is not {expected}") from None
-
-
-def _guess(column: _Column, cells: Sequence[tuple[int, str]]) -> str:
-    """Return the one type of a whole column."""
-    plain = [bool(_INTEGER.fullmatch(cell)) or cell.lower() in _TRUTH for _, cell in cells]
-    if all(plain):
-        return "bool" if any(cell.lower() in _TRUTH for _, cell in cells) else "int"
-    if any(plain) or all(_NUMERIC.fullmatch(cell) and cell.count(".") < 2 for _, cell in cells):
-        line, cell = cells[plain.index(0 < 2 * sum(plain) < len(plain))]  # The first of the rarer sort.
-        flag = f'--column "{column.title}={".".join(column.path)}'
+def _from_workbook(raw: bytes, reading: Reading, account: Account) -> tuple[list[Row], Row]:
+    sheets = read_sheets(raw, reading.sheet)
+    found = {name: best for name, rows in sheets.items() if (best := _best_header(rows, reading.titles))}
+    if len(found) != 1:
         raise ConfigError(
-            f'line {line}, column "{column.title}": "{cell[:64]}" leaves the type of the column open; correct it, or '
-            f'say {flag}:text" (or :int, :bool, :json)'
+            f"has hosts on the sheets {', '.join(found)}; choose one with --sheet" if found else _NO_HEADER
         )
-    return "text"
+    [(name, (*_, line))] = found.items()
+    others = ", ".join(each for each in sheets if each != name)
+    account.notes.append(f'sheet "{name}" was read{f"; without a header are {others}" if others else ""}')
+    return sheets[name], sheets[name][-line - 1]
 
 
-def _convert(cell: str, type_: str) -> Any:
-    if type_ == "int":
-        return int(re.sub("[^-0-9]", "", match[1]) if (match := _FORMATTED.fullmatch(cell)) else cell)
-    if type_ == "bool":
-        return _ANSWERS[cell.lower()]
-    return json.loads(cell) if type_ == "json" else cell
+def _best_header(rows: Iterable[Row], titles: Titles) -> tuple[int, int, int] | None:
+    """Rank the row with the most known titles, and the earliest of those. Its negated line comes last."""
+    ranks = ((titles.known(row.cells), len(row.filled), -row.line) for row in islice(rows, _TITLE_ROWS))
+    return max((rank for rank in ranks if rank[0]), default=None)
+
+
+def _name_unused_columns(blocks: Sequence[Block], reading: Reading, account: Account) -> None:
+    filtered = {plain(each.title) for each in reading.filters}
+    left: dict[str, None] = {}
+    for header, columns, rows in blocks:
+        used = {column.index for column in columns}
+        for at, title in enumerate(header.cells):
+            if title and at not in used and not reading.titles.is_given(title) and plain(title) not in filtered:
+                left[title] = None
+            elif not title and (lines := [row.line for row in rows if any(row.cells[at:][:1])]):
+                account.warnings.append(f"{lines_text(lines)}: column {at + 1} has no title, and is left out")
+    if left:
+        flag = f'--column "{next(iter(left))}=infrastructure.FIELD"'
+        account.warnings.append(f"columns left out: {', '.join(left)}; to use one: {flag}")
+
+
+def _values(cells: Sequence[Cell], reading: Reading, account: Account) -> list[Any]:
+    """Return the values of one field, and say what type they got."""
+    if not cells:
+        return []
+    type_, column = column_type(cells, reading.template), cells[0].column
+    values, name = [convert(cell, type_) for cell in cells], field_name(column.path)
+    if type_ == "address":
+        if cut := [cell.line for cell, value in zip(cells, values, strict=True) if value != cell.text]:
+            account.notes.append(f"{name}: the prefix length was removed in {lines_text(cut)}")
+    elif not column.type:
+        account.notes.append(f"{name} was read as {TYPE_NAMES[type_].removesuffix(' in plain digits')}")
+    before = {type_of(value_at(each, column.path)) for each in (reading.template, *reading.listed)} - {""}
+    if before and (new := {*map(type_of, values)} - {"", *before}):
+        had, has = (TYPE_NAMES[min(each)].removesuffix(" in plain digits") for each in (before, new))
+        account.warnings.append(f"{name} is {has} in the inventory, but {had} in the set")
+    elif not before and not column.type and {str(value).lower() for value in values} <= {"yes", "no"}:
+        account.warnings.append(f'{name} is text; for true and false, say --column "{column.title}={name}:bool"')
+    return values
+
+
+def _put(host: Json, path: Path, value: object) -> None:
+    """Set a value. The entries of a list are kept under their numbers until all are known."""
+    place: Any = host
+    for step in path[:-1]:
+        place = place.setdefault(step, {})
+    place[path[-1]] = value
+
+
+def _list_in(path: Path) -> Path:
+    return next((path[:at] for at, step in enumerate(path) if isinstance(step, int)), ())
+
+
+def _with_lists(tree: Any, line: int, path: Path) -> Any:
+    if not isinstance(tree, dict) or len(path) > 32:
+        return tree
+    found = {step: _with_lists(value, line, (*path, step)) for step, value in tree.items()}
+    if not any(isinstance(step, int) for step in found):
+        return found
+    if gaps := [at for at in range(len(found)) if at not in found]:
+        raise ConfigError(
+            f"line {line}: {field_name((*path, gaps[0]))} has no value, but a later entry of that list has"
+        )
+    return [found[at] for at in range(len(found))]
 
 
 def _check(hosts: Mapping[int, Mapping[str, Any]]) -> None:

@@ -76,7 +76,7 @@ def test_a_null_is_kept_because_it_removes_a_field_of_the_template():
 def test_a_row_that_may_be_a_heading_is_named():
     given = "name,priority,notes\na,1,\nSpares,,\nb,2,\nc,,old\n"
     assert [line for line in "2345" if f"line {line}" in run("hosts", "-", "-c", "notes=", given=given).stderr] == ["3"]
-    assert run("hosts", "-", given="name,priority\na,\nb,\nc,1\n").stderr == ""
+    assert "warning" not in run("hosts", "-", given="name,priority\na,\nb,\nc,1\n").stderr
 
 
 @pytest.mark.parametrize(
@@ -102,6 +102,14 @@ def test_a_row_that_may_be_a_heading_is_named():
         ("name,priority\n", "no host"),
         ("a,1\n", '"name"'),
         ("PK\x03\x04", "workbook"),
+        ("name,infrastructure.address\na,192.0.2.1/33\n", "line 2"),
+        ("name,infrastructure.opts.example.com/key\na,b\n", "example.com/key"),
+        ("name,infrastructure.disks[0],infrastructure.disks[1]\na,,sdb\n", "line 2: infrastructure.disks[0]"),
+        ("name,infrastructure.disks[0],infrastructure.disks.x\na,b,c\n", "the same field"),
+        ("[gpu]\nlab-1\nlab-2\n", "Ansible"),
+        ("all:\n  hosts:\n    lab-1:\n", "Ansible"),
+        ('[{"id": 1,\n"name"\n: "lab-1"}]', "JSON"),
+        ("- name: lab-1\n- name: lab-2\n", "YAML"),
     ],
     ids=lambda text: text[:30],
 )
@@ -142,6 +150,116 @@ def test_a_manifest_that_cannot_be_edited_stays_as_it_is(tmp_path):
     with pytest.raises(ConfigError, match="block style"):
         run("hosts", "-", "--into", manifest, given=PLAIN)
     assert manifest.read_text() == text
+
+
+def test_values_that_look_like_titles_make_no_header():
+    given = "Server,Role,Form,Rack\na,Server,Rack,r1\nb,Host,Tower,r2\n"
+    assert [host["name"] for host in read(given, "-c", "Rack=labels.rack")] == ["a", "b"]
+
+
+def test_each_block_is_read_by_its_own_header():
+    given = "Hall 1\nName,labels.rack\na,r1\n\nHall 2,,\nlabels.rack,NAME,priority\nr2,b,5\nname,,\nc,,\n"
+    result = run("hosts", "-", given=given)
+    assert yaml.safe_load(result.stdout)["spec"]["hosts"] == [
+        {"name": "a", "labels": {"rack": "r1"}},
+        {"name": "b", "labels": {"rack": "r2"}, "priority": 5},
+        {"name": "c"},
+    ]
+    assert all(each in result.stderr for each in ("3 hosts", "line 1:", "line 5:", "lines 2, 6, 8"))
+
+
+@pytest.mark.parametrize("rows", ["7,a\n#8,b\n9,c", "7,a\n8,#b\n9,c", "#7,a\n##8,b\n#9,c", "#7,a\n# 8,b\n#9,c"])
+def test_a_row_is_commented_out_whichever_column_has_the_name(rows):
+    result = run("hosts", "-", "-c", "Asset=", given=f"Asset,name\n{rows}\n")
+    assert yaml.safe_load(result.stdout)["spec"]["hosts"] == [{"name": "a"}, {"name": "c"}]
+    assert "line 3" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("field", "expected"),
+    [
+        ("selector.matchLabels.example.com/Slot", {"selector": {"matchLabels": {"example.com/Slot": "4"}}}),
+        ("sysctl[vm.swappiness]", {"sysctl": {"vm.swappiness": 4}}),
+        ("nics[0].vlans[0]", {"nics": [{"vlans": [4]}]}),
+    ],
+)
+def test_a_title_may_have_keys_with_dots_and_entries_of_lists(field, expected):
+    assert read(f"name,infrastructure.{field}\na,4\n") == [{"name": "a", "infrastructure": expected}]
+
+
+@pytest.mark.parametrize("cell", ["'0042", "'42", '"=""42"""'])
+def test_digits_that_are_marked_as_text_stay_text(cell):
+    hosts = read(f"name,bootstrap.serial\na,{cell}\nb,43\n")
+    assert [host["bootstrap"]["serial"] for host in hosts] == [cell.strip("'\"="), "43"]
+
+
+@pytest.mark.parametrize("text", ["0B11", "0b1_1", "-0B1", "0O17", "0XFF", "1E3"])
+def test_text_that_kubectl_would_read_as_a_number_is_quoted(text):
+    assert f'"{text}"' in run("hosts", "-", given=f"name,bootstrap.slot:text\na,{text}\n").stdout
+
+
+def test_a_field_gets_the_type_that_the_template_has(tmp_path):
+    manifest = tmp_path / "set.yaml"
+    manifest.write_text(EXAMPLE.read_text().replace("user: admin", "user: admin\n          fast: false"))
+    given = "name,infrastructure.user,infrastructure.fast\na,1000,Yes\n"
+    [host] = json.loads(run("hosts", "-", "--into", manifest, "-o", "json", given=given).stdout)["spec"]["hosts"]
+    assert json.dumps(host["infrastructure"]) == '{"user": "1000", "fast": true}'
+    with pytest.raises(ConfigError, match="line 2"):
+        run("hosts", "-", "--into", manifest, given=given.replace("Yes", "maybe"))
+    told = run("hosts", "-", "--into", manifest, "-c", "infrastructure.user=infrastructure.user:int", given=given)
+    assert any("warning" in line and "infrastructure.user" in line for line in told.stderr.splitlines())
+
+
+@pytest.mark.parametrize("end", ["", "  adopt: true  # why not", "  adopt: true\n# the end\n---\nkind: Other\n"])
+def test_a_set_without_a_list_gets_one(tmp_path, end):
+    manifest = tmp_path / "set.yaml"
+    manifest.write_text(before := EXAMPLE.read_text().partition("  hosts:")[0] + end)
+    run("hosts", "-", "--into", manifest, given=PLAIN)
+    assert list(yaml.safe_load_all(manifest.read_text()))[1]["spec"]["hosts"] == HOSTS
+    assert set(before.splitlines()) <= set(manifest.read_text().splitlines())
+
+
+NETBOX = """Name,Status,Tenant,Site,Location,Rack,Role,Manufacturer,Type,IP Address
+gpu-1,Active,,Basel,,R1,Server,Acme,X2,198.51.100.7/24
+gpu-2,Offline,,Basel,,R1,Server,Acme,X2,198.51.100.8/24
+GPU-3,Staged,,Basel,,R2,Server,Acme,X2,2001:db8::9/64
+Unnamed device,Active,,Basel,,R2,Patch Panel,Acme,P48,
+"""
+
+
+@pytest.mark.parametrize(
+    "where", [("status=active", "Status=Staged", "Role=Server"), ("Status!=Offline", "IP Address!=")]
+)
+def test_the_export_of_netbox_is_filtered_and_loses_its_prefix_lengths(where):
+    flags = ("-c", "IP Address=infrastructure.address", *(f"--where={each}" for each in where))
+    result = run("hosts", "-", *flags, given=NETBOX)
+    assert yaml.safe_load(result.stdout)["spec"]["hosts"] == [
+        {"name": "gpu-1", "infrastructure": {"address": "198.51.100.7"}},
+        {"name": "gpu-3", "infrastructure": {"address": "2001:db8::9"}},
+    ]
+    assert all(each in result.stderr for each in ("line 3", "Offline", "line 5"))
+
+
+def test_devices_that_are_not_active_and_filters_that_cannot_match_are_named():
+    assert "lines 3-4" in run("hosts", "-", "--where", "Role=Server", given=NETBOX).stderr
+    assert "Ofline" in run("hosts", "-", "--where", "Role=Server", "--where", "Status!=Ofline", given=NETBOX).stderr
+    with pytest.raises(ConfigError, match='did you mean "Status"'):
+        read(NETBOX, "--where", "State=Active")
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [("  template:", "  maxstarting: 2\n  template:"), ("handback:", "handBack:"), ("labels: {rack", "lables: {rack")],
+)
+def test_a_preview_refuses_a_misspelt_field_of_a_set(old, new):
+    with pytest.raises(ConfigError, match=f"{new.split(':')[0].strip()}: there is no such field"):
+        run("timeline", "-f", "-", given=EXAMPLE.read_text().replace(old, new))
+
+
+def test_the_advice_for_a_number_that_should_be_text_keeps_its_digits():
+    with pytest.raises(ConfigError, match="quotes") as caught:
+        run("timeline", "-f", "-", given=EXAMPLE.read_text().replace("rack: a", "rack: 017"))
+    assert '"15"' not in str(caught.value)
 
 
 def test_a_preview_names_a_duplicate_host_and_a_missing_schedule():

@@ -1,0 +1,135 @@
+"""Finds the headers of an inventory, and the field of a host that each column sets. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from itertools import combinations
+from typing import Final
+
+from fivespot.runtime import ConfigError
+
+from .tables import Row
+
+FIELDS: Final = "name, hostID, priority, labels.KEY, bootstrap.FIELD or infrastructure.FIELD"
+
+Path = tuple[str | int, ...]
+
+NAME: Final[Path] = ("name",)
+
+_FIELD: Final = re.compile(
+    r"(?:(name|hostID|priority)|(labels?|bootstrap|infrastructure)\.([^\s:]+))(?::(text|int|bool|json|address))?",
+    re.IGNORECASE,
+)
+_WHOLE: Final = {"name": ("name", "text"), "hostid": ("hostID", "text"), "priority": ("priority", "int")}
+_NAME_TITLES: Final = ("hostname", "host", "servername", "server")
+"""Titles that stand for ``name`` where no column has that one."""
+_MISSPELT: Final = re.compile(r"(?i:bootstrap|infrastructure)(\..*\s|(\..*)?\.[A-Z])")
+_STEP: Final = re.compile(r"""\.([^.\[\]/"']+)(?=[.\[]|$)|\[([0-9]{1,2})\]|\[["']?(?![0-9]+\])([^\[\]"']+)["']?\]""")
+_TEXT_MAPS: Final = ("labels", "annotations", "matchLabels", "nodeLabels", "nodeSelector")
+"""Fields whose keys may have dots, and whose values are text."""
+
+
+@dataclass(frozen=True, slots=True)
+class Column:
+    """:param type: "" where neither the title nor the field tells it."""
+
+    index: int
+    title: str
+    path: Path
+    type: str
+
+
+def plain(title: str) -> str:
+    """Return a title as it is compared."""
+    return re.sub(r"[\s_-]+", "", title.casefold())
+
+
+def field_name(path: Path) -> str:
+    """Return a path as a title writes it."""
+    whole = path[0] == "labels"
+    steps = (f"[{step}]" if isinstance(step, int) or ("." in step and not whole) else f".{step}" for step in path)
+    return "".join(steps)[1:]
+
+
+class Titles:
+    """The meaning of titles.
+
+    :param mapping: the field for the title of a column; "" leaves the column out.
+    :raises ConfigError: one of them is no field.
+    """
+
+    def __init__(self, mapping: Mapping[str, str]) -> None:
+        self.mapping = mapping
+        self._given = {plain(title): field for title, field in mapping.items()}
+        for title, field in mapping.items():
+            if field and not _FIELD.fullmatch(field):
+                raise ConfigError(f'--column "{title}={field}": the field must be {FIELDS}')
+
+    def is_given(self, title: str) -> bool:
+        return plain(title) in self._given
+
+    def known(self, cells: Sequence[str]) -> int:
+        """Return the number of cells that are titles of fields; 0 if none is that of the name."""
+        return len(self._fields(cells)) if self.name_index(cells) is not None else 0
+
+    def name_index(self, cells: Sequence[str]) -> int | None:
+        """Return the position of the cell that is the title of the name; one that was mapped comes first."""
+        found = [index for index, match in self._fields(cells).items() if (match[1] or "").lower() == "name"]
+        return min(found, key=lambda index: not self.is_given(cells[index]), default=None)
+
+    def columns(self, header: Row) -> list[Column]:
+        """Return the columns of a header that set a field, the name first. :raises ConfigError: one is unclear."""
+        if odd := [title for title in header.cells if _misspelt(title) and not self.is_given(title)]:
+            raise ConfigError(
+                f'line {header.line}: column "{odd[0]}" must spell its field as a manifest does, such as '
+                f'infrastructure.useSudo; correct the title, or say --column "{odd[0]}=FIELD"'
+            )
+        columns = [_column(index, header, match) for index, match in self._fields(header.cells).items()]
+        mapped = {column.path for column in columns if self.is_given(column.title)}
+        columns = [column for column in columns if column.path not in mapped or self.is_given(column.title)]
+        for one, other in combinations(columns, 2):
+            differing = next(((a, b) for a, b in zip(one.path, other.path, strict=False) if a != b), None)
+            if differing is None or type(differing[0]) is not type(differing[1]):
+                raise ConfigError(
+                    f'line {header.line}: columns "{one.title}" and "{other.title}" set the same field; drop one'
+                )
+        return sorted(columns, key=lambda column: column.path != NAME)
+
+    def _fields(self, cells: Sequence[str]) -> dict[int, re.Match[str]]:
+        titles = [plain(cell) for cell in cells]
+        fields = [self._given.get(title, cell) for title, cell in zip(titles, cells, strict=True)]
+        if all(field.lower().partition(":")[0] != "name" for field in fields):
+            others = [titles.index(title) for title in _NAME_TITLES if title in titles and title not in self._given]
+            for index in others[:1]:
+                fields[index] = "name"
+        return {index: match for index, field in enumerate(fields) if (match := _FIELD.fullmatch(field))}
+
+
+def _misspelt(title: str) -> bool:
+    """Whether a title has spaces or capitals where a field has none. The keys of maps may have capitals."""
+    return bool(_MISSPELT.match(re.split(rf"\[\D|\.(?:{'|'.join(_TEXT_MAPS)})\.", title)[0]))
+
+
+def _column(index: int, header: Row, match: re.Match[str]) -> Column:
+    title = header.cells[index]
+    whole, part, rest, type_ = (text or "" for text in match.groups())
+    if whole:
+        field, type_ = _WHOLE[whole.lower()]
+        return Column(index, title, (field,), type_)
+    if part.lower().startswith("label"):
+        return Column(index, title, ("labels", rest), "text")
+    path: list[str | int] = [part.lower()]
+    rest = rest if rest.startswith("[") else f".{rest}"
+    while rest:
+        if path[-1] in _TEXT_MAPS and rest.startswith(".") and rest[1:] and "[" not in rest:
+            return Column(index, title, (*path, rest[1:]), type_.lower() or "text")
+        if (step := _STEP.match(rest)) is None or (step[2] and len(path) == 1):
+            raise ConfigError(
+                f'line {header.line}: column "{title}": "{rest}" is no part of a field; write an entry of a list as '
+                "devices[0].name, and a key with dots or a slash as options[example.com/key]"
+            )
+        path.append(int(step[2]) if step[2] else step[1] or step[3])
+        rest = rest[step.end() :]
+    return Column(index, title, tuple(path), type_.lower() or ("text" if path[-2] in _TEXT_MAPS else ""))

@@ -1,0 +1,81 @@
+"""Reads the rows of an inventory from CSV, and names the formats that are something else. Pure."""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from fivespot.runtime import ConfigError
+
+DELIMITERS: Final = ",;\t|"
+
+_BLANK: Final = " \t\r\n\xa0\u200b\ufeff\x1a"
+_MARKED: Final = re.compile(r'="(.*)"|\'([0-9].*)')
+"""How exporters keep a spreadsheet from reading a number."""
+_OTHER_FORMATS: Final = (
+    (r'\A\s*(\{\s*["}]|\[\s*[{"\]])', "JSON"),
+    (r"\A\s*<[?!A-Za-z]", "XML or HTML"),
+    (r"\A%PDF", "a PDF"),
+    (r"^\[[\w:.-]+\] *\r?$|\bansible_\w+=", "an Ansible inventory or another INI file"),
+    (r"^ *(hosts|children): *\r?$|\bansible_\w+:", "an Ansible inventory or other YAML"),
+    (r"^(---|[\w.-]+:|- +[\w.-]+: .*) *\r?$", "YAML"),
+)
+
+
+class Text(str):
+    """A cell that the file marks as text, whatever it looks like."""
+
+    __slots__ = ()
+
+
+class Unusable(str):
+    """A cell whose value is lost. It holds the reason."""
+
+    __slots__ = ()
+
+
+class Row(NamedTuple):
+    """:param line: where it begins in the file.
+    :param remark: how it stands out in a workbook, such as "is hidden".
+    """
+
+    line: int
+    cells: list[str]
+    remark: str = ""
+
+    @property
+    def filled(self) -> list[str]:
+        return [cell for cell in self.cells if cell]
+
+
+def trimmed(cell: str) -> str:
+    """Return a cell without the blanks around it, and without a mark for text."""
+    cell = cell.strip(_BLANK)
+    return Text(marked[1] or marked[2] or "") if (marked := _MARKED.fullmatch(cell)) else cell
+
+
+def csv_rows(text: str, delimiter: str) -> Iterator[Row]:
+    """:raises ConfigError: the text is not CSV."""
+    reader = csv.reader(io.StringIO(text, newline=None), delimiter=delimiter, skipinitialspace=True)
+    line = 1
+    try:
+        for cells in reader:
+            yield Row(line, [trimmed(cell) for cell in cells])
+            line = reader.line_num + 1
+    except csv.Error as error:
+        raise ConfigError(f"line {line}: is not CSV: {error}") from None
+
+
+def check_quotes(rows: list[Row], delimiter: str, width: int) -> None:
+    """:raises ConfigError: a cell has swallowed lines that look like rows of that width."""
+    for row in rows:
+        if any(later.count(delimiter) >= width - 1 > 0 for cell in row.cells for later in cell.split("\n")[1:]):
+            raise ConfigError(f"line {row.line}: a quote is not closed, which would hide the rows below it")
+
+
+def other_format(text: str) -> str:
+    """Name the format of a text that has no header; "" if it may be CSV all the same."""
+    return next((name for sign, name in _OTHER_FORMATS if re.search(sign, text[:4096], re.MULTILINE)), "")

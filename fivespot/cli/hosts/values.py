@@ -1,0 +1,129 @@
+"""Gives the cells of a column their one type. Pure."""
+
+from __future__ import annotations
+
+import ipaddress
+import json
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, NamedTuple, NoReturn
+
+from fivespot.runtime import ConfigError
+
+from .columns import Column, Path, field_name
+from .tables import Text, Unusable
+
+SPREADSHEET_ERROR: Final = re.compile(r"#(N/A|NV|[A-Z/0]+[!?])")
+ADDRESS: Final[Path] = ("infrastructure", "address")
+TYPE_NAMES: Final = {
+    "text": "text",
+    "int": "a whole number in plain digits",
+    "bool": "true or false",
+    "json": "JSON",
+    "address": "an IP address or a host name",
+}
+
+_PORT: Final[Path] = ("infrastructure", "port")
+_INTEGER: Final = re.compile(r"-?(0|[1-9][0-9]{0,14})")
+_FORMATTED: Final = re.compile(
+    r"(?![-+]?[0-9]+[.,]000$)([-+]?(?:[0-9]+|[1-9][0-9]{0,2}(?:[., '\u2019\xa0\u202f][0-9]{3})+?))(?:[.,]0{1,2})?"
+)
+"""A whole number with a sign, separators of thousands, or zeros as decimals. 22.000 could be either."""
+_NUMERIC: Final = re.compile(r"[-+]?[0-9]{1,15}([., '\u2019\xa0\u202f][0-9]+){0,2}([eE][-+][0-9]+)?")
+_NO_ADDRESS: Final = re.compile(r"[-+0-9,']*(\.[0-9]*)?([eE]\+[0-9]+)?|.*[\s,;].*")
+"""What a spreadsheet makes of an address that it takes for a number, and several addresses in one cell."""
+_TRUTH: Final = {
+    **dict.fromkeys(("true", "wahr", "vrai", "verdadero", "verdadeiro", "vero", "waar"), True),
+    **dict.fromkeys(("false", "falsch", "faux", "falso", "onwaar"), False),
+}
+"""A spreadsheet saves these in its own language."""
+_ANSWERS: Final = {**_TRUTH, "yes": True, "no": False, "1": True, "0": False}
+
+
+class Cell(NamedTuple):
+    """A cell that is not empty."""
+
+    line: int
+    column: Column
+    text: str
+
+    def refuse(self, problem: str) -> NoReturn:
+        shown = "" if isinstance(self.text, Unusable) else f'"{self.text[:64]}" '
+        raise ConfigError(f'line {self.line}, column "{self.column.title}": {shown}{problem}')
+
+    @property
+    def flag(self) -> str:
+        """The option that makes its column text."""
+        return f'--column "{self.column.title}={field_name(self.column.path)}:text"'
+
+
+def value_at(tree: object, path: Path) -> Any:
+    """Return the value at a path; None if there is none."""
+    for step in path:
+        if isinstance(step, int):
+            tree = tree[step] if isinstance(tree, list) and step < len(tree) else None
+        else:
+            tree = tree.get(step) if isinstance(tree, Mapping) else None
+    return tree
+
+
+def type_of(value: object) -> str:
+    """Return the type of a column that holds such values; "" for null."""
+    return "" if value is None else {bool: "bool", int: "int", str: "text"}.get(type(value), "json")
+
+
+def column_type(cells: Sequence[Cell], template: Mapping[str, Any]) -> str:
+    """Return the type of a field: the stated one, else the template's, else the one that all its cells have.
+
+    :raises ConfigError: a cell is unusable, or they leave the type open.
+    """
+    for cell in cells:
+        if isinstance(cell.text, Unusable):
+            cell.refuse(cell.text)
+        if SPREADSHEET_ERROR.fullmatch(cell.text):
+            cell.refuse("is the error of a formula; correct the cell")
+        if "\n" in cell.text and cell.column.type not in ("text", "json"):
+            cell.refuse("has a line break; correct the cell or its quotes")
+    path, stated = cells[0].column.path, next(filter(None, (cell.column.type for cell in cells)), "")
+    usual = type_of(value_at(template, path))
+    if path == ADDRESS and usual in ("", "text"):
+        usual = "address"
+    return stated or usual or ("int" if path == _PORT else _guess(cells))
+
+
+def _guess(cells: Sequence[Cell]) -> str:
+    texts = [cell.text for cell in cells]
+    if any(isinstance(text, Text) for text in texts):
+        return "text"
+    plain = [bool(_INTEGER.fullmatch(text)) or text.lower() in _TRUTH for text in texts]
+    if all(plain):
+        return "bool" if any(text.lower() in _TRUTH for text in texts) else "int"
+    if any(plain) or all(_NUMERIC.fullmatch(text) and text.count(".") < 2 for text in texts):
+        cell = cells[plain.index(0 < 2 * sum(plain) < len(plain))]  # The first of the rarer sort.
+        cell.refuse(f"leaves the type of the column open; correct it, or say {cell.flag} (or :int, :bool, :json)")
+    return "text"
+
+
+def convert(cell: Cell, type_: str) -> Any:
+    """Return the value of a cell. :raises ConfigError: it is not of that type."""
+    text = str(cell.text)
+    try:
+        if type_ == "int":
+            return int(re.sub("[^-0-9]", "", match[1]) if (match := _FORMATTED.fullmatch(text)) else text)
+        if type_ == "bool":
+            return _ANSWERS[text.lower()]
+        if type_ == "address":
+            return _address(text)
+        return json.loads(text) if type_ == "json" else text
+    except (KeyError, ValueError, RecursionError):
+        cell.refuse(f"is not {TYPE_NAMES[type_]}{'' if cell.column.type else f'; correct it, or say {cell.flag}'}")
+
+
+def _address(text: str) -> str:
+    """Return an address without its prefix length, which NetBox and other IPAM tools add."""
+    if _NO_ADDRESS.fullmatch(text):
+        raise ValueError(text)
+    if re.fullmatch(r"[0-9A-Fa-f:.]+/[0-9.]+", text):
+        ipaddress.ip_interface(text)
+        return text.partition("/")[0]
+    return text
