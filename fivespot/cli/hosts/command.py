@@ -74,12 +74,13 @@ def hosts(
     titles = Titles({title: field.strip() for title, _, field in (each.rpartition("=") for each in columns)})
     filters = [Filter.parse(each) for each in where]
     target = _read_set(into) if into is not None else {}
-    specs = {part: value_at(target, ("spec", "template", "spec", f"{part}Spec", "spec")) for part in _PARTS}
+    given = {part: value_at(target, ("spec", "template", "spec", f"{part}Spec", "spec")) for part in _PARTS}
+    specs = {part: spec for part, spec in given.items() if isinstance(spec, dict)}
     listed = value_at(target, ("spec", "hosts"))
     listed = [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
     raw, shown, account = read_file(file), "standard input" if file == STDIN else file, Account()
     try:
-        entries = read_inventory(raw, Reading(titles, filters, sheet, specs if target else {}, listed), account)
+        entries = read_inventory(raw, Reading(titles, filters, sheet, specs, listed), account)
         click.echo(f"{shown}: {count(len(entries), 'host')}", err=True)
     except ConfigError as error:
         raise ConfigError(f"{shown}: {printable(str(error))}") from None

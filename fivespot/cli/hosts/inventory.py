@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
 from typing import Any, Final
 
 from fivespot.api import InvalidObject, names, validate
 from fivespot.api.scheduledmachineset import MAX_HOSTS, Host, MemberMetadata
+from fivespot.lending.servers import server_at
 from fivespot.runtime import ConfigError
 from fivespot.schedule.freeze.encodings import decode_feed
 
@@ -69,6 +70,7 @@ def read_inventory(raw: bytes, reading: Reading, account: Account) -> list[Json]
             account.warnings.append(f"{field_name(path)} is a list, so it replaces the whole list of the template")
     hosts = {line: _with_lists(host, line, ()) for line, host in hosts.items()}
     _check(hosts)
+    account.warnings += _shared_servers(hosts, reading.template)
     if ADDRESS in fields and (lacking := [line for line, host in hosts.items() if not value_at(host, ADDRESS)]):
         account.warnings.append(f"{lines_text(lacking)}: no address, so the template's applies if it has one")
     return list(hosts.values())
@@ -167,6 +169,23 @@ def _with_lists(tree: Any, line: int, path: Path) -> Any:
             f"line {line}: {field_name((*path, gaps[0]))} has no value, but a later entry of that list has"
         )
     return [found[at] for at in range(len(found))]
+
+
+def _shared_servers(hosts: Mapping[int, Json], template: Mapping[str, Any]) -> Iterator[str]:
+    """Name each row that means the same server as an earlier one."""
+    first: dict[str, int] = {}
+    for line, host in hosts.items():
+        spec = {**(template.get("infrastructure") or {}), **host.get("infrastructure", {})}
+        if (server := server_at(host.get("hostID"), spec.get("address"), spec.get("port"))) is None:
+            continue
+        if earlier := min((first[key] for key in server.searches if key in first), default=None):
+            what = server if hosts[earlier].get("hostID") else server.endpoint
+            yield (
+                f"lines {earlier} and {line}: {hosts[earlier]['name']} and {host['name']} are one server ({what}), "
+                "which only one of them gets at a time; if they are two, correct the row or give each its own hostID"
+            )
+        for key in server.keys:
+            first.setdefault(key, line)
 
 
 def _check(hosts: Mapping[int, Mapping[str, Any]]) -> None:

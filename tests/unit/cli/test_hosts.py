@@ -219,6 +219,33 @@ def test_a_set_without_a_list_gets_one(tmp_path, end):
     assert set(before.splitlines()) <= set(manifest.read_text().splitlines())
 
 
+@pytest.mark.parametrize(
+    ("one", "other", "same"),
+    [
+        (",gw.example.com,", ",GW.example.com,22", True),
+        (",192.0.2.9,", ",192.0.2.9/24,", True),
+        (",192.0.2.9,2201", ",192.0.2.9,2202", False),
+        ("007,192.0.2.8,", "007,192.0.2.9,", True),
+        ("sn1,192.0.2.9,", "sn2,192.0.2.9,", False),
+        ("sn1,192.0.2.9,", ",192.0.2.9,", True),
+        (",,", ",,", False),
+    ],
+)
+def test_two_rows_that_mean_one_server_are_named(one, other, same):
+    given = f"name,hostID,infrastructure.address,infrastructure.port\na,{one}\nb,,192.0.2.1,\nc,{other}\n"
+    result = run("hosts", "-", given=given)
+    assert ("lines 2 and 4" in result.stderr) is same
+    assert yaml.safe_load(result.stdout)["spec"]["hosts"][0].get("hostID", "") == one.partition(",")[0]
+
+
+def test_the_port_of_the_template_counts_for_the_identity_of_a_server(tmp_path):
+    manifest = tmp_path / "set.yaml"
+    manifest.write_text(EXAMPLE.read_text().replace("port: 22\n", "port: 2200\n"))
+    given = "name,infrastructure.address,infrastructure.port\na,gw,\nb,gw,22\nc,gw,2200\n"
+    told = run("hosts", "-", "--into", manifest, given=given).stderr
+    assert ("lines 2 and 3" in told, "lines 2 and 4" in told) == (False, True)
+
+
 NETBOX = """Name,Status,Tenant,Site,Location,Rack,Role,Manufacturer,Type,IP Address
 gpu-1,Active,,Basel,,R1,Server,Acme,X2,198.51.100.7/24
 gpu-2,Offline,,Basel,,R1,Server,Acme,X2,198.51.100.8/24
