@@ -107,7 +107,10 @@ class Http1Connection(asyncio.BufferedProtocol):
 
         :raises ConnectError: the handshake failed.
         """
-        self._tls.add(context, server_name)
+        try:
+            self._tls.add(context, server_name)
+        except (ValueError, TypeError) as error:
+            raise ConnectError(f"cannot reach {self._server}: {server_name!r} is not a name for TLS") from error
         self._handshake = self._loop.create_future()
         try:
             self._continue_handshake()

@@ -165,6 +165,8 @@ class Pool:
             made = await _connect_socket(first, route.permit)
         except OSError as error:
             raise ConnectError(f"cannot reach {route.server}: {_reason(error)}") from error
+        except UnicodeError as error:
+            raise ConnectError(f"cannot reach {route.server}: {first.hostname!r} is not a host name") from error
         loop = asyncio.get_running_loop()
         connection = Http1Connection(route.server, self._buffer, self._lost, loop.time)
         try:

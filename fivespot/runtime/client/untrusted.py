@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime
@@ -27,6 +28,7 @@ __all__ = ["connect_untrusted", "server_url"]
 
 _LARGEST: Final = 128 * 1024
 _MOST_EVENTS: Final = 5000
+_HOST_NAME: Final = re.compile(r"([\w:-]{1,63}\.)*[\w:-]{1,63}\.?", re.ASCII)
 _REFUSED: Final = {
     "exec": "runs a program",
     "auth-provider": "calls an identity provider",
@@ -104,6 +106,8 @@ def _read(kubeconfig: bytes, now: datetime) -> Access:
         server = server_url(cluster.get("server", ""))
     except ValueError:
         raise ConfigError("the kubeconfig's server is not of the form https://host:port") from None
+    if not _HOST_NAME.fullmatch(cluster.get("tls-server-name", "none")):
+        raise ConfigError("the kubeconfig's tls-server-name is no host name or IP address; correct or remove it")
     access = Access(server=server, tls_server_name=cluster.get("tls-server-name", ""), source="kubeconfig")
     try:
         return authenticated(access, cluster, user, None, now)

@@ -348,8 +348,9 @@ async def test_a_short_limit_applies_after_a_long_one_on_the_same_connection() -
         (["127.0.0.1"], False, "", "certificate verify failed"),
         (["example.com"], True, "", "127.0.0.1"),
         (["127.0.0.1"], True, "example.com", "example.com"),
+        *((["127.0.0.1"], True, name, "not a name") for name in (".example.com", "a" * 64, "a\0b")),
     ],
-    ids=["unknown authority", "wrong address", "wrong name"],
+    ids=["unknown authority", "wrong address", "wrong name", "empty label", "long label", "NUL"],
 )
 async def test_a_certificate_that_does_not_fit_is_a_connect_error_that_says_why(
     names: list[str], trusted: bool, server_name: str, says: str
