@@ -75,7 +75,7 @@ ANNOTATION_SET_ADMISSION: Final = f"{GROUP}/set-admission"
 """Ours, on a ScheduledMachine whose spec a set wrote: that set's time of creation and its `ANNOTATION_ADMITTED`."""
 SET_UNCHECKED: Final = "unchecked"
 """That annotation's value in a write for which the set's author was not judged; the admission rule refuses it."""
-ACCESS_FIELDS: Final = ("kubeconfigSecretRef", "killIfCommands", "nodeTaints", "kata")
+ACCESS_FIELDS: Final = ("kubeconfigSecretRef", "killIfCommands", "killIfArguments", "nodeTaints", "kata")
 """The fields of a ScheduledMachine's spec that use the kubeconfig of its workload cluster."""
 ANNOTATION_ADMITTED: Final = f"{GROUP}/admitted"
 """Ours, on an object that is older than the access to workload clusters: the id of that admission rule."""
@@ -100,6 +100,8 @@ ACCESS_POLICY_PREFIX: Final = "scheduledmachine-workload-access-"
 KATA_SUFFIX: Final = "-kata"
 """After a ScheduledMachine's name: the Secret with the copy of its Kata configuration, under the key `KATA_KEY`."""
 KATA_KEY: Final = "kata.toml"
+KATA_ENCODED_KEY: Final = "kata.toml.base64"
+"""The same content as under `KATA_KEY`, for a bootstrap provider that does not quote it."""
 
 LABEL_CALENDAR: Final = f"{GROUP}/calendar"
 """Set to "true" on the ConfigMaps that ChangeFreezeSchedules may read."""

@@ -290,6 +290,11 @@ class ScheduledMachineSpec(ApiModel):
     ] = Field(default=[])
     """Names of the owner's programs, such as java. When one runs on the host outside of a Pod, the machine is removed
     without grace period and stays down. Needs the agent, and access to workload clusters."""
+    kill_if_arguments: Annotated[
+        list[Annotated[str, Field(min_length=1, max_length=256, pattern="[^ ]")]], Field(max_length=100), undefaulted()
+    ] = Field(default=[])
+    """Texts in the command line of the owner's programs, such as trader.py or a Java main class. They act as
+    killIfCommands does, for any process whose command line contains one."""
     emergency_reclaim: EmergencyReclaimSpec | None = None
     """What follows an emergency reclaim."""
     kubeconfig_secret_ref: SecretKeyReference | None = None

@@ -8,6 +8,7 @@ from support.machines import bootstrap, infrastructure, reference, taint
 
 ACCESS_EDITS = {
     "killIfCommands": ["trader"],
+    "killIfArguments": ["trader.py"],
     "nodeTaints": [taint("example.com/lent")],
     "kata": {"kind": "ConfigMap", "name": "kata"},
     "kubeconfigSecretRef": {"name": "other"},

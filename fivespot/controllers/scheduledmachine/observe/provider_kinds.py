@@ -67,8 +67,11 @@ KATA_PATHS: Final = {
 def add_kata_file(kind: str, spec: dict[str, Any], owner: str) -> None:
     """Add the copy of a ScheduledMachine's Kata configuration to the files of a bootstrap object of such a kind."""
     path, files = KATA_PATHS[kind], _member(spec, "files", [])
-    source = {"name": owner + names.KATA_SUFFIX, "key": names.KATA_KEY}
-    content = {"secret" if kind == "KubeadmConfig" else "secretRef": source}
+    name = owner + names.KATA_SUFFIX
+    content: dict[str, Any] = {"contentFrom": {"secretRef": {"name": name, "key": names.KATA_KEY}}}
+    if kind == "KubeadmConfig":
+        # Its provider pastes the content into a YAML template, which not every text survives.
+        content = {"encoding": "base64", "contentFrom": {"secret": {"name": name, "key": names.KATA_ENCODED_KEY}}}
     # Cluster API refuses two files of one path.
     kept = [file for file in files if not isinstance(file, dict) or file.get("path") != path]
-    files[:] = [*kept, {"path": path, "permissions": "0644", "contentFrom": content}]
+    files[:] = [*kept, {"path": path, "permissions": "0644", **content}]

@@ -54,7 +54,7 @@ _canonical = msgspec.json.Encoder(order="deterministic")
 
 _DEFAULT_TIMEOUT = timedelta(minutes=5)
 _LONGEST_SECONDS = 24 * 3600
-_NEED_ACCESS = ("killIfCommands", "kubeconfigSecretRef", "kata")
+_NEED_ACCESS = ("killIfCommands", "killIfArguments", "kubeconfigSecretRef", "kata")
 
 
 class TemplateKind(msgspec.Struct, frozen=True):

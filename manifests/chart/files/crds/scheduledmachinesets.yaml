@@ -541,6 +541,17 @@ spec:
                           maxLength: 256
                           minLength: 1
                         maxItems: 100
+                      killIfArguments:
+                        description: Texts in the command line of the owner's programs, such as trader.py or a Java
+                          main class. They act as killIfCommands does, for any process whose command line contains
+                          one.
+                        type: array
+                        items:
+                          type: string
+                          pattern: '[^ ]'
+                          maxLength: 256
+                          minLength: 1
+                        maxItems: 100
                       emergencyReclaim:
                         description: What follows an emergency reclaim.
                         type: object
