@@ -202,6 +202,8 @@ def _trouble(status: Mapping[str, Any], conditions: Mapping[str, Any]) -> Note |
         *([(ConditionType.READY, "False")] if status.get("phase") == Phase.ERROR else []),
         (ConditionType.LAUNCHABLE, "False"),
         (ConditionType.SPOT_SCHEDULE_RESOLVED, "False"),
+        (ConditionType.CHILD_CLUSTER_REACHABLE, "False"),
+        (ConditionType.RECLAIM_ARMED, "False"),
     )
     for type_, value in bad:
         if (found := conditions.get(type_, {})).get("status") == value:
