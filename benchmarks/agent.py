@@ -1,6 +1,7 @@
 """Measure the agent on a host with many processes: CPU time at one scan a second, and memory.
 
-It runs as in a pod, on a real API server. The processes are `cat`s that end when their common pipe closes.
+It runs as in a pod, on a real API server. The processes are `cat`s with 60 arguments, which end when
+their common pipe closes.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ _NODE = "desk"
 _NAMES = tuple(f"trading-application-{number}" for number in range(100))
 _SETTINGS = {
     "100 names": AgentSettings(_NAMES),
-    "100 names and a substring": AgentSettings(_NAMES, ("--no-such-argument",)),
+    "100 names and 100 arguments": AgentSettings(_NAMES, tuple(f"com.example.Trader{n}" for n in range(100))),
 }
 
 
@@ -42,7 +43,7 @@ def _crowd(total: int) -> Iterator[None]:
     with contextlib.ExitStack() as stack:
         try:
             for _ in range(total - _processes()):
-                stack.enter_context(subprocess.Popen(["cat"], stdin=reading))
+                stack.enter_context(subprocess.Popen(["cat", *["-u"] * 60], stdin=reading))
             yield
         finally:
             os.close(reading)

@@ -3,7 +3,8 @@
 It has 40 MiB, so it imports neither pydantic nor the manager.
 """
 
+from .health import Health
 from .processes import Match, Processes
 from .watcher import watch
 
-__all__ = ["Match", "Processes", "watch"]
+__all__ = ["Health", "Match", "Processes", "watch"]

@@ -5,16 +5,24 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Final, NamedTuple
 
-from fivespot.contract.agent import AgentSettings
+from fivespot.contract.agent import AgentSettings, program_name
 from fivespot.runtime.errors import ConfigError
 
 __all__ = ["Match", "Processes"]
 
 _COMM_BYTES: Final = 15
 """The kernel cuts the name of a process to this length."""
-_FILE_BYTES: Final = 65_536
+_FILE_BYTES: Final = 16_384
+_LINE_BYTES: Final = 2 * 1024 * 1024
+"""The usual limit of the kernel. A Java main class comes after a class path, which can be very long."""
+_ROUND: Final = 60
+"""Scans in which each command line is read again, even if nothing shows that it has changed."""
+_GONE: Final = (FileNotFoundError, ProcessLookupError, PermissionError)
+_TITLE: Final = re.compile(rb" /| --")
+"""Where the arguments begin, if a program has joined its command line into one."""
 _POD: Final = re.compile(rb"pod[0-9a-f]{8}(?:[-_]?[0-9a-f]{4}){3}[-_]?[0-9a-f]{12}")
 """A Pod's cgroup under either driver. Seen from a Pod's own cgroup namespace, the path need not contain `kubepods`."""
 _SHIM: Final = re.compile(rb"[^\0]*containerd-shim[^\0]*\0-namespace\0k8s\.io\0")
@@ -28,6 +36,33 @@ class Match(NamedTuple):
     pattern: str
 
 
+class _Patterns:
+    """The entries of some settings, prepared for matching."""
+
+    def __init__(self, settings: AgentSettings) -> None:
+        self.settings = settings
+        self._texts = {text.encode(): text for text in settings.match_argv_substrings}
+        self._names = {
+            name.encode(): entry for entry in settings.match_commands for name in (entry, program_name(entry)) if name
+        }
+        self._by_comm: dict[bytes, list[bytes]] = {}
+        for name in self._names:
+            self._by_comm.setdefault(name[:_COMM_BYTES] + b"\n", []).append(name)
+
+    def matching(self, comm: bytes, cmdline: bytes) -> Iterator[str]:
+        """Yield the entries that match a process."""
+        line = cmdline.replace(b"\0", b" ")
+        for name in self._by_comm.get(comm, ()):
+            # The whole of a long name is in the first argument, or for a script in a later one.
+            if len(name) <= _COMM_BYTES or re.search(rb"(^|[ /\\])%b( |$)" % re.escape(name), line):
+                yield self._names[name]
+        # comm is the name of the main thread, which programs such as Node.js change.
+        started_as = _TITLE.split(cmdline.partition(b"\0")[0], maxsplit=1)[0].replace(b"\\", b"/").rpartition(b"/")[2]
+        if started_as in self._names:
+            yield self._names[started_as]
+        yield from (entry for text, entry in self._texts.items() if text in line)
+
+
 class Processes:
     """The processes under a mount of procfs.
 
@@ -36,6 +71,10 @@ class Processes:
 
     def __init__(self, root: str) -> None:
         self._root = root
+        self._patterns = _Patterns(AgentSettings())
+        self._scans = 0
+        self._cleared: dict[str, tuple[bytes, int, bool]] = {}
+        """Processes that match nothing: comm, the hash of the command line, and whether two scans found the same."""
         try:
             self._own = os.readlink(f"{root}/self")  # noqa: PTH115
             self._read("1/comm")
@@ -48,31 +87,48 @@ class Processes:
     def find(self, settings: AgentSettings) -> Match | None:
         """Return a running process outside of Pods that matches, if there is one.
 
-        Nothing is remembered between calls, because any process can take another name by exec.
+        Any process can take another name by exec, so each scan reads every comm. Command lines cost as much again.
+        Unless the settings look into them, they are read when comm is new, in the scan after that, and once a round.
         """
-        names: dict[bytes, list[str]] = {}
-        for name in settings.match_commands:
-            names.setdefault(name.encode()[:_COMM_BYTES] + b"\n", []).append(name)
+        if settings != self._patterns.settings:
+            self._patterns, self._cleared = _Patterns(settings), {}
+        self._scans += 1
+        turn, every_line = self._scans % _ROUND, bool(settings.match_argv_substrings)
+        before, cleared, found = self._cleared, {}, None
         for pid in os.listdir(self._root):  # noqa: PTH208 - a Path for each process would double the cost
             if not pid.isdigit() or pid == self._own:
                 continue
             try:
-                candidates = names.get(self._read(f"{pid}/comm", 64), ())
-                if candidates or settings.match_argv_substrings:
-                    pattern = next(self._matching(pid, candidates, settings.match_argv_substrings), None)
-                    if pattern is not None and self._is_the_owners(pid):
-                        return Match(int(pid), pattern)
-            except (FileNotFoundError, ProcessLookupError, PermissionError):
+                comm, known = self._read(f"{pid}/comm", 128), before.get(pid)
+                if known and known[2] and known[0] == comm and not every_line and int(pid) % _ROUND != turn:
+                    cleared[pid] = known
+                    continue
+                cmdline = self._cmdline(pid)
+                if known and known[0] == comm and known[1] == hash(cmdline):
+                    cleared[pid] = comm, known[1], True
+                    continue
+                thread = pid if cmdline else self._living_thread(pid)
+                pattern = next(self._patterns.matching(comm, cmdline or self._cmdline(thread)), None)
+                if pattern is None:
+                    cleared[pid] = comm, hash(cmdline), False
+                elif found is None and self._is_the_owners(thread):
+                    found = Match(int(pid), pattern)
+            except _GONE:
                 continue  # it has ended, or is hidden
-        return None
+        self._cleared = cleared
+        return found
 
-    def _matching(self, pid: str, names: list[str] | tuple[()], substrings: tuple[str, ...]) -> Iterator[str]:
-        """Yield the patterns that match a process whose name is the beginning of each of ``names``."""
-        yield from (name for name in names if len(name.encode()) <= _COMM_BYTES)
-        line = self._read(f"{pid}/cmdline").replace(b"\0", b" ")
-        # The whole name is in the first argument, or for a script in a later one.
-        yield from (name for name in names if re.search(rb"(^|[ /\\])%b( |$)" % re.escape(name.encode()), line))
-        yield from (text for text in substrings if text.encode() in line)
+    def _cmdline(self, pid: str) -> bytes:
+        line = self._read(f"{pid}/cmdline")
+        return line if len(line) < _FILE_BYTES else self._read(f"{pid}/cmdline", _LINE_BYTES)
+
+    def _living_thread(self, pid: str) -> str:
+        """Return the folder that describes a process: once its main thread has ended, that of another thread."""
+        for thread in os.listdir(f"{self._root}/{pid}/task"):  # noqa: PTH208
+            with suppress(*_GONE):
+                if thread != pid and self._read(f"{pid}/task/{thread}/cmdline", 1):
+                    return f"{pid}/task/{thread}"
+        return pid
 
     def _is_the_owners(self, pid: str) -> bool:
         """Whether a process is alive and in no Pod.

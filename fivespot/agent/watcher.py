@@ -14,9 +14,10 @@ from fivespot.contract.agent import AgentSettings
 from fivespot.runtime.cache import Cache
 from fivespot.runtime.client import Client
 from fivespot.runtime.clock import Random
-from fivespot.runtime.errors import FivespotError
+from fivespot.runtime.errors import FivespotError, ForbiddenError
 from fivespot.runtime.objects import Key, Object, Resource, Selector, merge_patch, rfc3339
 
+from .health import Health
 from .processes import Match
 
 __all__ = ["watch"]
@@ -27,14 +28,24 @@ _RETRY: Final = 2.0
 _REPEAT: Final = 10.0
 """Seconds after which a request is sent again while the process runs, in case somebody has removed it."""
 
+_SEND_SECONDS: Final = 10.0
+"""A request waits no longer than this behind a heartbeat that gets no answer."""
+
 _log = structlog.get_logger(__name__)
 
 
-async def watch(client: Client, node: str, find: Callable[[AgentSettings], Match | None], rng: Random) -> None:
-    """Run until cancelled. It goes on after a request, because a DaemonSet would start it again."""
+async def watch(
+    client: Client, node: str, find: Callable[[AgentSettings], Match | None], rng: Random, health: Health | None = None
+) -> None:
+    """Run until cancelled. It goes on after a request, because a DaemonSet would start it again.
+
+    :param health: is told of each scan.
+    """
     key = Key(agent.NAMESPACE, agent.config_map_name(node))
     watcher, changed = _Watcher(client, node, find), asyncio.Event()
-    async with Cache(client, clock=client.clock, rng=rng) as cache:
+    async with Cache(client, clock=client.clock, rng=rng) as cache, asyncio.TaskGroup() as tasks:
+        # In a task of its own, so that an API server that is away holds up no scan.
+        tasks.create_task(watcher.send())
         maps = cache.informer(
             _CONFIG_MAPS, namespace=key.namespace, selector=Selector(fields=f"metadata.name={key.name}")
         )
@@ -44,7 +55,9 @@ async def watch(client: Client, node: str, find: Callable[[AgentSettings], Match
             if changed.is_set():
                 changed.clear()
                 watcher.configure(key, maps.get(key))
-            pause = await watcher.step()
+            pause = watcher.scan()
+            if health is not None:
+                health.expect_scan(pause)
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(pause):
                     await changed.wait()
@@ -56,7 +69,9 @@ class _Watcher:
         self._settings: AgentSettings | None = None
         self._unsent: dict[str, str] = {}
         """Annotations that the Node still lacks. A request stays here even if its process ends."""
+        self._due = asyncio.Event()
         self._match: Match | None = None
+        self._next_heartbeat = 0.0
 
     def configure(self, key: Key, config_map: Object | None) -> None:
         text = (config_map.decode().get("data") or {}).get(agent.SETTINGS_KEY) if config_map is not None else None
@@ -74,11 +89,12 @@ class _Watcher:
                 self._unsent[agent.WATCHING] = ""
             return
         self._unsent[agent.WATCHING] = settings.digest
+        self._next_heartbeat = 0.0
         _log.info("watching", commands=settings.match_commands, substrings=settings.match_argv_substrings)
 
-    async def step(self) -> float | None:
-        """Scan once and send what is due; return the seconds until the next step, or None while idle."""
-        settings = self._settings
+    def scan(self) -> float | None:
+        """Scan once and note what is to be sent; return the seconds until the next scan, or None while idle."""
+        settings, clock = self._settings, self._client.clock
         match = self._find(settings) if settings is not None else None
         if match is not None:
             if self._match is None:
@@ -87,18 +103,34 @@ class _Watcher:
             self._unsent |= {
                 agent.REQUESTED: "true",
                 agent.REASON: f"process-match: {match.pattern}",
-                agent.REQUESTED_AT: rfc3339(self._client.clock.now()),
+                agent.REQUESTED_AT: rfc3339(clock.now()),
             }
         self._match = match
+        if settings is not None and clock.monotonic() >= self._next_heartbeat:
+            self._unsent[agent.SCANNED_AT] = rfc3339(clock.now())
+            self._next_heartbeat = clock.monotonic() + agent.HEARTBEAT
         if self._unsent:
-            try:
-                await self._client.patch(
-                    _NODES, Key("", self._node), merge_patch({"metadata": {"annotations": self._unsent}})
-                )
-            except FivespotError as error:
-                _log.error("cannot annotate the Node; will be retried", node=self._node, error=str(error))
-                return _RETRY
-            self._unsent = {}
+            self._due.set()
         if settings is None:
             return None
         return _REPEAT if match else settings.poll_interval_ms / 1000
+
+    async def send(self) -> None:
+        """Write to the Node what it lacks, until cancelled."""
+        while await self._due.wait():
+            self._due.clear()
+            if not (marks := dict(self._unsent)):
+                continue
+            try:
+                async with asyncio.timeout(_SEND_SECONDS):
+                    patch = merge_patch({"metadata": {"annotations": marks}})
+                    await self._client.patch(_NODES, Key("", self._node), patch)
+            except (FivespotError, TimeoutError) as error:
+                _log.error("cannot annotate the Node; will be retried", node=self._node, error=str(error) or "timeout")
+                await asyncio.sleep(_RETRY)
+                # The policy of an earlier release refuses the heartbeat, and must not refuse a request with it.
+                if isinstance(error, ForbiddenError) and self._unsent.pop(agent.SCANNED_AT, None):
+                    self._next_heartbeat = self._client.clock.monotonic() + _REPEAT
+                self._due.set()
+            else:
+                self._unsent = {key: value for key, value in self._unsent.items() if marks.get(key) != value}

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import re
+from contextlib import AsyncExitStack
 from typing import Literal
 
 import click
 
-from fivespot.agent import Processes, watch
+from fivespot.agent import Health, Processes, watch
 from fivespot.runtime.client import connect
 from fivespot.runtime.clock import system_random
 from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped
@@ -29,16 +30,31 @@ __all__ = ["agent"]
     metavar="DIR",
     help="The host's procfs.",
 )
+@click.option(
+    "--health-port",
+    type=click.IntRange(0, 65535),
+    default=0,
+    metavar="PORT",
+    help="Serves /healthz and /readyz, which follow the scans; 0 for none.",
+)
+@click.option("--health-address", default="", metavar="IP", help="Address of that port; default all.")
 @click.option("--kubeconfig", metavar="FILE", help="Default: in-cluster credentials, or KUBECONFIG.")
 @click.option("--log-format", type=click.Choice(["json", "text"]), default="json", help="Of the log on standard error.")
 @click.option("-v", "--verbose", count=True, show_default=False, help="Log debug messages.")
 def agent(
-    *, node_name: str, proc_root: str, kubeconfig: str | None, log_format: Literal["json", "text"], verbose: int
+    *,
+    node_name: str,
+    proc_root: str,
+    health_port: int,
+    health_address: str,
+    kubeconfig: str | None,
+    log_format: Literal["json", "text"],
+    verbose: int,
 ) -> None:
     """Ask for an emergency reclaim of this host when one of its owner's programs runs.
 
-    It runs as a DaemonSet in the workload cluster. The manager passes it a ScheduledMachine's killIfCommands in the
-    ConfigMap 5spot-system/reclaim-agent-NODE. Processes in Pods do not count.
+    It runs as a DaemonSet in the workload cluster. The manager passes it a ScheduledMachine's killIfCommands and
+    killIfArguments in the ConfigMap 5spot-system/reclaim-agent-NODE. Processes in Pods do not count.
     """
     if not re.fullmatch(r"[a-z0-9]([-.a-z0-9]*[a-z0-9])?", node_name):
         raise click.BadParameter(f"{node_name!r} cannot be a Node; see `kubectl get nodes`", param_hint="--node-name")
@@ -46,8 +62,12 @@ def agent(
     configure_logging(log_format, verbose)
 
     async def work() -> None:
-        async with await connect(kubeconfig=kubeconfig, field_manager="5spot-reclaim-agent") as connection:
-            await watch(connection.client, node_name, processes.find, system_random())
+        connection = await connect(kubeconfig=kubeconfig, field_manager="5spot-reclaim-agent")
+        async with connection, AsyncExitStack() as stack:
+            health = Health(connection.client.clock)
+            if health_port:
+                stack.callback((await health.listen(health_address, health_port)).close)
+            await watch(connection.client, node_name, processes.find, system_random(), health)
 
     async def main() -> None:
         stop = asyncio.Event()

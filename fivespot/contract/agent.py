@@ -1,11 +1,12 @@
 """What the manager and the agent exchange in a workload cluster: settings in a ConfigMap, and marks on the Node.
 
-The names are 5-Spot's, except for ``GIVEN`` and ``WATCHING``.
+The names are 5-Spot's, except for ``GIVEN``, ``WATCHING`` and ``SCANNED_AT``.
 """
 
 from __future__ import annotations
 
 import hashlib
+import re
 from typing import Annotated, Final
 
 import msgspec
@@ -13,15 +14,19 @@ import msgspec
 __all__ = [
     "ARMED",
     "GIVEN",
+    "HEARTBEAT",
     "NAMESPACE",
     "REASON",
     "REQUEST",
     "REQUESTED",
     "REQUESTED_AT",
+    "SCANNED_AT",
     "SETTINGS_KEY",
     "WATCHING",
     "AgentSettings",
     "config_map_name",
+    "program_name",
+    "why_unmatchable",
 ]
 
 NAMESPACE: Final = "5spot-system"
@@ -34,6 +39,10 @@ GIVEN: Final = "5spot.finos.org/reclaim-settings"
 """The digest of the settings that the manager has written."""
 WATCHING: Final = "5spot.finos.org/reclaim-watching"
 """The agent's confirmation: the digest of the settings that it uses, or "" while it has none."""
+SCANNED_AT: Final = "5spot.finos.org/reclaim-scanned-at"
+"""The agent's heartbeat: the time of a scan that it has completed, by the host's clock."""
+HEARTBEAT: Final = 40.0
+"""Seconds between two heartbeats."""
 REQUESTED: Final = "5spot.finos.org/reclaim-requested"
 """With the value ``true``, and no other, it asks for an emergency reclaim."""
 REASON: Final = "5spot.finos.org/reclaim-reason"
@@ -41,11 +50,29 @@ REQUESTED_AT: Final = "5spot.finos.org/reclaim-requested-at"
 REQUEST: Final = (REQUESTED, REASON, REQUESTED_AT)
 
 _Pattern = Annotated[str, msgspec.Meta(min_length=1, max_length=256)]
+_COMMAND_LINE: Final = re.compile(r" (--?\w|/|\S+\.(py|js|jar|sh|rb|pl)$)")
 
 
 def config_map_name(node: str) -> str:
     """Return the name of the ConfigMap with a Node's settings."""
     return f"reclaim-agent-{node}"
+
+
+def program_name(entry: str) -> str:
+    """Return the name for which an entry of ``match_commands`` stands: a path stands for its last part."""
+    return entry.rpartition("/")[2]
+
+
+def why_unmatchable(entry: str) -> str:
+    """Return why an entry of ``match_commands`` is not the name of a program, with the remedy; "" if it can be."""
+    name = program_name(entry)
+    if not name or name != name.strip() or "\0" in name or "\n" in name:
+        return "is no name of a file; remove the slash, space or control character"
+    if "*" in name:
+        return "has a wildcard, which is taken literally; list each name, or put a part of it into killIfArguments"
+    if _COMMAND_LINE.search(entry):
+        return "is a command line; name the program alone, or put a text of its arguments into killIfArguments"
+    return ""
 
 
 class AgentSettings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

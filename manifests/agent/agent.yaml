@@ -50,11 +50,28 @@ spec:
         image: fivespot:0.4.0
         imagePullPolicy: IfNotPresent
         command: [fivespot]
-        args: [agent]
+        args: [agent, --health-port=8081]
         env:
         - name: NODE_NAME
           valueFrom:
             fieldRef: {fieldPath: spec.nodeName}
+        ports:
+        - {name: health, containerPort: 8081}
+        startupProbe:
+          httpGet: {path: /healthz, port: health}
+          periodSeconds: 5
+          timeoutSeconds: 5
+          failureThreshold: 36
+        livenessProbe:
+          httpGet: {path: /healthz, port: health}
+          periodSeconds: 10
+          timeoutSeconds: 5
+          failureThreshold: 3
+        readinessProbe:
+          httpGet: {path: /readyz, port: health}
+          periodSeconds: 10
+          timeoutSeconds: 5
+          failureThreshold: 2
         terminationMessagePolicy: FallbackToLogsOnError
         resources:
           limits: {memory: 96Mi}
@@ -110,7 +127,7 @@ spec:
   - {name: the-agent, expression: 'request.userInfo.username == ''system:serviceaccount:5spot-agent:5spot-reclaim-agent'''}
   variables:
   - {name: own, expression: '[''5spot.finos.org/reclaim-requested'', ''5spot.finos.org/reclaim-reason'', ''5spot.finos.org/reclaim-requested-at'',
-      ''5spot.finos.org/reclaim-watching'']'}
+      ''5spot.finos.org/reclaim-watching'', ''5spot.finos.org/reclaim-scanned-at'']'}
   - {name: new, expression: 'object.metadata.?annotations.orValue({})'}
   - {name: old, expression: 'oldObject.metadata.?annotations.orValue({})'}
   validations:

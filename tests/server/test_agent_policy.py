@@ -3,12 +3,13 @@
 import pytest
 
 from controlplane import Api, ApiError
+from fivespot.contract.agent import SCANNED_AT
 from harness.agent import AGENT, AGENT_NAMESPACE, agent_token, install_agent
 from support import eventually
 
 pytestmark = [pytest.mark.server, pytest.mark.programs, pytest.mark.contract("F11")]
 
-REQUEST = {"metadata": {"annotations": {"5spot.finos.org/reclaim-requested": "true"}}}
+REQUEST = {"metadata": {"annotations": {"5spot.finos.org/reclaim-requested": "true", SCANNED_AT: "now"}}}
 
 
 @pytest.fixture(scope="module")

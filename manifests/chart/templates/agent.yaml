@@ -35,7 +35,7 @@ spec:
     - name: own
       expression: >-
         ['5spot.finos.org/reclaim-requested', '5spot.finos.org/reclaim-reason', '5spot.finos.org/reclaim-requested-at',
-        '5spot.finos.org/reclaim-watching']
+        '5spot.finos.org/reclaim-watching', '5spot.finos.org/reclaim-scanned-at']
     - name: new
       expression: object.metadata.?annotations.orValue({})
     - name: old
@@ -94,7 +94,7 @@ spec:
           imagePullPolicy: {{ .pullPolicy }}
           {{- end }}
           command: [fivespot]
-          args: {{ prepend .Values.extraArgs "agent" | toJson }}
+          args: {{ concat (list "agent" "--health-port=8081") .Values.extraArgs | toJson }}
           env:
             - name: NODE_NAME
               valueFrom:
@@ -102,6 +102,24 @@ spec:
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+          ports:
+            - {name: health, containerPort: 8081}
+          # Both follow the scans. The host's owner may keep it busy, so a slow answer is no failure.
+          startupProbe:
+            httpGet: {path: /healthz, port: health}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 36
+          livenessProbe:
+            httpGet: {path: /healthz, port: health}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 3
+          readinessProbe:
+            httpGet: {path: /readyz, port: health}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 2
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
             {{- toYaml .Values.agent.resources | nindent 12 }}

@@ -4,8 +4,10 @@ import os
 import posixpath
 import shutil
 import subprocess
+import sys
 import uuid
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 
@@ -78,12 +80,54 @@ def test_a_process_that_takes_the_name_by_a_later_exec_is_found_until_it_has_end
         assert processes.find(settings) is None, "a zombie"
 
 
+@contextmanager
+def python_as(path, script):
+    """Python under another name, once it has run the script."""
+    path.symlink_to(os.path.realpath(sys.executable))
+    command = [path, "-S", "-c", f"import ctypes, os, threading; libc = ctypes.CDLL(None); {script}"]
+    environment = {**os.environ, "PYTHONHOME": sys.base_prefix}
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment) as process:
+        assert process.stdout.readline()
+        yield process
+
+
+RENAME = "libc.prctl(15, b'event-loop', 0, 0, 0); "
+
+
+@pytest.mark.contract("F10")
+@pytest.mark.parametrize("length", [8, 24])
+def test_a_program_that_renames_its_main_thread_is_found_by_its_name_or_a_path(tmp_path, length):
+    name = unique(length)
+    with python_as(tmp_path / name, RENAME + "print(flush=True); os.read(0, 1)") as process:
+        assert find(name) == Match(process.pid, name)
+        assert find(f"/opt/bin/{name}") == Match(process.pid, f"/opt/bin/{name}")
+        assert find(tmp_path.name, name[:-1], f"{tmp_path}/") is None
+
+
+@pytest.mark.contract("F10")
+@pytest.mark.parametrize("first", ["", RENAME], ids=["as it is named", "renamed"])
+def test_a_program_is_found_after_its_main_thread_has_ended(tmp_path, first):
+    name, text = unique(20), unique(20)
+    script = f"threading.Thread(target=os.read, args=(0, 1)).start(); print('{text}', flush=True); libc.pthread_exit(0)"
+    with python_as(tmp_path / name, first + script) as process:
+        eventually(lambda: "State:\tZ" in Path(f"/proc/{process.pid}/status").read_text())
+        assert find(name).pid == find(substrings=(text,)).pid == process.pid
+
+
+@pytest.mark.contract("F10")
+def test_an_argument_is_found_behind_a_long_class_path():
+    main = f"com.example.{unique(8)}"
+    with running("sh", "-c", "read line", "-cp", "lib.jar:" * 12_000, main) as process:
+        assert eventually(lambda: find(substrings=(f": {main}",))).pid == process.pid
+
+
 @pytest.fixture
 def proc(tmp_path):
     """A procfs with process 1 and the agent, and a function that adds a process."""
 
     def add(pid, name, *, parent=1, cgroup="0::/", line=""):
         (folder := tmp_path / str(pid)).mkdir(exist_ok=True)
+        (folder / "task").mkdir(exist_ok=True)
         (folder / "comm").write_text(f"{name}\n")
         (folder / "cmdline").write_text(line or f"{name}\0")
         (folder / "cgroup").write_text(f"{cgroup}\n")
@@ -162,6 +206,41 @@ def test_neither_a_pod_nor_a_process_that_ends_meanwhile_hides_the_owners(proc, 
     proc(20, "java")
     assert find("java", "fivespot", root=tmp_path) == Match(20, "java")
     assert find("fivespot", root=tmp_path) is None, "the agent itself"
+
+
+@pytest.mark.parametrize(
+    ("comm", "texts", "known_for", "within"),
+    [("loop", (), 5, 1), ("worker", ("unrelated",), 5, 1), ("worker", (), 1, 1), ("worker", (), 5, 60)],
+    ids=["another comm", "with arguments", "just started", "nothing shows it"],
+)
+def test_a_known_process_that_turns_into_the_program_is_found(proc, tmp_path, comm, texts, known_for, within):
+    processes, settings = Processes(str(tmp_path)), AgentSettings(("pricer",), texts)
+    proc(10, "worker")
+    assert not any(processes.find(settings) for _ in range(known_for))
+    proc(10, comm, line="/opt/pricer\0")
+    assert any(processes.find(settings) for _ in range(within))
+    assert all(processes.find(settings) for _ in range(3))
+
+
+def test_new_settings_apply_to_known_processes(proc, tmp_path):
+    processes = Processes(str(tmp_path))
+    proc(10, "java")
+    assert not any(processes.find(AgentSettings(("excel",))) for _ in range(3))
+    assert processes.find(AgentSettings(("java",)))
+
+
+@pytest.mark.parametrize(
+    ("line", "found"),
+    [
+        ("C:\\Apps\\pricer\0", True),
+        ("/opt/my apps/pricer --fast /tmp/x", True),
+        ("less\0/opt/pricer\0", False),
+        ("backup: copying /opt/pricer", False),
+    ],
+)
+def test_only_the_first_argument_names_a_program(proc, tmp_path, line, found):
+    proc(10, "main", line=line)
+    assert bool(find("pricer", root=tmp_path)) == found
 
 
 def test_a_host_may_be_a_pod_of_another_cluster(proc, tmp_path):

@@ -7,11 +7,11 @@ import sys
 
 import pytest
 
-from fivespot.agent import Match, watch
-from fivespot.contract.agent import AgentSettings
-from fivespot.runtime import Key, Resource, merge_patch
-from fivespot.runtime.clock import system_random
-from fivespot.testing.faults import Fail, Rule
+from fivespot.agent import Health, Match, watch
+from fivespot.contract.agent import SCANNED_AT, AgentSettings
+from fivespot.runtime import ConfigError, Key, Resource, merge_patch
+from fivespot.runtime.clock import SystemClock, system_random
+from fivespot.testing.faults import Fail, Latency, Rule
 
 NODES = Resource("", "v1", "nodes", "Node", namespaced=False)
 MAPS = Resource("", "v1", "configmaps", "ConfigMap")
@@ -23,6 +23,7 @@ JAVA = 'match_commands = ["java"]\nmatch_argv_substrings = []\npoll_interval_ms 
 class Host:
     def __init__(self, cluster):
         self.client, self.programs = cluster.client, set()
+        self.health = Health(cluster.clock)
 
     def find(self, settings):
         return next((Match(7, name) for name in settings.match_commands if name in self.programs), None)
@@ -33,7 +34,11 @@ class Host:
     async def marks(self, after):
         await asyncio.sleep(after)
         annotations = (await self.client.get(NODES, DESK)).decode()["metadata"].get("annotations", {})
-        return {name.removeprefix(P): value for name, value in annotations.items()}
+        return {name.removeprefix(P): value for name, value in annotations.items() if name != SCANNED_AT}
+
+    async def heartbeat(self, after):
+        await asyncio.sleep(after)
+        return (await self.client.get(NODES, DESK)).decode()["metadata"].get("annotations", {}).get(SCANNED_AT)
 
 
 @pytest.fixture
@@ -43,7 +48,9 @@ async def host(fivespot_cluster):
     await host.client.create(NODES, {"metadata": {"name": DESK.name}})
     for name, data in ((SETTINGS.name, {}), ("reclaim-agent-other", {"reclaim.toml": JAVA})):
         await host.client.create(MAPS, {"metadata": {"name": name}, "data": data}, namespace=SETTINGS.namespace)
-    task = asyncio.create_task(watch(fivespot_cluster.connect().client, DESK.name, host.find, system_random(1)))
+    task = asyncio.create_task(
+        watch(fivespot_cluster.connect().client, DESK.name, host.find, system_random(1), host.health)
+    )
     yield host
     task.cancel()
     with contextlib.suppress(asyncio.CancelledError):
@@ -113,6 +120,67 @@ async def test_a_removed_request_comes_back_only_while_the_process_runs(host):
     host.programs.clear()
     await host.client.patch(NODES, DESK, remove)
     assert "requested" not in await host.marks(after=60)
+
+
+@pytest.mark.contract("F12")
+async def test_heartbeat_and_probes_follow_the_scans(host):
+    def probes():
+        return [host.health.answer(path)[0][:3] for path in ("/healthz", "/readyz")]
+
+    assert (await host.heartbeat(after=60), probes()) == (None, ["200", "503"])
+    await host.configure(JAVA)
+    beats = [await host.heartbeat(after=10) for _ in range(11)]
+    assert (len(set(beats)), probes()) == (3, ["200", "200"])
+
+    unscanned = Health(host.client.clock)
+    unscanned.expect_scan(1)
+    await asyncio.sleep(20)
+    host.health = unscanned
+    assert probes() == ["503", "503"]
+
+
+async def test_a_heartbeat_without_an_answer_holds_up_no_scan(host, fivespot_cluster):
+    await host.configure(JAVA)
+    await asyncio.sleep(1)
+    fivespot_cluster.faults.add(Rule(Latency(1000), verb="patch", times=1))
+    await asyncio.sleep(42)
+    host.programs.add("java")
+    await asyncio.sleep(1)
+    host.programs.clear()
+    assert (await host.marks(after=15))["requested"] == "true"
+
+
+async def test_a_policy_that_refuses_the_heartbeat_lets_a_request_pass(host, fivespot_cluster):
+    class OlderPolicy:
+        async def apply(self, request, handler):
+            refused = SCANNED_AT.encode() in request.body
+            return await (Fail(403).apply(request, handler) if refused else handler(request))
+
+    fivespot_cluster.faults.add(Rule(OlderPolicy(), verb="patch", resource="nodes"))
+    host.programs.add("java")
+    await host.configure(JAVA)
+    assert ((await host.marks(after=3))["requested"], await host.heartbeat(after=60)) == ("true", None)
+
+
+def test_probes_are_answered_over_http_and_nonsense_is_dropped():
+    async def ask(port, request):
+        reader, writer = await asyncio.open_connection("127.0.0.1", port)
+        with contextlib.closing(writer), contextlib.suppress(ConnectionError):
+            writer.write(request)
+            return (await reader.read())[9:12]
+        return b""
+
+    async def main():
+        health = Health(SystemClock())
+        async with await health.listen("127.0.0.1", 0) as server:
+            port = server.sockets[0].getsockname()[1]
+            assert await ask(port, b"x" * 10_000) == b""
+            requests = (b"GET /%b HTTP/1.1\r\nHost: a\r\n\r\n" % path for path in (b"healthz", b"readyz", b""))
+            assert [await ask(port, request) for request in requests] == [b"200", b"503", b"404"]
+            with pytest.raises(ConfigError, match="--health-port"):
+                await health.listen("127.0.0.1", port)
+
+    asyncio.run(main())
 
 
 def test_any_name_survives_the_config_map():
