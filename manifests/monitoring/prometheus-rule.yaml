@@ -71,6 +71,27 @@ spec:
         summary: An admission policy is not in force.
         description: The ValidatingAdmissionPolicy {{ $labels.policy }} is missing, not bound or does not deny.
         runbook: docs/runbooks.md#fivespotadmissionpolicymissing
+    - alert: FivespotMachineUnprotected
+      expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_unprotected[2m]), "namespace", "$1",
+        "exported_namespace", "(.+)"))
+      labels:
+        severity: warning
+      annotations:
+        summary: A host is lent without emergency reclaim.
+        description: The owner's programs would not take back the host of ScheduledMachine {{ $labels.namespace }}/{{ $labels.name
+          }}.
+        runbook: docs/runbooks.md#fivespotmachineunprotected
+    - alert: FivespotWorkloadAccessFailing
+      expr: max by (job, namespace, reason) (label_replace(fivespot_machines_without_access, "namespace", "$1", "exported_namespace",
+        "(.+)")) > 0
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: A workload cluster cannot be reached.
+        description: '{{ $value }} ScheduledMachines in {{ $labels.namespace }} have no access to their workload cluster:
+          {{ $labels.reason }}.'
+        runbook: docs/runbooks.md#fivespotworkloadaccessfailing
     - alert: FivespotMachineStartStuck
       expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="NotReadyInTime"}[2m]),
         "namespace", "$1", "exported_namespace", "(.+)"))

@@ -175,6 +175,31 @@ Lending:
     labels: [outcome]
     meaning: "Time from the deletion of a Machine in an emergency to the end of its drain: `success`, `timeout`, `error`."
 
+  - name: fivespot_machine_unprotected
+    type: gauge
+    labels: [namespace, name, reason]
+    leader: true
+    meaning: 1 for each ScheduledMachine that has a Machine and `ReclaimArmed=False`; the series exists only then.
+    alerts:
+      - name: FivespotMachineUnprotected
+        expr: max by (job, namespace, name) (label_replace(max_over_time($metric[2m]), $own_namespace))
+        severity: warning
+        summary: A host is lent without emergency reclaim.
+        description: The owner's programs would not take back the host of ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }}.
+
+  - name: fivespot_machines_without_access
+    type: gauge
+    labels: [namespace, reason]
+    leader: true
+    meaning: ScheduledMachines with `ChildClusterReachable=False`.
+    alerts:
+      - name: FivespotWorkloadAccessFailing
+        expr: max by (job, namespace, reason) (label_replace($metric, $own_namespace)) > 0
+        for: 5m
+        severity: warning
+        summary: A workload cluster cannot be reached.
+        description: "{{ $value }} ScheduledMachines in {{ $labels.namespace }} have no access to their workload cluster: {{ $labels.reason }}."
+
   - name: fivespot_machine_late
     type: gauge
     labels: [namespace, name, reason]

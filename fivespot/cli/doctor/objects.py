@@ -119,7 +119,7 @@ async def check_machines(installation: Installation, result: CheckResult) -> Non
             if text_at(found := condition(status, type_), "status") == "False":
                 message = text_at(found, "message")
                 problem = f"{key} has {type_}=False ({text_at(found, 'reason')}): {message}"
-                advice = "Until that is repaired, killIfCommands, kata or edits of nodeTaints may not take effect."
+                advice = "Until that is repaired, emergency reclaim, kata or edits of nodeTaints may not take effect."
                 result.error("WorkloadAccessFailed", problem, advice, cause=_cause(key, message))
                 break
         if machine.pause is not None and machine.pause.until is None:

@@ -11,6 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 import msgspec
 
@@ -302,10 +303,13 @@ def _readable(secrets: Informer) -> bool:
 
 
 def _endpoint(endpoint: _Endpoint) -> tuple[str, ...]:
-    host = f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host
     with suppress(ValueError):
-        # A host with a slash would choose a path on the server.
-        return () if "/" in host else (server_url(f"https://{host}:{endpoint.port}"),)
+        # For EKS, Cluster API's AWS provider writes a URL in place of the host.
+        bare = f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host
+        given = endpoint.host if "://" in endpoint.host else f"https://{bare}"
+        # A path would choose a part of the server.
+        if not urlsplit(server := server_url(given)).path:
+            return (server if urlsplit(given).port else server_url(f"{given.rstrip('/')}:{endpoint.port}"),)
     return ()
 
 

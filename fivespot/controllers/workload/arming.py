@@ -33,10 +33,13 @@ def is_left_over(node: Head, machine: Head) -> bool:
     return created is not None and all(time is not None and time < created for time in times)
 
 
-def next_record(stored: Emergency | None, wishes: Wishes, node: Head | None, now: datetime) -> Emergency | None:
+def next_record(
+    stored: Emergency | None, wishes: Wishes, node: Head | None, now: datetime, *, active: bool | None
+) -> Emergency | None:
     """Return the record to write, if it has to change.
 
     :param node: None if there is none whose request would count.
+    :param active: the schedule's verdict, if this manager knows it to be current.
     """
     if stored is None or not stored.in_force(now):
         if node is None or node.annotations.get(agent.REQUESTED) != "true":
@@ -48,7 +51,6 @@ def next_record(stored: Emergency | None, wishes: Wishes, node: Head | None, now
             until_opening=wishes.spec.emergency_reclaim.until == Emergency.NEXT_OPENING,
         )
     # The close is noted, because a provider need not say when it last changed, or say it truthfully.
-    active = wishes.status.spot_schedule.active
     if stored.until_opening and not stored.closed and active is False:
         return replace(stored, closed=True)
     if stored.until_opening and stored.closed and active:
@@ -70,15 +72,14 @@ class Arming:
     disarms: bool = False
 
 
-def plan_arming(commands: tuple[str, ...], node: Head, *, spent: bool) -> Arming | None:
+def plan_arming(settings: AgentSettings | None, node: Head, *, spent: bool) -> Arming | None:
     """Return what a Node lacks, or has too much of. An agent that somebody else has armed is left alone.
 
     :param spent: a request is recorded or left over. It has to go, or it would outlast ``reclaim --end``.
     """
     marks = node.annotations
     request = dict.fromkeys(agent.REQUEST) if spent and agent.REQUESTED in marks else {}
-    if commands:
-        settings = AgentSettings(commands)
+    if settings is not None:
         digest = settings.digest
         # An agent that reports other settings may have had its ConfigMap edited or deleted.
         current = marks.get(agent.GIVEN) == digest == marks.get(agent.WATCHING, digest)
@@ -86,23 +87,45 @@ def plan_arming(commands: tuple[str, ...], node: Head, *, spent: bool) -> Arming
             annotations = {**request, agent.GIVEN: digest}
             return Arming({"labels": {agent.ARMED: "enabled"}, "annotations": annotations}, settings)
     elif agent.GIVEN in marks:
-        annotations = {**request, agent.GIVEN: None, agent.WATCHING: None}
+        annotations = {**request, agent.GIVEN: None, agent.WATCHING: None, agent.SCANNED_AT: None}
         return Arming({"labels": {agent.ARMED: None}, "annotations": annotations}, disarms=True)
     return Arming({"annotations": request}) if request else None
 
 
 def armed_condition(
-    commands: tuple[str, ...], node: Head, before: Mapping[str, Any] | None, now: datetime
-) -> tuple[Condition | None, float | None]:
-    """Return condition ReclaimArmed, and the seconds after which it changes if nothing happens."""
-    if not commands:
-        return None, None
-    if node.annotations.get(agent.WATCHING) == AgentSettings(commands).digest:
-        return Condition(_ARMED, "True", "Watching", f"the agent on {node.name} looks for spec.killIfCommands"), None
-    before = before or {}
+    settings: AgentSettings, node: Head, before: Mapping[str, Any], now: datetime, *, scans_for: float
+) -> tuple[Condition, float | None]:
+    """Return condition ReclaimArmed, and the seconds after which it changes if nothing happens.
+
+    :param scans_for: the seconds for which the last heartbeat is still valid.
+    """
+    if problem := _unmatchable(settings):
+        return Condition(_ARMED, "False", "UnmatchableEntry", problem), None
+    agent_here, confirmed = f"the agent on {node.name}", node.annotations.get(agent.WATCHING) == settings.digest
+    beats = agent.SCANNED_AT in node.annotations
+    if confirmed and scans_for > 0:
+        return Condition(_ARMED, "True", "Watching", f"{agent_here} looks for the owner's programs"), scans_for
+    if confirmed and not beats:
+        message = f"{agent_here} does not report its scans; upgrade it together with its admission policy"
+        return Condition(_ARMED, "Unknown", "AgentOutdated", message), None
+    # A Node can have a heartbeat from an earlier machine, so the agent of a new one is still waited for.
+    awaited = before.get("status", "Unknown") == "Unknown" or before.get("reason") == "AgentSilent"
+    if beats and scans_for <= 0 and not awaited:
+        message = f"{agent_here} has stopped scanning, or cannot reach its API server; look at its Pod"
+        return Condition(_ARMED, "False", "AgentStopped", message), None
     since = read_instant(before.get("lastTransitionTime")) if before.get("status") == "Unknown" else None
     left = _PATIENCE - (now - (since or now)).total_seconds()
     if left > 0 and before.get("reason") != "AgentSilent":
-        return Condition(_ARMED, "Unknown", "AwaitingAgent", f"the agent on {node.name} has not confirmed yet"), left
-    message = f"no agent on {node.name} has confirmed spec.killIfCommands; install or repair its DaemonSet"
+        return Condition(_ARMED, "Unknown", "AwaitingAgent", f"{agent_here} has not confirmed yet"), left
+    message = f"no agent on {node.name} looks for the owner's programs; install or repair its DaemonSet"
     return Condition(_ARMED, "False", "AgentSilent", message), None
+
+
+def _unmatchable(settings: AgentSettings) -> str:
+    for index, entry in enumerate(settings.match_commands):
+        if why := agent.why_unmatchable(entry):
+            return f"spec.killIfCommands[{index}] {why}"
+    for index, text in enumerate(settings.match_argv_substrings):
+        if "\0" in text:
+            return f"spec.killIfArguments[{index}] has a NUL; write a space between arguments"
+    return ""

@@ -1,13 +1,15 @@
 """The ``emergency`` controller: arms the agent, and turns a request on the Node into the record of an emergency.
 
 The machine controller acts on that record alone. It is written before the request is removed, so a crash in between
-loses nothing. Nothing that is remembered here is needed for more than events and metrics.
+loses nothing. What is remembered here serves events and metrics, or is observed again after a restart.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections import deque
+import math
+from collections import Counter, deque
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -42,6 +44,7 @@ from .arming import Arming, armed_condition, is_left_over, next_record, plan_arm
 from .conditions import Reporter, describe
 from .contents import CONFIG_MAPS
 from .nodes import NODES
+from .observations import Heartbeat, Verdict, heard
 from .wishes import Wishes, read_wishes
 
 __all__ = ["build"]
@@ -63,10 +66,17 @@ def build(access: WorkloadAccess) -> Controller:
 
 @dataclass(slots=True)
 class _Record:
-    """:ivar draining: the Machine as last seen, from an emergency until the end of its drain."""
+    """:ivar draining: the Machine as last seen, from an emergency until the end of its drain.
+    :ivar unprotected: the reason of ReclaimArmed=False, while the host is lent.
+    :ivar no_access: the reason of ChildClusterReachable=False.
+    """
 
     reclaims: deque[float] = field(default_factory=lambda: deque(maxlen=_RAPID_COUNT))
     draining: MachineView | None = None
+    heartbeat: Heartbeat | None = None
+    verdict: Verdict = field(default_factory=Verdict)
+    unprotected: str = ""
+    no_access: str = ""
 
 
 class EmergencyReconciler:
@@ -81,34 +91,63 @@ class EmergencyReconciler:
         self._drains = metrics.histogram(
             "fivespot_emergency_drain_duration_seconds", "Drains in emergencies.", ("outcome",), _DRAIN_BUCKETS
         )
+        metrics.reading(
+            "fivespot_machine_unprotected",
+            "1 for each lent host whose emergency reclaim does not work.",
+            (*labels, "reason"),
+            lambda: [((*key, each.unprotected), 1.0) for key, each in self.records.items() if each.unprotected],
+            leader_only=True,
+        )
+        metrics.reading(
+            "fivespot_machines_without_access",
+            "ScheduledMachines that cannot reach their workload cluster.",
+            ("namespace", "reason"),
+            self._without_access,
+            leader_only=True,
+        )
 
     async def reconcile(self, key: Key) -> Result:
         obj = self._access.scheduled_machines.get(key)
         if obj is None or self._context.settings.dry_run:
             return DONE
-        wishes, found, now = read_wishes(obj), self._access.node_of(key), self._context.clock.now()
+        wishes, record, monotonic = read_wishes(obj), self.records.of(obj), self._context.clock.monotonic()
+        shown = wishes.status.spot_schedule
+        record.verdict = verdict = record.verdict.seen(shown.active if shown.resolved else None, monotonic)
+        unsure = verdict.closed_from - monotonic if monotonic < verdict.closed_from < math.inf else None
+        result = await self._run(obj, wishes, record, active=None if unsure else verdict.active)
+        waits = result.requeue_after, unsure if ANNOTATION_EMERGENCY in obj.head.annotations else None
+        return Result(requeue_after=min(filter(None, waits), default=None))
+
+    async def _run(self, obj: Object, wishes: Wishes, record: _Record, *, active: bool | None) -> Result:
+        key, found, now = obj.key, self._access.node_of(obj.key), self._context.clock.now()
         stored = read_emergency(obj.head.annotations)
         left_over = found is not None and is_left_over(found.node.head, found.machine.head)
-        if (new := next_record(stored, wishes, found.node.head if found and not left_over else None, now)) is not None:
+        asking = found.node.head if found and not left_over else None
+        if (new := next_record(stored, wishes, asking, now, active=active)) is not None:
             obj = await self._record(obj, new)
             if stored is None or not stored.in_force(now):
                 self._announce(obj, new)
         in_force = (emergency := new or stored) is not None and emergency.in_force(now)
         self._time_drain(obj, in_force, now)
 
-        commands = () if in_force else wishes.spec.kill_if_commands
+        settings = None if in_force else wishes.spec.agent_settings
         reachable = find_condition(wishes.status.conditions, ConditionType.CHILD_CLUSTER_REACHABLE) or {}
-        if commands and reachable.get("status") == "False":
+        record.no_access = str(reachable.get("reason")) if reachable.get("status") == "False" else ""
+        if settings is not None and record.no_access:
             message = f"a request would not be seen; see condition {reachable['type']}"
             return await self._report(obj, wishes, Condition(_ARMED, "False", "NoAccess", message))
         if found is None:
             # Without a connection nothing is known of a Node that exists, as after a start.
-            machine = self._access.machine_of(obj)
-            known = machine is None or not machine.node or machine.deleting or not commands
+            machine, record.heartbeat = self._access.machine_of(obj), None
+            known = machine is None or not machine.node or machine.deleting or settings is None
             return await self._report(obj, wishes, None) if known or self._access.reaches(key) else DONE
-        before = find_condition(wishes.status.conditions, _ARMED)
-        condition, again = armed_condition(commands, found.node.head, before, now)
-        arming = plan_arming(commands, found.node.head, spent=in_force or left_over)
+        condition, again = None, None
+        if settings is not None:
+            before, monotonic = find_condition(wishes.status.conditions, _ARMED) or {}, self._context.clock.monotonic()
+            node, was_armed = found.node.head, before.get("status") == "True"
+            record.heartbeat = beat = heard(record.heartbeat, node, was_armed=was_armed, now=now, monotonic=monotonic)
+            condition, again = armed_condition(settings, node, before, now, scans_for=beat.valid_until - monotonic)
+        arming = plan_arming(settings, found.node.head, spent=in_force or left_over)
         if arming is not None and self._access.cluster_paused(key.namespace, wishes.spec.cluster_name):
             again = _RETRY
         elif arming is not None:
@@ -165,8 +204,16 @@ class EmergencyReconciler:
     async def _report(
         self, obj: Object, wishes: Wishes, condition: Condition | None, again: float | None = None
     ) -> Result:
+        machine = self._access.machine_of(obj)
+        at_stake = machine is not None and not machine.deleting and wishes.spec.agent_settings is not None
+        self.records.of(obj).unprotected = (
+            condition.reason if at_stake and condition and condition.status == "False" else ""
+        )
         await self._reporter.write(obj, wishes.status, [condition] if condition else [], [_ARMED])
         return Result(requeue_after=again)
+
+    def _without_access(self) -> Iterable[tuple[tuple[str, ...], float]]:
+        return Counter((key.namespace, each.no_access) for key, each in self.records.items() if each.no_access).items()
 
     def _dropped(self, key: Key, record: _Record) -> None:
         if record.reclaims:

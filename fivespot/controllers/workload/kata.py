@@ -25,6 +25,8 @@ _SOURCES: Final = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS}
 _TYPE: Final = f"{names.GROUP}/kata"
 _HASH: Final = f"{names.GROUP}/kata-hash"
 """The label of a copy with the hash of its content; of Secrets only the labels are cached."""
+_ENCODED: Final = f"{names.GROUP}/kata-encoded"
+"""The label of a copy that has both keys. Those that 0.3.0 made have one."""
 
 
 class KataCopies:
@@ -70,6 +72,15 @@ class KataCopies:
             raise Problem("SourceNotFound", f"{kata} does not exist or has no key {kata.key}; create it")
         return content
 
+    async def complete(self, obj: Object) -> None:
+        """Give a copy the key that it lacks. That needs no source, so the next machine opens without one as well.
+
+        :raises Problem: the write is refused.
+        """
+        if (copy := self._own(obj)) is not None and _ENCODED not in copy.head.labels:
+            content = content_of(SECRETS.kind, await self._client.get(SECRETS, copy.key), names.KATA_KEY)
+            await self.write(obj, content or b"")
+
     async def write(self, obj: Object, content: bytes) -> None:
         """Create or replace the copy.
 
@@ -77,17 +88,18 @@ class KataCopies:
         """
         key, copy = _key(obj), self._own(obj)
         digest = hashlib.sha256(content).hexdigest()[:16]
-        if digest == self.hash_of(obj):
+        if copy is not None and copy.head.labels.get(_HASH) == digest and _ENCODED in copy.head.labels:
             return
         if copy is None and self._access.secrets[key.namespace].get(key) is not None:
             raise Problem(Reason.NAME_TAKEN, f"Secret {key.name} belongs to somebody else; delete it")
         metadata = {
             "name": key.name,
             "namespace": key.namespace,
-            "labels": {names.LABEL_MACHINE: obj.head.name, _HASH: digest},
+            "labels": {names.LABEL_MACHINE: obj.head.name, _HASH: digest, _ENCODED: "true"},
             "ownerReferences": [owner_reference(SCHEDULED_MACHINES, obj.head)],
         }
-        data = {names.KATA_KEY: base64.b64encode(content).decode()}
+        encoded = base64.b64encode(content)
+        data = {names.KATA_KEY: encoded.decode(), names.KATA_ENCODED_KEY: base64.b64encode(encoded).decode()}
         # Immutable, so that the label stays true without the content being read back.
         body = {"metadata": metadata, "type": _TYPE, "immutable": True, "data": data}
         try:

@@ -64,6 +64,7 @@ class Link:
     :param node_changed: called with the name of a Node.
     :ivar users: the ScheduledMachines that use it, each with the source of its Kata configuration.
     :ivar nodes: None while there is no connection.
+    :ivar since: when the connection was made, on the monotonic clock.
     """
 
     def __init__(
@@ -72,6 +73,7 @@ class Link:
         self.id = id_
         self.users: dict[Key, Informer | None] = {}
         self.nodes: Informer | None = None
+        self.since = 0.0
         self._manager = manager
         self._wake = wake
         self._node_changed = node_changed
@@ -193,6 +195,7 @@ class Link:
         self._resolutions.child("rebuild" if self._cluster else "child_auto" if default else "child_explicit").inc()
         self.close()
         self._cluster, self._digest = self._manager.add_cluster(str(self.id), connection), digest
+        self.since = self._manager.context.clock.monotonic()
         self.nodes = self._cluster.cache.informer(NODES, projection=NODE)
         self.nodes.subscribe(self._on_node)
         self.nodes.on_status(lambda _: self._on_status())

@@ -29,7 +29,14 @@ class _Node(msgspec.Struct, gc=False):
 _decoder = msgspec.json.Decoder(_Node)
 
 _KEPT: Final = frozenset(
-    {names.ANNOTATION_APPLIED_TAINTS, TAINTS_FROM_MACHINE, agent.GIVEN, agent.WATCHING, *agent.REQUEST}
+    {
+        names.ANNOTATION_APPLIED_TAINTS,
+        TAINTS_FROM_MACHINE,
+        agent.GIVEN,
+        agent.WATCHING,
+        agent.SCANNED_AT,
+        *agent.REQUEST,
+    }
 )
 NODE: Final = Projection.fields("node", _Node, annotations=_KEPT)
 

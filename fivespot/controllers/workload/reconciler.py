@@ -41,6 +41,7 @@ _KATA: Final = ConditionType.KATA_CONFIGURED
 
 _BRIEF_OUTAGE: Final = 15.0
 """Seconds for which a cluster that was read may be away unreported: a restart is not worth a write for each machine."""
+_FIRST_LIST: Final = 120.0
 _RETRY: Final = 30.0
 _PATCH_SECONDS: Final = 10.0
 _WRITERS: Final = 8
@@ -129,7 +130,13 @@ class WorkloadReconciler:
                 report.conditions.append(Condition(_REACHABLE, "True", "Reachable", "its Nodes can be read"))
                 return link
             status = link.nodes.status
-            if status.error_since is not None:
+            if status.error_since is None:
+                # A cache that has ended reports nothing any more.
+                left = link.since + _FIRST_LIST - self._context.clock.monotonic()
+                if left <= 0:
+                    raise Problem(*describe(None, "list and watch Nodes"))
+                report.again = left
+            else:
                 left = status.error_since + _BRIEF_OUTAGE - self._context.clock.monotonic()
                 if not status.synced or left <= 0:
                     raise Problem(*describe(status.last_error, "list and watch Nodes"))
@@ -147,6 +154,8 @@ class WorkloadReconciler:
             if path is None:
                 message = f"spec.kata needs a bootstrapSpec of kind {' or '.join(KATA_PATHS)}; there is no file"
                 raise Problem(Reason.KATA_UNSUPPORTED, message)
+            async with self._writers:
+                await self._copies.complete(obj)
             if link is None:
                 if report.no_access is not None:
                     report.fail(_KATA, report.no_access)

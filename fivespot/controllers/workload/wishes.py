@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 
 from fivespot.api import names
+from fivespot.contract.agent import AgentSettings
 from fivespot.runtime import Object
 
 __all__ = ["Kata", "SecretRef", "Spec", "Status", "Wishes", "read_wishes"]
@@ -41,13 +42,20 @@ class Spec(msgspec.Struct, frozen=True, rename="camel"):
     kubeconfig_secret_ref: SecretRef | None = None
     node_taints: tuple[dict[str, str], ...] = ()
     kill_if_commands: tuple[str, ...] = ()
+    kill_if_arguments: tuple[str, ...] = ()
     emergency_reclaim: _EmergencyReclaim = _EmergencyReclaim()
     kata: Kata | None = None
 
     @property
     def needs_access(self) -> bool:
         """The admission rule has the same list."""
-        return bool(self.kubeconfig_secret_ref or self.node_taints or self.kill_if_commands or self.kata)
+        return bool(self.kubeconfig_secret_ref or self.node_taints or self.agent_settings or self.kata)
+
+    @property
+    def agent_settings(self) -> AgentSettings | None:
+        """What the agent is to look for, if anything."""
+        lists = self.kill_if_commands, self.kill_if_arguments
+        return AgentSettings(*lists) if any(lists) else None
 
     @property
     def secret(self) -> SecretRef:
@@ -56,6 +64,7 @@ class Spec(msgspec.Struct, frozen=True, rename="camel"):
 
 class _Verdict(msgspec.Struct, frozen=True):
     active: bool | None = None
+    resolved: bool = False
 
 
 class Status(msgspec.Struct, frozen=True, rename="camel"):

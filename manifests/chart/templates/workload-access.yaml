@@ -59,7 +59,7 @@ spec:
     - name: asked
       expression: >-
         variables.specs.map(spec, [dyn(spec.?kubeconfigSecretRef.orValue({})), dyn(spec.?kata.orValue({})),
-        dyn(spec.?killIfCommands.orValue([])), dyn(spec.?nodeTaints.orValue([]))])
+        dyn(spec.?killIfCommands.orValue([])), dyn(spec.?killIfArguments.orValue([])), dyn(spec.?nodeTaints.orValue([]))])
     - name: marks
       expression: >-
         variables.states.map(state, ['5spot.finos.org/admitted', '5spot.finos.org/set-admission'].map(key,
@@ -87,7 +87,7 @@ spec:
         variables.isSecret || variables.bySet || !variables.judged || variables.kubeconfigs.all(name,
         authorizer.group('').resource('secrets').namespace(request.namespace).name(name).check('get').allowed())
       messageExpression: >-
-        'spec: kubeconfigSecretRef, killIfCommands, nodeTaints and kata use Secret ' + variables.kubeconfigs.join(' and ')
+        'spec: kubeconfigSecretRef, killIfCommands, killIfArguments, nodeTaints and kata use Secret ' + variables.kubeconfigs.join(' and ')
         + ' in namespace ' + request.namespace + ', which you may not get; ask for that right, or name a Secret of your own'
       message: "spec: you may not get the Secret with the kubeconfig of the workload cluster"
       reason: Forbidden
@@ -96,7 +96,7 @@ spec:
     - expression: >-
         variables.isSecret || !variables.bySet || !variables.judged || variables.marks[0][1] != 'unchecked'
       message: >-
-        spec: a set does not remove a kubeconfigSecretRef, killIfCommands, nodeTaints or kata that it has not written;
+        spec: a set does not remove a kubeconfigSecretRef, killIfCommands, killIfArguments, nodeTaints or kata that it has not written;
         add them to the set's template, or remove them from the ScheduledMachine itself
       reason: Forbidden
     - expression: >-
@@ -110,7 +110,7 @@ spec:
     - expression: >-
         !variables.isSecret || variables.states.all(secret, secret.type == '5spot.finos.org/kata'
         && size(secret.metadata.?finalizers.orValue([])) == 0
-        && secret.?data.orValue({}).all(key, key == 'kata.toml')
+        && secret.?data.orValue({}).all(key, key in ['kata.toml', 'kata.toml.base64'])
         && size(secret.metadata.?ownerReferences.orValue([])) == 1
         && secret.metadata.ownerReferences.all(owner, owner.apiVersion.startsWith('5spot.finos.org/')
         && owner.kind == 'ScheduledMachine' && owner.name + '-kata' == secret.metadata.name))

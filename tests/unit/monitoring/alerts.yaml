@@ -43,6 +43,20 @@
   fires: {10: 2 ScheduledMachines are in phase Error.}
   labels: {job: fivespot}
 
+- alert: FivespotMachineUnprotected
+  series:
+    fivespot_machine_unprotected{namespace="ours",exported_namespace="team",name="desk",reason="AgentStopped"}: _x5 1x4 stale
+  quiet: [4, 13]
+  fires: {5: "The owner's programs would not take back the host of ScheduledMachine team/desk."}
+  labels: {job: fivespot, namespace: team, name: desk}
+
+- alert: FivespotWorkloadAccessFailing
+  series:
+    fivespot_machines_without_access{namespace="team",reason="Unauthorized"}: 3x8 stale
+  quiet: [4, 10]
+  fires: {5: "3 ScheduledMachines in team have no access to their workload cluster: Unauthorized."}
+  labels: {job: fivespot, namespace: team, reason: Unauthorized}
+
 - alert: FivespotMachineStartStuck
   series: &late
     fivespot_machine_late{namespace="team",name="slow",reason="NotReadyInTime"}: _x5 1x4 stale

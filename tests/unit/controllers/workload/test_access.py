@@ -16,6 +16,7 @@ from fivespot.controllers.scheduledmachineset import build as build_sets
 from fivespot.controllers.workload.contents import SECRETS
 from fivespot.runtime import Key, merge_patch
 from fivespot.runtime.manager import ControllerSettings
+from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.faults import Fail, Latency, Refuse, Rule
 from support.workload import REACHABLE, kubeconfig, workload_rig
 
@@ -64,10 +65,11 @@ async def test_only_an_object_that_needs_access_in_a_namespace_that_has_it_is_co
         (kubeconfig("s3cret"), "other", "SecretNotFound"),
         ("token: [s3cret", "value", "KubeconfigRefused"),
         (kubeconfig("s3cret", user={"exec": {"command": "s3cret"}}), "value", "KubeconfigRefused"),
+        (kubeconfig("s3cret", cluster={"tls-server-name": ".s3cret"}), "value", "KubeconfigRefused"),
         (kubeconfig("s3cret", "https://s3cret.invalid:6443"), "value", "ServerNotAllowed"),
         (kubeconfig("s3cret", "https://127.0.0.1:6443/s3cret"), "value", "ServerNotAllowed"),
     ],
-    ids=["no Secret", "no key", "no YAML", "plugin", "host", "path"],
+    ids=["no Secret", "no key", "no YAML", "plugin", "TLS name", "host", "path"],
 )
 async def test_a_reference_that_cannot_be_used_has_no_fallback_and_the_machine_opens(rig, text, key, reason, capsys):
     asked = [rig.requests(token) for token in ("prod", "s3cret")]
@@ -93,6 +95,50 @@ async def test_the_administrator_may_list_other_servers(rig):
     async with rig.manager(servers=("https://hosted.invalid:443/k8s",)):
         await asyncio.sleep(5)
         assert await rig.condition(REACHABLE) == UP
+
+
+@pytest.mark.contract("F2")
+@pytest.mark.parametrize(
+    ("host", "server", "reason"),
+    [
+        ("https://AB12.eks.invalid", "https://ab12.eks.invalid:8443", "Reachable"),
+        ("https://api.invalid:7443/", "https://api.invalid:7443", "Reachable"),
+        ("::1", "https://[::1]:8443", "Reachable"),
+        ("https://api.invalid/k8s", "https://api.invalid:8443/k8s", "ServerNotAllowed"),
+        ("api.invalid/k8s", "https://api.invalid/k8s:8443", "ServerNotAllowed"),
+        ("http://api.invalid", "https://api.invalid:8443", "ServerNotAllowed"),
+    ],
+)
+async def test_the_endpoint_may_be_a_url_without_a_path(rig, host, server, reason):
+    endpoint = merge_patch({"spec": {"controlPlaneEndpoint": {"host": host, "port": 8443}}})
+    await rig.client.patch(CLUSTERS, Key("default", "prod"), endpoint)
+    await rig.put_secret("prod-kubeconfig", kubeconfig(server=server))
+    await rig.add(nodeTaints=[TAINT])
+    async with rig.manager():
+        await asyncio.sleep(5)
+        assert (await rig.condition(REACHABLE))[1] == reason
+
+
+@pytest.mark.contract("F5")
+async def test_a_cluster_whose_cache_has_ended_is_reported(rig):
+    class Bug:
+        async def apply(self, request, handler):
+            raise RuntimeError("unforeseen")
+
+    rig.requests(fault=Bug())
+    await rig.add(nodeTaints=[TAINT])
+    async with rig.manager():
+        await asyncio.sleep(125)
+        assert await rig.condition(REACHABLE) == ("False", "Unreachable")
+
+
+async def test_a_set_names_the_hosts_that_are_lent_without_protection(with_sets):
+    rig = with_sets
+    await edit_set(rig, "new", "a", template={"spec": {"killIfCommands": ["java"]}})
+    await edit_set(rig, "old", "b")
+    await asyncio.sleep(400)
+    troubles = [(await rig.find(SETS, name))["status"]["trouble"] for name in ("new", "old")]
+    assert [note["reason"] for [note] in troubles] == ["AgentSilent", "NotAdmitted"]
 
 
 @pytest.mark.contract("F2")

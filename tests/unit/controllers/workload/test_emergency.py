@@ -44,7 +44,8 @@ async def agent_on(rig, node=None):
     programs = set()
 
     def find(settings):
-        return next((Match(7, name) for name in settings.match_commands if name in programs), None)
+        entries = (*settings.match_commands, *settings.match_argv_substrings)
+        return next((Match(7, name) for name in entries if name in programs), None)
 
     task = asyncio.create_task(watch(rig.client, node or await node_name(rig), find, system_random(1)))
     try:
@@ -145,6 +146,108 @@ async def test_the_list_is_followed_repaired_and_taken_back(rig):
             await asyncio.sleep(1)
             assert (await settings_of(rig, node), await rig.condition(ARMED)) == (None, None)
             assert agent.ARMED not in (await rig.node())["metadata"].get("labels", {})
+
+
+def alarms(running):
+    lines = running.manager.context.metrics.render().decode().splitlines()
+    return [line for line in lines if line.startswith(("fivespot_machine_unprotected", "fivespot_machines_without"))]
+
+
+@pytest.mark.contract("F12", "F13")
+async def test_a_text_in_the_arguments_is_enough_to_arm_and_to_reclaim(rig):
+    await rig.add(killIfArguments=["risk.py"])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        async with agent_on(rig) as programs:
+            assert await rig.condition(ARMED) == ("True", "Watching")
+            programs.add("risk.py")
+            assert await state(rig, 60) == ("Inactive", None)
+
+
+@pytest.mark.contract("F12.1")
+@pytest.mark.parametrize("restart", [False, True])
+async def test_an_agent_that_stops_is_noticed_within_two_minutes_and_so_is_its_return(rig, restart):
+    await rig.add(killIfCommands=["java"])
+    async with contextlib.AsyncExitStack() as stack:
+        running = await stack.enter_async_context(rig.manager())
+        await asyncio.sleep(60)
+        async with agent_on(rig):
+            before = await rig.find(SCHEDULED_MACHINES)
+            await asyncio.sleep(400)
+            assert (await rig.find(SCHEDULED_MACHINES), alarms(running)) == (before, [])
+        if restart:
+            await stack.aclose()
+            running = await stack.enter_async_context(rig.manager())
+        for seconds in (119, 600):
+            await asyncio.sleep(seconds)
+            assert await rig.condition(ARMED) == ("False", "AgentStopped")
+        assert alarms(running) == [
+            'fivespot_machine_unprotected{name="web",namespace="default",reason="AgentStopped"} 1.0'
+        ]
+        async with agent_on(rig):
+            assert (await rig.condition(ARMED), alarms(running)) == (("True", "Watching"), [])
+
+
+@pytest.mark.contract("F12")
+async def test_a_heartbeat_counts_by_its_change_whatever_the_hosts_clock_says(rig):
+    async def mark(marks):
+        await rig.patch_node({"metadata": {"annotations": marks}})
+
+    await rig.add(killIfCommands=["java"])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        await mark({agent.WATCHING: agent.AgentSettings(("java",)).digest})
+        await asyncio.sleep(1)
+        assert await rig.condition(ARMED) == ("Unknown", "AgentOutdated")
+    await mark({agent.SCANNED_AT: "2999-01-01T00:00:00Z"})
+    async with rig.manager():
+        await asyncio.sleep(10)
+        assert await rig.condition(ARMED) == ("Unknown", "AwaitingAgent")
+        await mark({agent.SCANNED_AT: "2999-01-01T00:00:40Z"})
+        await asyncio.sleep(1)
+        assert await rig.condition(ARMED) == ("True", "Watching")
+
+
+@pytest.mark.contract("F12.1")
+async def test_an_entry_that_cannot_match_is_reported_and_the_others_work(rig):
+    await rig.add(killIfCommands=["java", "/opt/Trader Workstation/tws", "Web Content"])
+    async with rig.manager():
+        await asyncio.sleep(60)
+        async with agent_on(rig) as programs:
+            assert await rig.condition(ARMED) == ("True", "Watching")
+            for entry in ("/opt/risk/", "excel ", "risk-*", "python3 risk.py", "java -jar risk"):
+                await rig.edit(killIfCommands=["java", entry])
+                await asyncio.sleep(1)
+                assert await rig.condition(ARMED) == ("False", "UnmatchableEntry"), entry
+                assert "killIfCommands[1]" in await rig.message(ARMED)
+            programs.add("java")
+            assert await state(rig, 60) == ("Inactive", None)
+
+
+async def test_lost_access_raises_both_alarms_and_only_one_once_the_host_is_back(rig):
+    await rig.add(killIfCommands=["java"], kubeconfigSecretRef={"name": "missing"})
+    async with rig.manager() as running:
+        await asyncio.sleep(60)
+        assert len(alarms(running)) == 2
+        await rig.turn(on=False)
+        await asyncio.sleep(400)
+        assert alarms(running) == ['fivespot_machines_without_access{namespace="default",reason="SecretNotFound"} 1.0']
+
+
+@pytest.mark.contract("F14")
+@pytest.mark.parametrize("missed", [True, False], ids=["it opened before the request", "it opens after the request"])
+async def test_after_an_outage_only_a_close_that_this_manager_has_seen_counts(rig, missed):
+    await rig.add(killIfCommands=["java"], emergencyReclaim={"until": "NextOpening"}, gracefulShutdownTimeout="1h")
+    async with rig.manager():
+        await asyncio.sleep(60)
+        await rig.turn(on=False)
+        await asyncio.sleep(5)
+    await rig.turn(on=missed)
+    await rig.patch_node(REQUEST)
+    async with rig.manager():
+        assert await state(rig, 120) == ("Inactive", None)
+        await rig.turn(on=True)
+        assert await state(rig, 60) == (("Inactive", None) if missed else ("Active", "up"))
 
 
 @pytest.mark.contract("F12")

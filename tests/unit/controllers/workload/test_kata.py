@@ -22,6 +22,7 @@ KATA = {"kind": "Secret", "name": "settings"}
 KEY = "kata-containers.toml"
 CONFIGURED, COPIED = "KataConfigured", ("True", "Copied")
 FROM_COPY = {"name": "web-kata", "key": "kata.toml"}
+ENCODED = {"encoding": "base64", "contentFrom": {"secret": {"name": "web-kata", "key": "kata.toml.base64"}}}
 
 
 @pytest.fixture
@@ -40,13 +41,13 @@ async def copy(rig):
 
 
 @pytest.mark.parametrize(
-    ("kind", "path", "field"),
+    ("kind", "path", "content"),
     [
-        ("KubeadmConfig", "/etc/containerd/conf.d/kata.toml", "secret"),
-        ("K0sWorkerConfig", "/etc/k0s/containerd.d/kata.toml", "secretRef"),
+        ("KubeadmConfig", "/etc/containerd/conf.d/kata.toml", ENCODED),
+        ("K0sWorkerConfig", "/etc/k0s/containerd.d/kata.toml", {"contentFrom": {"secretRef": FROM_COPY}}),
     ],
 )
-async def test_the_first_bootstrap_object_has_the_file_beside_its_own(fivespot_cluster, kind, path, field):
+async def test_the_first_bootstrap_object_has_the_file_beside_its_own(fivespot_cluster, kind, path, content):
     family, own = KindFamily(bootstrap_kind=kind), {"path": "/etc/motd", "content": "lent"}
     async with workload_rig(fivespot_cluster, family=family) as rig, rig.manager():
         where = {"name": "settings", "namespace": names.SYSTEM_NAMESPACE}
@@ -55,7 +56,7 @@ async def test_the_first_bootstrap_object_has_the_file_beside_its_own(fivespot_c
         bootstrap = {"apiVersion": family.bootstrap.api_version, "kind": kind, "spec": spec}
         await rig.add(kata={**KATA, "kind": "ConfigMap"}, bootstrapSpec=bootstrap)
         await asyncio.sleep(1)
-        ours = {"path": path, "permissions": "0644", "contentFrom": {field: FROM_COPY}}
+        ours = {"path": path, "permissions": "0644", **content}
         assert (await rig.find(family.bootstrap))["spec"]["files"] == [own, ours]
         assert (await copy(rig), await rig.condition("UpToDate")) == ("größe = 1", ("True", "UpToDate"))
 
@@ -107,7 +108,7 @@ async def test_the_first_machine_waits_for_its_source_and_later_ones_get_the_las
     async with rig.manager():
         await asyncio.sleep(60)
         assert await rig.condition(CONFIGURED) == ("False", "Unreachable")
-        assert (await rig.find(KUBEADM.bootstrap))["spec"]["files"][0]["contentFrom"] == {"secret": FROM_COPY}
+        assert (await rig.find(KUBEADM.bootstrap))["spec"]["files"][0]["contentFrom"] == ENCODED["contentFrom"]
 
 
 async def test_a_source_in_a_namespace_that_is_not_listed_is_not_asked_for(rig):
@@ -180,3 +181,35 @@ async def test_a_replacement_that_is_refused_leaves_the_last_copy(rig):
         await put_source(rig, "two")
         await asyncio.sleep(60)
         assert (await rig.condition(CONFIGURED), await copy(rig)) == (("False", "CopyFailed"), "one")
+
+
+async def decoded(rig):
+    """The file as cloud-init writes it."""
+    return base64.b64decode(base64.b64decode((await rig.find(SECRETS, "web-kata"))["data"]["kata.toml.base64"]))
+
+
+async def test_any_bytes_arrive_whole(rig):
+    content = b"\t# {{ jinja }}\r\n" + bytes(range(256))
+    where = {"name": "settings", "namespace": names.SYSTEM_NAMESPACE}
+    await rig.client.create(SECRETS, {"metadata": where, "data": {KEY: base64.b64encode(content).decode()}})
+    await rig.add(kata=KATA)
+    async with rig.manager():
+        await asyncio.sleep(5)
+        assert await decoded(rig) == content
+
+
+@pytest.mark.parametrize("away", [True, False])
+async def test_a_copy_with_one_key_is_completed_also_without_its_source(rig, away):
+    await put_source(rig, "one")
+    await rig.add(kata=KATA)
+    async with rig.manager():
+        await asyncio.sleep(60)
+    stored = await rig.find(SECRETS, "web-kata")
+    await rig.client.delete(SECRETS, Key("default", "web-kata"), uid=stored["metadata"].pop("uid"))
+    del stored["data"]["kata.toml.base64"], stored["metadata"]["resourceVersion"]
+    del stored["metadata"]["labels"]["5spot.finos.org/kata-encoded"]
+    await rig.client.create(SECRETS, stored)
+    rig.requests(fault=Refuse() if away else None)
+    async with rig.manager():
+        await asyncio.sleep(60)
+        assert (await decoded(rig), await rig.condition("UpToDate")) == (b"one", ("True", "UpToDate"))
