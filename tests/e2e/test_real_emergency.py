@@ -3,6 +3,7 @@
 import json
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -11,10 +12,15 @@ from e2e.test_real_node import SWITCH, logs_kept, until
 from fivespot.contract import agent
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY
 from harness import MANAGER_USER
+from harness.agent import AGENT, AGENT_NAMESPACE
+from harness.alerting import alerting
 from harness.manager import REPOSITORY
 from harness.workload import allow_access
+from support.machines import MACHINE
+from support.scenario import Scenario
 from testhosts import IMAGE, NAMESPACE, HostCluster
 from testhosts.owner import PROGRAM, Owner
+from testhosts.programs import node_js
 
 pytestmark = [
     pytest.mark.server,
@@ -93,3 +99,62 @@ def test_a_program_on_the_host_takes_it_out_until_a_person_ends_that():
             subprocess.run([*command, f"--kubeconfig={plane.admin_kubeconfig}"], check=True, capture_output=True)
             until(lambda: owner.status["phase"] == "Active", what="it is lent again")
             assert select(plane.audit(), user=MANAGER_USER, code=403) == []
+
+
+def lend(cluster, **spec):
+    allow_access(cluster.plane, NAMESPACE)
+    switch = {**SWITCH, "metadata": {"name": "switch", "namespace": NAMESPACE}, "spec": {"enabled": True}}
+    cluster.plane.api.create(switch)
+    cluster.plane.api.create(cluster.scheduled_machine(cluster.hosts[0], {**SWITCH, "name": "switch"}, **spec))
+
+
+def test_node_js_and_a_python_script_each_take_the_host_back():
+    node, python = node_js(), Path(sys.base_prefix)
+    with HostCluster(agent=True, shared=[node]) as cluster:
+        api, [host], owner = cluster.plane.api, cluster.hosts, Owner(cluster)
+        host.run("echo 'setTimeout(() => {}, 6e5)' >/tmp/app.js; echo 'import time; time.sleep(600)' >/tmp/trader.py")
+        lend(cluster, killIfCommands=["node"], killIfArguments=["trader.py"])
+        programs = [
+            ("node", f"{cluster.on_host(node)}/bin/node /tmp/app.js", "MainThread"),
+            ("trader.py", f"{cluster.on_host(python)}/bin/python3 /tmp/trader.py", "python3"),
+        ]
+        with cluster.manager(ACCESS) as manager, logs_kept(cluster, manager):
+            for entry, command, comm in programs:
+                api.patch(*MACHINE, host.name, NAMESPACE, {"metadata": {"annotations": {ANNOTATION_EMERGENCY: None}}})
+                owner.await_agent()
+                owner.sit_down(by_exec=True, command=command)
+                until(lambda comm=comm: host.run("cat /proc/$(cat /tmp/pid)/comm").strip() == comm, what=comm)
+                owner.leave()
+                assert f"process-match: {entry}" in owner.status["message"]
+
+
+def test_an_agent_that_hangs_is_restarted_and_one_that_stays_away_raises_the_alert():
+    with HostCluster(agent=True) as cluster:
+        api, [host], owner = cluster.plane.api, cluster.hosts, Owner(cluster)
+        lend(cluster, killIfCommands=[PROGRAM])
+
+        def container():
+            [pod] = api.list("v1", "Pod", AGENT_NAMESPACE)
+            return pod["status"]["containerStatuses"][0]
+
+        with cluster.manager(ACCESS) as manager, logs_kept(cluster, manager):
+            owner.await_agent()
+            until(lambda: container()["ready"], what="the agent is ready")
+            [line] = host.run("grep -ls 'health-por[t]=8081' /proc/[0-9]*/cmdline || true").split()
+            host.run(f"kill -STOP {line.split('/')[2]}")
+            until(lambda: not container()["ready"], what="the probe fails")
+            until(lambda: container()["restartCount"] and container()["ready"], timeout=180, what="it is restarted")
+            owner.await_agent()
+
+            api.delete("apps/v1", "DaemonSet", AGENT, AGENT_NAMESPACE)
+            until(lambda: api.list("v1", "Pod", AGENT_NAMESPACE) == [], what="the agent is gone")
+            lent = Scenario(api, NAMESPACE, None, host.name)
+            lent.wait_condition("ReclaimArmed", "False", timeout=120)
+            assert lent.condition("ReclaimArmed")["reason"] == "AgentStopped"
+            metrics = "".join(f"{name} {value}\n" for name, value in manager.metrics().items()).encode()
+
+    config = {"route": {"receiver": "slack", "group_by": ["alertname"]}}
+    config["receivers"] = [{"name": "slack", "slack_configs": [{"text": "{{ .CommonLabels }}"}]}]
+    with alerting(metrics, REPOSITORY / "manifests" / "monitoring" / "fivespot.rules", config, {}) as sent:
+        [message] = until(lambda: [each for each in map(str, sent) if "Unprotected" in each], what="the alert fires")
+    assert host.name in message

@@ -24,7 +24,7 @@ NIGHTS = {"key": "example.com/lent", "value": "nights", "effect": "NoSchedule"}
 GPU = {"key": "example.com/gpu", "effect": "PreferNoSchedule"}
 FOREIGN = {"key": "example.com/repair", "effect": "NoSchedule"}
 FILE = "/etc/containerd/conf.d/kata.toml"
-KATA = '[plugins."io.containerd.cri.v1.runtime".containerd.runtimes.kata]\n  runtime_type = "io.containerd.kata.v2"\n'
+KATA = '  # {{ a }}\n[plugins.cri.containerd.runtimes.kata]\n  runtime_type = "io.containerd.kata.v2"\n'
 
 until = partial(eventually, timeout=60, poll=0.25)
 

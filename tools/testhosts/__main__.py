@@ -7,7 +7,7 @@ import sys
 from controlplane import BuildFailed, GoUnavailable
 from controlplane.build import say_to_stderr
 
-from .programs import prepare, unavailable
+from .programs import node_js, prepare, unavailable
 
 
 def main() -> int:
@@ -17,6 +17,7 @@ def main() -> int:
         return 0
     try:
         prepare()
+        node_js()
     except (BuildFailed, GoUnavailable) as error:
         print(f"error: {error}", file=sys.stderr)
         return 2

@@ -6,6 +6,7 @@ import base64
 import contextlib
 import socket
 import sys
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from string import Template
@@ -45,10 +46,14 @@ class HostCluster:
 
     Args:
         agent: install the agent of emergency reclaim too.
+        shared: further folders that the hosts can read; :meth:`on_host` says where.
     """
 
-    def __init__(self, hosts: int = 1, *, agent: bool = False, say: Say = say_to_stderr) -> None:
+    def __init__(
+        self, hosts: int = 1, *, agent: bool = False, shared: Sequence[Path] = (), say: Say = say_to_stderr
+    ) -> None:
         self._count, self._agent, self._say = hosts, agent, say
+        self._shared = (*(SHARED if agent else ()), *shared)
         crds = [*read_crds(MANIFESTS / "crds"), *SIMULATED.definitions(), provider.definition()]
         self.plane = JoinableControlPlane(crds=crds, say=say)
         self.hosts: list[Host] = []
@@ -76,7 +81,7 @@ class HostCluster:
                     api_port=port,
                     folder=plane.folder,
                     watchdog=plane.watchdog,
-                    shared=SHARED if self._agent else (),
+                    shared=self._shared,
                 )
                 self._say(f"booting {host.name}")
                 self.hosts.append(stack.enter_context(host))
@@ -89,6 +94,10 @@ class HostCluster:
 
     def __exit__(self, *_: object) -> None:
         self._stack.close()
+
+    def on_host(self, shared: Path) -> str:
+        """Return the path under which the hosts have a shared folder."""
+        return f"/opt/shared/{self._shared.index(shared)}"
 
     def failed(self) -> str | None:
         """Return the process that ended unexpectedly, with the end of its log; None while all run."""

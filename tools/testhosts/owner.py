@@ -19,7 +19,7 @@ PROGRAM = "trading-application"
 """Longer than the kernel keeps of a name."""
 
 _until = partial(eventually, timeout=120, poll=0.25)
-_RUN = f"date +%s.%N >/tmp/started; exec /tmp/{PROGRAM} 600"
+_RUN = "date +%s.%N >/tmp/started; exec"
 
 
 class Owner:
@@ -43,22 +43,24 @@ class Owner:
 
         _until(armed, what="the agent confirms")
 
-    def sit_down(self, *, by_exec: bool, after: float = 0.0) -> float:
+    def sit_down(self, *, by_exec: bool, after: float = 0.0, command: str = "") -> float:
         """Start the program; return the seconds until the API server received the deletion of the Machine.
 
         :param by_exec: a shell that the agent has already seen turns into the program.
         :param after: seconds to wait first.
+        :param command: another program of the host, with its arguments.
         """
         self._host.run("rm -f /tmp/started")
+        run = f"{_RUN} {command}" if command else f"{_RUN} /tmp/{PROGRAM} 600"
         if by_exec:
-            self._start(f"read line </tmp/go; {_RUN}")
+            self._start(f"read line </tmp/go; {run}")
             time.sleep(2)
         time.sleep(after)
         mark = self._plane.audit_log.mark()
         if by_exec:
             self._host.run("echo >/tmp/go")
         else:
-            self._start(_RUN)
+            self._start(run)
 
         def deletions() -> list[dict[str, Any]]:
             return select(

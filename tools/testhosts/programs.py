@@ -22,6 +22,8 @@ from controlplane.versions import cache_root
 
 KUBELET = "1.34.3"
 """The release of kubelet and kubeadm: the newest of conda-forge, which saves minutes of compiling."""
+NODE_JS = "24"
+"""A release of Node.js that gives its main thread another name than the program's."""
 IMAGE = "localhost/busybox:test"
 """The only image of a host, which no registry has. It serves as the sandbox image too."""
 UNSHARE = ("unshare", "--net", "--mount", "--pid", "--uts", "--ipc", "--fork", "--kill-child")
@@ -68,6 +70,20 @@ def host_programs(say: Say = say_to_stderr) -> Path:
     what = f"the programs of test hosts from Debian's packages and conda-forge (kubelet {KUBELET})"
     image = _installed()
     return build_once(image, what, "half a minute", partial(_install, image), lock="hosts", say=say).parent
+
+
+def node_js(say: Say = say_to_stderr) -> Path:
+    """Return a folder with ``bin/node`` and its libraries, which runs from any path; install it if necessary."""
+    done = cache_root() / f"nodejs-{NODE_JS}" / "installed"
+    prefix = done.with_name("prefix")
+
+    def install() -> None:
+        shutil.rmtree(prefix, ignore_errors=True)
+        _run("micromamba", "create", "--yes", "--prefix", prefix, "--channel", "conda-forge", f"nodejs={NODE_JS}")
+        done.touch()
+
+    build_once(done, f"Node.js {NODE_JS} from conda-forge", "20 seconds", install, lock="nodejs", say=say)
+    return prefix
 
 
 def _installed() -> Path:

@@ -102,7 +102,12 @@ def script_of(cloud_config: str) -> str:
     for file in config.get("write_files", ()):
         path = PurePosixPath(file["path"])
         folder, name, content = map(shlex.quote, (str(path.parent), str(path), file["content"]))
-        lines += [f"mkdir -p {folder}", f"printf %s {content} >{name}", f"chmod {file.get('permissions', 644)} {name}"]
+        decoded = " | base64 -d" if file.get("encoding") == "base64" else ""
+        lines += [
+            f"mkdir -p {folder}",
+            f"printf %s {content}{decoded} >{name}",
+            f"chmod {file.get('permissions', 644)} {name}",
+        ]
     # A shell of its own for each: `sh -e` passes over a failure on the left of `&&`.
     lines += [f"sh -c {shlex.quote(command)} </dev/null" for command in config.get("runcmd", ())]
     return "\n".join(lines)
