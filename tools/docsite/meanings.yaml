@@ -12,7 +12,7 @@ conditions:
   Stalled: Nothing will change until a person acts.
   Paused: A pause, a hold or an administrator's stop keeps the machine as it is.
   UnsupportedFields: The spec has fields that need access to the workload cluster, which is off in its namespace.
-  ReclaimArmed: The agent on the Node has confirmed `spec.killIfCommands`. Absent without a Node, and during an emergency.
+  ReclaimArmed: The agent on the Node scans for `spec.killIfCommands` and `spec.killIfArguments`. Absent without a Node, and during an emergency.
   ChildClusterReachable: The manager can read the Nodes of the workload cluster. Comes with a Warning event when it cannot.
   NodeTainted: The running Node has `spec.nodeTaints`.
   KataConfigured: The source of `spec.kata` is copied, and new machines get it.
@@ -80,9 +80,12 @@ reasons:
   NoMachine: There is no Machine.
   NodeLost: The machine's node was ready, and is not any more.
   NotReadyInTime: The machine has been wanted for longer than `spec.readyTimeout`, and is not ready.
+  AgentOutdated: The agent has confirmed the list, but it or its admission policy is too old to report scans.
   AgentSilent: No agent has confirmed the list for five minutes. Comes with a Warning event.
+  AgentStopped: The agent has reported no scan for 100 seconds. Comes with a Warning event.
   ArmingFailed: The agent's ConfigMap or label could not be written or removed. Comes with a Warning event.
   AwaitingAgent: The agent has not confirmed the list yet.
+  UnmatchableEntry: An entry of `killIfCommands` or `killIfArguments` cannot match; the others are in force. Comes with a Warning event.
   Watching: The agent looks for the listed programs.
   EmergencyReclaim: The Node has asked for an emergency reclaim, and the machine is being removed.
   EmergencyReclaimDisabledSchedule: The machine stays down after an emergency reclaim. Its spec is unchanged.
