@@ -18,8 +18,10 @@ _COMM_BYTES: Final = 15
 _FILE_BYTES: Final = 16_384
 _LINE_BYTES: Final = 2 * 1024 * 1024
 """The usual limit of the kernel. A Java main class comes after a class path, which can be very long."""
-_ROUND: Final = 60
+_LINE_ROUND: Final = 60
 """Scans in which each command line is read again, even if nothing shows that it has changed."""
+_COMM_ROUND: Final = 3
+"""The same for comm, while every scan reads the command lines."""
 _GONE: Final = (FileNotFoundError, ProcessLookupError, PermissionError)
 _TITLE: Final = re.compile(rb" /| --")
 """Where the arguments begin, if a program has joined its command line into one."""
@@ -87,23 +89,21 @@ class Processes:
     def find(self, settings: AgentSettings) -> Match | None:
         """Return a running process outside of Pods that matches, if there is one.
 
-        Any process can take another name by exec, so each scan reads every comm. Command lines cost as much again.
-        Unless the settings look into them, they are read when comm is new, in the scan after that, and once a round.
+        Any process can take another name by exec, so each scan looks at every process. Opening its files is most of
+        the cost, so of a process that two scans have cleared one file is usually enough; see :meth:`_unchanged`.
         """
         if settings != self._patterns.settings:
             self._patterns, self._cleared = _Patterns(settings), {}
         self._scans += 1
-        turn, every_line = self._scans % _ROUND, bool(settings.match_argv_substrings)
         before, cleared, found = self._cleared, {}, None
         for pid in os.listdir(self._root):  # noqa: PTH208 - a Path for each process would double the cost
             if not pid.isdigit() or pid == self._own:
                 continue
             try:
-                comm, known = self._read(f"{pid}/comm", 128), before.get(pid)
-                if known and known[2] and known[0] == comm and not every_line and int(pid) % _ROUND != turn:
+                if (known := before.get(pid)) and known[2] and self._unchanged(pid, known[0], known[1]):
                     cleared[pid] = known
                     continue
-                cmdline = self._cmdline(pid)
+                comm, cmdline = self._read(f"{pid}/comm", 128), self._cmdline(pid)
                 if known and known[0] == comm and known[1] == hash(cmdline):
                     cleared[pid] = comm, known[1], True
                     continue
@@ -117,6 +117,13 @@ class Processes:
                 continue  # it has ended, or is hidden
         self._cleared = cleared
         return found
+
+    def _unchanged(self, pid: str, comm: bytes, line_hash: int) -> bool:
+        """Whether the file that the settings mainly concern is as it was, and the other is not due to be read."""
+        turn = self._scans + int(pid)
+        if self._patterns.settings.match_argv_substrings:
+            return turn % _COMM_ROUND != 0 and hash(self._cmdline(pid)) == line_hash
+        return turn % _LINE_ROUND != 0 and self._read(f"{pid}/comm", 128) == comm
 
     def _cmdline(self, pid: str) -> bytes:
         line = self._read(f"{pid}/cmdline")

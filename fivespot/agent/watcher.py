@@ -129,7 +129,8 @@ class _Watcher:
                 _log.error("cannot annotate the Node; will be retried", node=self._node, error=str(error) or "timeout")
                 await asyncio.sleep(_RETRY)
                 # The policy of an earlier release refuses the heartbeat, and must not refuse a request with it.
-                if isinstance(error, ForbiddenError) and self._unsent.pop(agent.SCANNED_AT, None):
+                if isinstance(error, ForbiddenError) and agent.SCANNED_AT in self._unsent:
+                    del self._unsent[agent.SCANNED_AT]
                     self._next_heartbeat = self._client.clock.monotonic() + _REPEAT
                 self._due.set()
             else:

@@ -222,6 +222,15 @@ def test_a_known_process_that_turns_into_the_program_is_found(proc, tmp_path, co
     assert all(processes.find(settings) for _ in range(3))
 
 
+@pytest.mark.parametrize(("texts", "within"), [((), 1), (("unrelated",), 3)])
+def test_a_known_process_that_gives_its_thread_the_name_is_found(proc, tmp_path, texts, within):
+    processes, settings = Processes(str(tmp_path)), AgentSettings(("pricer",), texts)
+    proc(10, "worker")
+    assert not any(processes.find(settings) for _ in range(5))
+    proc(10, "pricer", line="worker\0")
+    assert any(processes.find(settings) for _ in range(within))
+
+
 def test_new_settings_apply_to_known_processes(proc, tmp_path):
     processes = Processes(str(tmp_path))
     proc(10, "java")
