@@ -114,15 +114,18 @@ def test_node_js_and_a_python_script_each_take_the_host_back():
         api, [host], owner = cluster.plane.api, cluster.hosts, Owner(cluster)
         host.run("echo 'setTimeout(() => {}, 6e5)' >/tmp/app.js; echo 'import time; time.sleep(600)' >/tmp/trader.py")
         lend(cluster, killIfCommands=["node"], killIfArguments=["trader.py"])
+        node, python = cluster.on_host(node), cluster.on_host(python)
         programs = [
-            ("node", f"{cluster.on_host(node)}/bin/node /tmp/app.js", "MainThread"),
-            ("trader.py", f"{cluster.on_host(python)}/bin/python3 /tmp/trader.py", "python3"),
+            ("node", f"{node}/bin/node /tmp/app.js", "MainThread"),
+            ("trader.py", f"env LD_LIBRARY_PATH={python}/lib {python}/bin/python3 /tmp/trader.py", "python3"),
         ]
         with cluster.manager(ACCESS) as manager, logs_kept(cluster, manager):
             for entry, command, comm in programs:
                 api.patch(*MACHINE, host.name, NAMESPACE, {"metadata": {"annotations": {ANNOTATION_EMERGENCY: None}}})
                 owner.await_agent()
-                owner.sit_down(by_exec=True, command=command)
+                # In a file, or the command line of the shell that waits would match.
+                host.run(f"echo 'exec {command}' >/tmp/run")
+                owner.sit_down(by_exec=True, command="sh /tmp/run")
                 until(lambda comm=comm: host.run("cat /proc/$(cat /tmp/pid)/comm").strip() == comm, what=comm)
                 owner.leave()
                 assert f"process-match: {entry}" in owner.status["message"]

@@ -85,6 +85,7 @@ def test_the_machine_spec_has_the_existing_fields_and_defaults() -> None:
     assert set(spec["properties"]) == {
         *("schedule", "enabled", "clusterName", "bootstrapSpec", "infrastructureSpec", "machineTemplate", "priority"),
         *("gracefulShutdownTimeout", "nodeDrainTimeout", "killSwitch", "nodeTaints", "handback", "readyTimeout"),
+        "hostID",
         *("killIfCommands", "killIfArguments", "emergencyReclaim", "kubeconfigSecretRef", "kata"),
     }
     assert set(spec["properties"]["schedule"]["properties"]) == {"apiVersion", "kind", "name"}, "A2: no namespace"
@@ -102,6 +103,7 @@ def test_the_machine_status_holds_the_memory_of_a_reconcile() -> None:
     members = status["properties"]
     assert set(members) == {
         *("phase", "message", "conditions", "inSchedule", "ready", "providerID", "nodeRef", "machineRef"),
+        "blocksServer",
         *("launchCheckHash", "kataHash", "kubeconfig"),
         *("bootstrapRef", "infrastructureRef", "observedGeneration", "lastScheduledTime", "nextCleanup"),
         *("shutdownRequestedTime", "spotSchedule", "replacements", "shortestGraceSeconds"),
