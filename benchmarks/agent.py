@@ -59,6 +59,9 @@ def measure(plane: ControlPlane, account: Account, build: Build, seconds: int) -
     """Yield a row for each kind of settings."""
     where = {"name": agent.config_map_name(_NODE), "namespace": agent.NAMESPACE}
     with pod(build, account) as (folder, environ), (folder / "log").open("wb") as log:
+        # structlog loads rich wherever it is installed, which is 5 MiB. The image does not have it.
+        (folder / "rich.py").write_text("raise ImportError\n")
+        environ["PYTHONPATH"] += f"{os.pathsep}{folder}"
         command = [build.python, "-m", "benchmarks._pod", str(folder), "agent", f"--node-name={_NODE}"]
         with subprocess.Popen(command, cwd=build.checkout, stderr=log, env=environ) as process:
             try:
