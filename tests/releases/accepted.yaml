@@ -60,6 +60,7 @@ Rules about fields that the release did not have:
   - "CapitalMarketsSchedule has the rule 8d108f8f !has(self.afterHorizon) || has(self.exchange"
   - "CapitalMarketsSchedule has the rule 98b1c3f0 !has(self.days) || !has(self.daysOfWeek)"
   - "CapitalMarketsSchedule has the rule f4496c7d !has(self.from) || !has(self.until) || self."
+  - "ScheduledMachineSet has the rule dc525cec !has(self.spec.hostID)"
 
 Refuses only names that are no time zone, which never gave a verdict:
   - "CapitalMarketsSchedule has the rule e9c1c4fa self.contains('/') || self in ['CET', 'CST6C"
