@@ -50,6 +50,7 @@ class CapacityCondition(StrEnum):
     CAPACITY_WRITTEN = "CapacityWritten"
     HANDBACK_COMPLETE = "HandbackComplete"
     HOST_GOVERNANCE_CONFLICT = "HostGovernanceConflict"
+    SIZE_KEPT = "SizeKept"
 
 
 class CapacityReason(StrEnum):
@@ -71,6 +72,8 @@ class CapacityReason(StrEnum):
     SCALED_BY_ANOTHER = "ScaledByAnother"
     WRITTEN = "Written"
     DRAINED = "Drained"
+    REPLICAS_SHARED = "ReplicasShared"
+    REPLICAS_NOT_SHARED = "ReplicasNotShared"
 
 
 class TargetType(ApiModel):
@@ -223,7 +226,8 @@ class ScheduledCapacityStatus(ApiModel):
     """The phase in a sentence."""
     conditions: Conditions | None = None
     """Ready: settled as wanted. TargetResolved: the target can be used. CapacityWritten: it has the wanted number.
-    HandbackComplete: nothing above the inactive capacity is in use."""
+    HandbackComplete: nothing above the inactive capacity is in use. SizeKept: replicas can be removed from the manifest
+    of the target's other writer."""
     ready: bool | None = None
     """Whether the phase is Active."""
     written_value: int | None = None

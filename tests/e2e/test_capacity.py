@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+import json
+import os
 from functools import partial
+from pathlib import Path
 
 import pytest
 
 from controlplane import select
 from fivespot.runtime import Resource, find_condition
-from harness import FLEET_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess
+from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess
 from support import eventually
 from support.capacities import CAPACITY, MAX_SIZE, MIN_SIZE, pool_crd, scaling
+from support.doc_pages import Step, Walkthrough
 from support.environment import POLL, Environment
 
 SHIPPED = ("--controllers=scheduledcapacity", "--require-admission-policy", "--enable-leader-election")
@@ -35,6 +39,74 @@ def add_templates(environment: Environment, namespace: str, request: pytest.Fixt
     return references
 
 
+def machine_deployment(environment: Environment, name: str, namespace: str, references: list[dict], **spec) -> dict:
+    bootstrap, infrastructure = references
+    machine = {"clusterName": "prod", "bootstrap": {"configRef": bootstrap}, "infrastructureRef": infrastructure}
+    spec |= {"clusterName": "prod", "selector": {"matchLabels": {"pool": name}}}
+    spec["template"] = {"metadata": {"labels": {"pool": name}}, "spec": machine}
+    type_ = {"apiVersion": f"cluster.x-k8s.io/{environment.core_version}", "kind": "MachineDeployment"}
+    return {**type_, "metadata": {"name": name, "namespace": namespace}, "spec": spec}
+
+
+def run_from_page(environment: Environment, page: str, namespace: str, folder: Path) -> None:
+    """Run the block of a page that names this file."""
+    marked = (MANIFESTS.parent / "docs" / page).read_text().partition("<!-- run by: tests/e2e/test_capacity.py -->")[2]
+    kubeconfig = environment.plane.kubeconfig(folder / "kubeconfig", namespace=namespace)
+    path = f"{environment.plane.binaries.kubectl.parent}:{os.environ['PATH']}"
+    steps = [Step(0, marked.split("```")[1].removeprefix("sh"), None)]
+    Walkthrough({}, steps).run(folder, {"PATH": path, "HOME": str(folder), "KUBECONFIG": str(kubeconfig)}, 180)
+
+
+@pytest.mark.contract("E10")
+def test_a_pool_that_others_apply_is_handed_over_without_the_loss_of_a_machine(
+    environment: Environment, request: pytest.FixtureRequest, tmp_path: Path
+) -> None:
+    api, namespace = environment.api, environment.namespace("handover")
+    deployments = Resource("cluster.x-k8s.io", environment.core_version, "machinedeployments", "MachineDeployment")
+    references = add_templates(environment, namespace, request)
+    managers = {"batch": "kustomize-controller", "argo": "argocd-controller", "early": "kustomize-controller"}
+
+    def apply(name: str, *flags: str, **spec: int) -> int:
+        body = json.dumps(machine_deployment(environment, name, namespace, references, **spec))
+        given = ("apply", "-f-", "-o=jsonpath={.spec.replicas}", f"--field-manager={managers[name]}", *flags)
+        return int(environment.plane.kubectl(*given, stdin=body))
+
+    def says(name: str, type_: str, status: str) -> None:
+        def check() -> bool:
+            conditions = api.get(*CAPACITY, name, namespace)["status"].get("conditions")
+            return (find_condition(conditions, type_) or {}).get("status") == status
+
+        # Spares the minute until the target is read again.
+        api.patch(*CAPACITY, name, namespace, {"metadata": {"annotations": {"read": type_ + status}}})
+        eventually(check, 120, what=f"{name} has {type_}={status}", poll=POLL)
+
+    def machines() -> set[str]:
+        found = (each["metadata"] for each in api.list(*environment.machines, namespace))
+        return {each["uid"] for each in found if each["labels"]["pool"] != "early" and "deletionTimestamp" not in each}
+
+    apply("early", "--server-side", replicas=2)
+    assert apply("early", "--server-side") == 1, "without a capacity Cluster API defaults the number"
+    apply("batch", "--server-side", replicas=4)
+    apply("argo", replicas=2)
+    eventually(lambda: len(machines()) == 6, 120, what="the Machines exist", poll=POLL)
+    before = machines()
+    environment.schedules.create(namespace, active=True)
+    for name, size in (("batch", 4), ("argo", 2)):
+        spec = {"schedule": environment.schedules.reference(), "capacity": {"activeValue": size}}
+        api.create(scaling(name, namespace, of=deployments, **spec))
+    with ManagerProcess(environment.plane, *SHIPPED, "--lease-name=5spot-fleet-leader", account=FLEET_ACCOUNT):
+        run_from_page(environment, "scheduledcapacity.md", namespace, tmp_path)
+        assert apply("batch", "--server-side") == 4
+        says("argo", "SizeKept", "False")
+        apply("argo", "--server-side", replicas=2)
+        says("argo", "SizeKept", "True")
+        assert apply("argo", "--server-side") == 2
+        for name in ("batch", "argo"):
+            says(name, "CapacityWritten", "True")
+        assert machines() == before
+    environment.delete_namespace(namespace)
+
+
 @pytest.mark.contract("E1", "E3", "E6")
 def test_a_machine_deployment_goes_from_0_to_5_and_back_drained(
     environment: Environment, request: pytest.FixtureRequest
@@ -42,12 +114,8 @@ def test_a_machine_deployment_goes_from_0_to_5_and_back_drained(
     api, namespace = environment.api, environment.namespace("capacity")
     deployments = Resource("cluster.x-k8s.io", environment.core_version, "machinedeployments", "MachineDeployment")
     deployment = (deployments.api_version, deployments.kind, "pool", namespace)
-    bootstrap, infrastructure = add_templates(environment, namespace, request)
-    machine = {"clusterName": "prod", "bootstrap": {"configRef": bootstrap}, "infrastructureRef": infrastructure}
-    spec = {"clusterName": "prod", "replicas": 0, "selector": {"matchLabels": {"pool": "a"}}}
-    spec["template"] = {"metadata": {"labels": {"pool": "a"}}, "spec": machine}
-    metadata = {"name": "pool", "namespace": namespace}
-    api.create({"apiVersion": deployment[0], "kind": deployment[1], "metadata": metadata, "spec": spec})
+    references, metadata = add_templates(environment, namespace, request), {"name": "pool", "namespace": namespace}
+    api.create(machine_deployment(environment, "pool", namespace, references, replicas=0))
     environment.schedules.create(namespace, active=False)
     api.create(scaling("pool", namespace, of=deployments, schedule=environment.schedules.reference()))
 

@@ -177,6 +177,30 @@ async def test_a_number_that_another_declares_is_left_alone(manager, applies, an
                 assert named in (await w.status())["message"]
 
 
+@pytest.mark.contract("E10")
+@pytest.mark.parametrize("manager", ["capi-topology", "helm"])
+async def test_replicas_that_another_applies_are_said_to_be_kept_only_once_they_are(manager):
+    holds = Holds()
+    holds.stopped = "stopped"
+    async with world(scaling(target="theirs")) as w:
+        apply = partial(w.client.apply, POOLS, Key("default", "theirs"), field_manager=manager, force=True)
+        await apply({"spec": {"image": "a", "replicas": 7}})
+        w.cluster.faults.add(Rule(Fail(403), verb="patch", resource="machinepools/scale"))
+        async with w.manager(holds):
+            for _ in ("stopped", "refused"):
+                await asyncio.sleep(POLL)
+                assert (await w.state(condition="SizeKept"))[1] == "ReplicasNotShared"
+                holds.stopped = ""
+            w.cluster.faults.clear()
+            for replicas in (7, 8):
+                await apply({"spec": {"image": "a", "replicas": replicas}})
+                await asyncio.sleep(POLL)
+                assert await w.state(condition="SizeKept") == ("Error", "ReplicasShared")
+            assert (await apply({"spec": {"image": "a"}})).decode()["spec"] == {"image": "a", "replicas": 8}
+            await asyncio.sleep(POLL)
+            assert (await w.replicas("theirs"), await w.state(condition="SizeKept")) == (5, ("Active", None))
+
+
 @pytest.mark.contract("E4")
 async def test_a_topology_without_replicas_is_no_conflict_unless_it_sets_the_range():
     async with world(scaling(target="theirs", capacity=RANGES)) as w, w.manager():

@@ -28,12 +28,12 @@ from fivespot.runtime.errors import BadRequestError, KindNotServedError, NotServ
 from fivespot.runtime.objects import group_of
 
 from .decide import Plan, Snapshot
-from .target import Target, Unusable, owned_body, range_annotations, read_owned, read_scaled, target_of
+from .target import FIELD_MANAGER, Target, Unusable, owned_body, range_annotations, read_owned, read_scaled, target_of
 
 __all__ = ["TargetAccess"]
 
-_FIELD_MANAGER: Final = "5spot-capacity-controller"
 _ADOPTER: Final = "5spot-capacity-adoption"
+_SCALE: Final = {"apiVersion": "autoscaling/v1", "kind": "Scale"}
 _GRANT: Final = "an administrator can grant it with the chart's fleet.scaleTargets or fleet.capacityGroups"
 
 
@@ -85,13 +85,18 @@ class TargetAccess:
                 return await self._apply(resource, s, head, plan.value)
             assert head is not None
             key = Key(head.namespace, head.name)
+            if plan.share:
+                metadata = {"uid": head.uid, "resourceVersion": str(head.version)}
+                scale = {**_SCALE, "metadata": metadata, "spec": {"replicas": s.target.value}}
+                await self._client.apply(resource, key, scale, subresource="scale", field_manager=FIELD_MANAGER)
+                return head.uid
             # The range goes first, so that the autoscaler does not undo the replicas.
             if s.spec.capacity.active_range is not None and s.target.range != (str(plan.low), str(plan.high)):
                 patch = merge_patch({"metadata": {"annotations": range_annotations(plan.low, plan.high)}}, head)
-                head = (await self._client.patch(resource, key, patch, field_manager=_FIELD_MANAGER)).head
+                head = (await self._client.patch(resource, key, patch, field_manager=FIELD_MANAGER)).head
             if plan.value != s.target.value:
                 patch = merge_patch({"spec": {"replicas": plan.value}}, head)
-                await self._client.patch(resource, key, patch, subresource="scale", field_manager=_FIELD_MANAGER)
+                await self._client.patch(resource, key, patch, subresource="scale", field_manager=FIELD_MANAGER)
         except NotFoundError as error:
             raise StaleReadError(f"{s.target_name} was deleted since it was read") from error
         except (BadRequestError, ForbiddenError, InvalidError) as error:
@@ -111,7 +116,7 @@ class TargetAccess:
             {"uid": head.uid, "resourceVersion": str(head.version)} if head else {"resourceVersion": "1"}
         )
         try:
-            return (await self._client.apply(resource, key, body, force=True, field_manager=_FIELD_MANAGER)).head.uid
+            return (await self._client.apply(resource, key, body, force=True, field_manager=FIELD_MANAGER)).head.uid
         except ApiError as error:
             # B4.8: the server quotes values, and a template may hold credentials.
             raise conceal(error, body) from None

@@ -193,10 +193,13 @@ class _Reconciler:
 
     async def _act(self, key: Key, s: Snapshot, plan: Plan) -> tuple[Plan, str]:
         """Return the plan as it stands after its write, and the uid of what was written."""
-        if not plan.write:
+        if not plan.write and not plan.share:
             self._context.plans.forget(_CONTROLLER, key)
             return plan, ""
+        change: dict[str, object]
         change = {"target": s.target_name, "value": plan.value, "min": plan.low, "max": plan.high, "reason": plan.want}
+        if plan.share:
+            change = {"target": s.target_name, "reason": CapacityReason.REPLICAS_SHARED}
         if self._context.settings.dry_run:
             self._context.plans.note(_CONTROLLER, key, change)
             _log.info("would write the capacity", **change)
@@ -204,7 +207,7 @@ class _Reconciler:
         written = await self._access.write(s, plan)
         if isinstance(written, Unusable):
             return refused(plan, written), ""
-        if plan.changes:
+        if plan.changes and plan.write:
             _log.info("capacity written", **change)
         return plan, written
 

@@ -85,6 +85,7 @@ class Plan:
     :param low: the least number that is wanted, and ``high`` the greatest; they differ only under an autoscaler.
     :param value: the number for the target.
     :param changes: the number or the range is not as wanted. ``write`` is also true for an outdated template.
+    :param share: the replicas are applied at their present value, in place of any other write (E10).
     :param corrections: the earlier writes that undid another writer's; ``corrects`` says whether this one does.
     """
 
@@ -96,6 +97,7 @@ class Plan:
     value: int
     changes: bool = False
     write: bool = False
+    share: bool = False
     obstacle: Obstacle | None = None
     corrections: int = 0
     corrects: bool = False
@@ -116,6 +118,8 @@ def decide(s: Snapshot) -> Plan:
     moved = spec.capacity.active_range is not None and target.range != (str(low), str(high))
     changes = moved or value != target.value
     plan = replace(plan, value=value, changes=changes, write=changes or target.outdated)
+    if target.declarer is not None and target.declarer.server_side and not target.shared:
+        plan = replace(plan, share=not (s.rival or s.stopped or s.unguarded))
     if (obstacle := _obstacle(s, plan, target)) is not None:
         plan = replace(plan, write=False, obstacle=obstacle)
     elif target.unmarked and not (s.stopped or s.unguarded):
@@ -127,7 +131,7 @@ def decide(s: Snapshot) -> Plan:
 
 def refused(plan: Plan, why: Unusable) -> Plan:
     """Return the plan for a target that could not be read, or whose write failed."""
-    return replace(plan, write=False, obstacle=Obstacle(CapacityPhase.PENDING, why.reason, why.message))
+    return replace(plan, write=False, share=False, obstacle=Obstacle(CapacityPhase.PENDING, why.reason, why.message))
 
 
 def _bounds(spec: ScheduledCapacitySpec, *, up: bool) -> tuple[int, int]:
@@ -158,9 +162,23 @@ def _only_lowers(plan: Plan, target: Target) -> bool:
     return not plan.up and target.head is not None and not target.outdated and lower
 
 
+def _other_writer(s: Snapshot, plan: Plan, target: Target) -> str:
+    """Return who else sets the number, and the remedy. Replicas that nobody declares are defaulted to 1."""
+    if s.rival:
+        return f"the older ScheduledCapacity {s.rival} scales it; delete one of them"
+    if (declarer := target.declarer) is None:
+        return target.scaled_by
+    if not declarer.server_side:
+        first = f"first annotate {declarer.source} with argocd.argoproj.io/sync-options: ServerSideApply=true, and sync"
+    elif target.shared or plan.share:
+        return f"{declarer} sets replicas; remove that from {declarer.source}, which leaves it at {target.value}"
+    else:
+        first = f"wait until this is over: {s.stopped or s.unguarded}"
+    return f"{declarer} sets replicas. Do not remove that yet, or the target may shrink to 1; {first}"
+
+
 def _obstacle(s: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
-    if s.rival or target.scaled_by:
-        other = f"the older ScheduledCapacity {s.rival} scales it; delete one of them" if s.rival else target.scaled_by
+    if other := _other_writer(s, plan, target):
         return Obstacle(
             CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, f"{s.target_name} is left alone: {other}"
         )

@@ -29,6 +29,7 @@ _OPTIONAL: Final = (
     ConditionType.LATE,
     CapacityCondition.HANDBACK_COMPLETE,
     CapacityCondition.HOST_GOVERNANCE_CONFLICT,
+    CapacityCondition.SIZE_KEPT,
 )
 _AT_REST: Final = {Want.INACTIVE: CapacityPhase.INACTIVE, Want.DISABLED: CapacityPhase.DISABLED}
 _SETTLED: Final = (CapacityPhase.ACTIVE, CapacityPhase.TERMINATED, *_AT_REST.values())
@@ -171,6 +172,10 @@ def _about_target(s: Snapshot, plan: Plan) -> Iterator[Condition]:
             resolved = Condition(resolved.type, "False", written.reason, written.message)
     yield resolved
     yield written
+    if isinstance(s.target, Target) and (declarer := s.target.declarer) is not None:
+        kept = declarer.server_side and (s.target.shared or plan.share)
+        reason = CapacityReason.REPLICAS_SHARED if kept else CapacityReason.REPLICAS_NOT_SHARED
+        yield Condition(CapacityCondition.SIZE_KEPT, str(kept), reason)
 
 
 def _about_time(s: Snapshot, plan: Plan, times: Timeliness) -> Iterator[Condition]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Final
@@ -15,15 +15,33 @@ from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, CapacityReason,
 from fivespot.runtime import Head, Object, owner_reference
 from fivespot.runtime.objects import group_of
 
-__all__ = ["Target", "Unusable", "owned_body", "range_annotations", "read_owned", "read_scaled", "target_of"]
-
+FIELD_MANAGER: Final = "5spot-capacity-controller"
 _MIN_SIZE: Final = "cluster.x-k8s.io/cluster-api-autoscaler-node-group-min-size"
 _MAX_SIZE: Final = "cluster.x-k8s.io/cluster-api-autoscaler-node-group-max-size"
 _MANAGED_BY: Final = "cluster.x-k8s.io/replicas-managed-by"
 _LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
+_REPLICAS: Final = ("spec", "replicas")
 _TOPOLOGY: Final = "capi-topology"
 _COUNT_READY: Final = (names.CLUSTER_API_GROUP, "apps")
 """Groups whose kinds leave ``status.readyReplicas`` out only while it is 0."""
+
+
+@dataclass(frozen=True, slots=True)
+class Declarer:
+    """A field manager that keeps a field at a value of its own.
+
+    :param server_side: it applies on the server's side, where a field that it gives up stays if another owns it too.
+    """
+
+    manager: str
+    server_side: bool
+
+    def __str__(self) -> str:
+        return "the Cluster's topology" if self.manager == _TOPOLOGY else f"field manager {self.manager}"
+
+    @property
+    def source(self) -> str:
+        return "its entry in spec.topology.workers" if self.manager == _TOPOLOGY else "the manifest that it applies"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,7 +54,9 @@ class Target:
     :param range: the autoscaler's annotations, as they are written.
     :param outdated: an owned target differs from the template.
     :param unmarked: an owned target lacks the owner reference or the uid by which it is recognised.
-    :param scaled_by: who else declares the number, and the remedy; "" if nobody does.
+    :param declarer: who else declares the replicas.
+    :param shared: the controller has applied the replicas too, so that they stay when the declarer gives them up.
+    :param scaled_by: who else sets the number in another way, and the remedy; "" if nobody does.
     """
 
     head: Head | None = None
@@ -46,6 +66,8 @@ class Target:
     range: tuple[str | None, str | None] = (None, None)
     outdated: bool = False
     unmarked: bool = False
+    declarer: Declarer | None = None
+    shared: bool = False
     scaled_by: str = ""
 
 
@@ -84,6 +106,8 @@ def read_scaled(spec: ScheduledCapacitySpec, obj: Object, scale: Object) -> Targ
         in_use=_count(body, *path.split(".")) if path else replicas,
         ready=ready,
         range=(annotations.get(_MIN_SIZE), annotations.get(_MAX_SIZE)),
+        declarer=_declared_by(body, _REPLICAS, annotations),
+        shared=(FIELD_MANAGER, True) in _owners(body, _REPLICAS),
         scaled_by=_scaled_by(body, annotations, ranges=spec.capacity.active_range is not None),
     )
 
@@ -120,15 +144,9 @@ def owned_body(spec: ScheduledCapacitySpec, owner: Head, value: int) -> dict[str
 
 
 def _scaled_by(body: Mapping[str, Any], annotations: Mapping[str, str], *, ranges: bool) -> str:
-    paths: list[tuple[str, ...]] = [("spec", "replicas")]
-    if ranges:
-        paths += [("metadata", "annotations", key) for key in (_MIN_SIZE, _MAX_SIZE)]
-    for path in paths:
-        if manager := _declared_by(body, path, annotations.get(_LAST_APPLIED, "{}")):
-            who, source = f"field manager {manager}", "the manifest that it applies"
-            if manager == _TOPOLOGY:
-                who, source = "the Cluster's topology", "its entry in spec.topology.workers"
-            return f"{who} sets {path[-1]}; remove that from {source}"
+    for key in (_MIN_SIZE, _MAX_SIZE) if ranges else ():
+        if declarer := _declared_by(body, ("metadata", "annotations", key), annotations):
+            return f"{declarer} sets {key}; remove that from {declarer.source}"
     if annotations.get(_MANAGED_BY, "false") != "false":
         return f"an external autoscaler sets the replicas (annotation {_MANAGED_BY})"
     if not ranges and annotations.get(_MAX_SIZE, "0") != "0":
@@ -137,19 +155,26 @@ def _scaled_by(body: Mapping[str, Any], annotations: Mapping[str, str], *, range
     return ""
 
 
-def _declared_by(body: Mapping[str, Any], path: tuple[str, ...], last_applied: str) -> str:
-    """Return the field manager that keeps a field at a value of its own. A person with kubectl sets it only once."""
-    for entry in _at(body, "metadata", "managedFields") or ():
-        manager = str(entry.get("manager"))
-        if manager.startswith("kubectl") or _at(entry, "fieldsV1", *(f"f:{part}" for part in path)) is None:
+def _declared_by(body: Mapping[str, Any], path: tuple[str, ...], annotations: Mapping[str, str]) -> Declarer | None:
+    """Return who else keeps a field at a value of its own. A person with kubectl sets it only once."""
+    for manager, applies in _owners(body, path):
+        if manager == FIELD_MANAGER or manager.startswith("kubectl"):
             continue
-        if entry.get("operation") == "Apply":
-            return manager
+        if applies:
+            return Declarer(manager, server_side=True)
         # Argo CD applies on the client's side by default, and then also owns what the server defaulted.
         with suppress(msgspec.DecodeError, RecursionError):
+            last_applied = annotations.get(_LAST_APPLIED, "{}")
             if manager.startswith("argocd") and _at(msgspec.json.decode(last_applied), *path) is not None:
-                return manager
-    return ""
+                return Declarer(manager, server_side=False)
+    return None
+
+
+def _owners(body: Mapping[str, Any], path: tuple[str, ...]) -> Iterator[tuple[str, bool]]:
+    """Yield the managers of a field, each with whether it has applied it on the server's side."""
+    for entry in _at(body, "metadata", "managedFields") or ():
+        if _at(entry, "fieldsV1", *(f"f:{part}" for part in path)) is not None:
+            yield str(entry.get("manager")), entry.get("operation") == "Apply"
 
 
 def _field(spec: ScheduledCapacitySpec) -> list[str]:
