@@ -217,6 +217,24 @@ class ScheduledCapacitySpec(ApiModel):
     """The Node whose capacity this is. While it belongs to a ScheduledMachine of the namespace, none is lent."""
 
 
+class ReplicaHistory(ApiModel):
+    """The time for which replicas were ready while the capacity was lent."""
+
+    since: Timestamp | None = None
+    """Beginning of the time that the months do not include yet."""
+    ready: int | None = None
+    """The replicas that have been ready since then."""
+    months: str | None = None
+    """Up to 13 months in UTC, one a line: the month, and the seconds of all replicas together."""
+
+
+class CapacityHistory(StatusHistory):
+    """The last periods and monthly totals, in at most 2.5 kB."""
+
+    replicas: ReplicaHistory | None = None
+    """The time for which replicas were ready while the capacity was lent."""
+
+
 class ScheduledCapacityStatus(ApiModel):
     """The observed state of the target, and the reason for it."""
 
@@ -235,8 +253,8 @@ class ScheduledCapacityStatus(ApiModel):
     last_write_time: Timestamp | None = None
     """Time at which the controller last changed the number or the range."""
     corrections: int | None = None
-    """How often the number was set back since the verdict or the spec changed. After two, other writers are left alone.
-    """
+    """How often the number was set back since the verdict or the spec changed; an hour without a correction resets
+    it. After two, other writers are left alone."""
     target_ref: ObjectReference | None = None
     """The target."""
     governed_node: str | None = None
@@ -253,7 +271,7 @@ class ScheduledCapacityStatus(ApiModel):
     """The metadata.generation that this status was computed for."""
     spot_schedule: SpotScheduleStatus | None = None
     """The schedule's verdict."""
-    history: StatusHistory | None = None
+    history: CapacityHistory | None = None
     """The last periods of the active capacity, and monthly totals."""
 
 
