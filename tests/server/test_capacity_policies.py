@@ -176,6 +176,8 @@ def test_the_controller_on_the_real_servers_field_management(plane, fleet, names
     apps = Resource("apps", "v1", "deployments", "Deployment")
     for body in (owning("own", namespace), scaling("synced", namespace), scaling("web", namespace, of=apps)):
         api.create(body)
+    api.create(pool("bare", namespace) | {"spec": {}})
+    api.create(scaling("bare", namespace))
 
     def reason(name):
         return find_condition(api.get(*CAPACITY, name, namespace)["status"].get("conditions", []), "Ready") or {}
@@ -193,6 +195,9 @@ def test_the_controller_on_the_real_servers_field_management(plane, fleet, names
         owned({"size": {"max": 9, "warm": 0}})
         eventually(lambda: "kustomize-controller" in reason("synced").get("message", ""), 30, what="the conflict")
         eventually(lambda: reason("web").get("reason") == "TargetNotWritable", 30, what="the missing right")
+        eventually(lambda: reason("bare").get("reason") == "TargetNotWritable", 30, what="the missing number")
+        plane.kubectl(*reason("bare")["message"].partition(": kubectl ")[2].replace("NUMBER", "2").split())
+        assert api.get(*POOL, "bare", namespace, subresource="scale")["spec"] == {"replicas": 2}
     assert api.get(*POOL, "synced", namespace)["spec"] == {"replicas": 0}
     # The controller's apply of a new target, had somebody else been quicker.
     late = pool("synced", namespace, resourceVersion="1")

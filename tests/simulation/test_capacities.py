@@ -12,6 +12,7 @@ import pytest
 from fivespot.api import names, scheduledmachine
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.contract.history import read_history
+from fivespot.contract.replica_time import read_replica_time
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Holds
 from fivespot.runtime import Key, NotFoundError, Resource
 from fivespot.runtime.manager import ControllerSettings
@@ -77,6 +78,101 @@ async def test_a_late_start_and_a_late_handback_are_reported_and_recorded():
         events = await w.client.list(Resource("events.k8s.io", "v1", "events", "Event"))
         warnings = sorted(event["reason"] for each in events if (event := each.decode())["type"] == "Warning")
         assert warnings == ["HandbackOverdue", "HandbackTimedOut", "NotReadyInTime"]
+
+
+async def counted(w):
+    """Activations, hand-backs and late hand-backs; and the seconds ready and of replicas."""
+    stored, now = (await w.status())["history"], w.cluster.clock.now()
+    [totals] = read_history(stored).totals(now).values()
+    counts = totals.activations, totals.handbacks, totals.late_handbacks
+    return counts, totals.ready_seconds, sum(read_replica_time(stored).seconds(now).values())
+
+
+@pytest.mark.contract("E11")
+async def test_replica_hours_count_what_is_ready_within_a_period_across_restarts():
+    async with world(scaling(capacity={"activeValue": 100, "inactiveValue": 3})) as w:
+        for ready, seconds in ((99, 3600), (100, 1800)):
+            await w.change(POOLS, status={"replicas": 100, "readyReplicas": ready})
+            async with w.manager():
+                await asyncio.sleep(seconds)
+        await w.says(active=False)
+        await w.change(POOLS, status={"replicas": 3, "readyReplicas": 3})
+        async with w.manager():
+            await asyncio.sleep(7200)
+        _, ready, replicas = await counted(w)
+        assert (ready, replicas) == (pytest.approx(1800, abs=5), pytest.approx(99 * 3600 + 100 * 1800, abs=600))
+
+
+@pytest.mark.contract("E9")
+@pytest.mark.parametrize(("declared", "ready"), [(True, 0), (False, 5)])
+async def test_a_missing_count_of_ready_replicas_is_0_if_the_kind_has_the_field(declared, ready):
+    racks = Resource("example.com", "v1", "racks", "Rack")
+    definition = pool_crd(racks)
+    fields = {name: {"type": "integer"} for name in ("replicas", "readyReplicas")[: 1 + declared]}
+    schema = definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
+    schema["properties"]["status"] = {"type": "object", "properties": fields}
+    async with world(scaling(of=racks)) as w:
+        await w.cluster.install(definition)
+        await w.create(racks, pool(of=racks))
+        await w.change(racks, status={"replicas": 5})
+        async with w.manager():
+            await asyncio.sleep(5)
+        assert (await w.status())["readyReplicas"] == ready
+
+
+@pytest.mark.contract("E11", "E12")
+async def test_a_mistyped_schedule_raises_the_alarm_and_ends_neither_a_period_nor_its_handback():
+    def alarms():
+        lines = run.manager.context.metrics.render().decode().splitlines()
+        return [line for line in lines if line.startswith("fivespot_scheduled_capacities_unresolved")]
+
+    async with world() as w, w.manager() as run:
+        await w.change(POOLS, status={"replicas": 5, "readyReplicas": 5})
+        await asyncio.sleep(POLL)
+        assert alarms() == []
+        await w.change(SCHEDULED_CAPACITIES, spec={"schedule": {"name": "tyde"}})
+        await asyncio.sleep(3600)
+        assert ["ProviderNotFound" in line for line in alarms()] == [True]
+        assert (await counted(w))[:2] == ((1, 0, 0), pytest.approx(3660, abs=POLL))
+        await w.says(active=False)
+        await w.change(SCHEDULED_CAPACITIES, spec={"schedule": {"name": "tide"}})
+        assert alarms() == []
+        await w.change(SCHEDULED_CAPACITIES, spec={"schedule": {"name": "tyde"}})
+        await asyncio.sleep(700)
+        assert ((await counted(w))[0], (await w.state(condition="Late"))[1]) == ((1, 1, 1), "HandbackOverdue")
+
+
+@pytest.mark.contract("E11")
+async def test_only_an_activation_opens_a_period():
+    async with running(scaling(capacity={"activeValue": 6, "inactiveValue": 3})) as w:
+        await w.change(POOLS, status={"replicas": 6, "readyReplicas": 6})
+        await w.says(active=False)
+        for replicas, seconds in ((3, POLL), (4, 3600)):
+            await w.change(POOLS, status={"replicas": replicas})
+            await asyncio.sleep(seconds)
+            assert await w.state(condition="Late") == ("Inactive", None)
+        await w.change(POOLS, spec={"replicas": 4})
+        await asyncio.sleep(700)
+        assert await w.state(condition="Late") == ("HandbackTimedOut", "HandbackOverdue")
+        assert (await counted(w))[0] == (1, 1, 0)
+
+
+@pytest.mark.contract("E4")
+async def test_changes_that_are_hours_apart_are_all_corrected_and_a_rival_stays_left_alone():
+    async with running(scaling(killSwitch=True)) as w:
+        for pause, expected in (*[(4000, 0)] * 4, (POLL, 0), (POLL, 0), (9000, 2)):
+            await w.change(POOLS, spec={"replicas": 2})
+            await asyncio.sleep(pause)
+            assert await w.replicas() == expected
+
+
+@pytest.mark.contract("E1")
+async def test_a_target_without_replicas_is_reported_until_it_has_some():
+    async with running(scaling(), pool() | {"spec": {}}) as w:
+        assert await w.state() == ("Pending", "TargetNotWritable")
+        await w.change(POOLS, spec={"replicas": 1})
+        await asyncio.sleep(POLL)
+        assert await w.replicas() == 5
 
 
 @pytest.mark.contract("E1")

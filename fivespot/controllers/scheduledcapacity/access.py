@@ -9,9 +9,11 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
+from fivespot.api import names
 from fivespot.api.scheduledcapacity import CapacityReason, ScheduledCapacitySpec
 from fivespot.controllers.scheduledmachine import conceal
 from fivespot.runtime import (
+    CRDS,
     ApiError,
     Client,
     Discovery,
@@ -28,12 +30,26 @@ from fivespot.runtime.errors import BadRequestError, KindNotServedError, NotServ
 from fivespot.runtime.objects import group_of
 
 from .decide import Plan, Snapshot
-from .target import FIELD_MANAGER, Target, Unusable, owned_body, range_annotations, read_owned, read_scaled, target_of
+from .target import (
+    FIELD_MANAGER,
+    Target,
+    Unusable,
+    declares_ready,
+    owned_body,
+    range_annotations,
+    read_owned,
+    read_scaled,
+    target_of,
+)
 
 __all__ = ["TargetAccess"]
 
 _ADOPTER: Final = "5spot-capacity-adoption"
 _SCALE: Final = {"apiVersion": "autoscaling/v1", "kind": "Scale"}
+_COUNT_READY: Final = (names.CLUSTER_API_GROUP, "apps", "")
+"""Groups whose scalable kinds all have ``status.readyReplicas``."""
+_NO_REPLICAS: Final = "the spec replicas field"
+"""From the API server's only sign of a scale without a number: an internal error."""
 _GRANT: Final = "an administrator can grant it with the chart's fleet.scaleTargets or fleet.capacityGroups"
 
 
@@ -47,6 +63,7 @@ class TargetAccess:
         self._client = client
         self._discovery = Discovery(client)
         self._groups = groups
+        self._declares_ready: dict[Resource, bool] = {}
 
     async def read(self, owner: Head, spec: ScheduledCapacitySpec) -> Target | Unusable:
         type_, name = target_of(spec, owner.name)
@@ -63,7 +80,8 @@ class TargetAccess:
             obj = await self._client.get(resource, key)
             if spec.target is not None:
                 return read_owned(spec, owner, obj)
-            return read_scaled(spec, obj, await self._client.get(resource, key, subresource="scale"))
+            scale = await self._client.get(resource, key, subresource="scale")
+            return read_scaled(spec, obj, scale, counts_ready=await self._counts_ready(resource))
         except (KindNotServedError, NotServedError, NotFoundError) as error:
             if obj is not None:
                 return Unusable(CapacityReason.TARGET_NOT_WRITABLE, f"{type_.kind} {name} has no scale subresource")
@@ -75,6 +93,12 @@ class TargetAccess:
             return Unusable(CapacityReason.TARGET_CRD_NOT_INSTALLED, problem)
         except ForbiddenError as error:
             return Unusable(CapacityReason.TARGET_NOT_WRITABLE, f"the manager may not {error.request}; {_GRANT}")
+        except ApiError as error:
+            if _NO_REPLICAS not in str(error):
+                raise
+            command = f"kubectl -n {key.namespace} scale {type_.kind.lower()}.{group}/{name} --replicas=NUMBER"
+            problem = f"{type_.kind} {name} does not state its replicas; set them once to its present size: {command}"
+            return Unusable(CapacityReason.TARGET_NOT_WRITABLE, problem)
 
     async def write(self, s: Snapshot, plan: Plan) -> str | Unusable:
         """Carry out a plan, on the target as it was read and no other state; return its uid."""
@@ -120,6 +144,15 @@ class TargetAccess:
         except ApiError as error:
             # B4.8: the server quotes values, and a template may hold credentials.
             raise conceal(error, body) from None
+
+    async def _counts_ready(self, resource: Resource) -> bool:
+        if resource.group not in _COUNT_READY and resource not in self._declares_ready:
+            try:
+                definition = await self._client.get(CRDS, Key("", resource.qualified))
+            except (ForbiddenError, NotFoundError):
+                definition = None
+            self._declares_ready[resource] = definition is not None and declares_ready(definition, resource.version)
+        return self._declares_ready.get(resource, True)
 
     async def _checked_as_another(self, resource: Resource) -> bool:
         """Whether the name that the admission policy guesses for a kind's resource belongs to another kind."""

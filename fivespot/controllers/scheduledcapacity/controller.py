@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -13,6 +14,7 @@ from fivespot.api import InvalidObject, Reason, names, validate
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, CapacityPhase, CapacityReason, ScheduledCapacitySpec
 from fivespot.contract import UNREADABLE_PATIENCE, Reference, Unreadable, due_wait
 from fivespot.contract.late import READY_TIMEOUT, late_reason
+from fivespot.contract.verdict_status import resolved_condition
 from fivespot.controllers.scheduledmachine import Holds
 from fivespot.runtime import (
     DONE,
@@ -87,12 +89,14 @@ class _Record:
 
     :ivar unsure_since: since when an input has been unreadable, or requests have failed.
     :ivar due_since: since when the schedule's announced change has been awaited.
+    :ivar unresolved: the kind of a schedule that gives no verdict, and the reason.
     """
 
     status: StatusRecord = field(default_factory=StatusRecord)
     unsure_since: float | None = None
     due_since: float | None = None
     late: str = ""
+    unresolved: tuple[str, str] | None = None
 
 
 class _Reconciler:
@@ -120,6 +124,17 @@ class _Reconciler:
             lambda: [((*key, record.late), 1.0) for key, record in self.records.items() if record.late],
             leader_only=True,
         )
+        context.metrics.reading(
+            "fivespot_scheduled_capacities_unresolved",
+            "ScheduledCapacities whose schedule gives no verdict.",
+            ("namespace", "kind", "reason"),
+            self._unresolved,
+            leader_only=True,
+        )
+
+    def _unresolved(self) -> list[tuple[tuple[str, ...], float]]:
+        found = Counter((key.namespace, *each.unresolved) for key, each in self.records.items() if each.unresolved)
+        return [(labels, float(count)) for labels, count in found.items()]
 
     def begin_term(self) -> None:
         self._leading_since = self._clock.monotonic()
@@ -174,6 +189,8 @@ class _Reconciler:
     ) -> Snapshot:
         namespace, now, monotonic = obj.head.namespace, self._clock.now(), self._clock.monotonic()
         resolution = self._inputs.resolve(namespace, Reference(spec.schedule.kind, spec.schedule.name))
+        resolved = resolved_condition(resolution)
+        record.unresolved = None if resolved.status == "True" else (spec.schedule.kind, resolved.reason)
         running, since = monotonic - self._leading_since, monotonic if record.due_since is None else record.due_since
         record.due_since = since if due_wait(resolution, now, running=running) else None
         return Snapshot(

@@ -17,6 +17,7 @@ from fivespot.api.scheduledcapacity import (
 from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective_verdict
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.precedence import Want, want_of
+from fivespot.contract.provider import strict_instant
 from fivespot.contract.verdict_status import held_verdict
 from fivespot.runtime import Head, find_condition
 
@@ -26,6 +27,8 @@ __all__ = ["Obstacle", "Plan", "Snapshot", "decide", "refused"]
 
 _CORRECTIONS: Final = 2
 """How often the number is set back before its other writer is left alone: a person may have edited it."""
+_CALM: Final = timedelta(hours=1)
+"""A number that has stayed as wanted for this long has no other writer."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -102,6 +105,11 @@ class Plan:
     corrections: int = 0
     corrects: bool = False
 
+    @property
+    def undecided(self) -> bool:
+        """Whether it is down only because the schedule has never given a verdict, so that the target stays as it is."""
+        return self.want is Want.INACTIVE and not self.verdict.known
+
 
 def decide(s: Snapshot) -> Plan:
     """Return the plan for one ScheduledCapacity at the instant of its snapshot."""
@@ -111,7 +119,7 @@ def decide(s: Snapshot) -> Plan:
     up = not want.down and not s.governor
     low, high = _bounds(spec, up=up)
     plan = Plan(verdict=verdict, want=want, up=up, low=low, high=high, value=low)
-    plan = replace(plan, corrections=s.stored.get("corrections", 0) if _same_task(s, plan) else 0)
+    plan = replace(plan, corrections=_corrections(s) if _same_task(s, plan) else 0)
     if isinstance(target, Unusable):
         return refused(plan, target)
     value = min(max(target.value or 0, low), high)
@@ -145,6 +153,12 @@ def _bounds(spec: ScheduledCapacitySpec, *, up: bool) -> tuple[int, int]:
 def _was(s: Snapshot, type_: str, status: str) -> bool:
     found = find_condition(s.stored.get("conditions"), type_) or {}
     return (found.get("status"), found.get("observedGeneration")) == (status, s.head.generation)
+
+
+def _corrections(s: Snapshot) -> int:
+    last = strict_instant(s.stored.get("lastWriteTime"))
+    calm = last is not None and s.now - last >= _CALM and _was(s, CapacityCondition.CAPACITY_WRITTEN, "True")
+    return 0 if calm else int(s.stored.get("corrections", 0))
 
 
 def _same_task(s: Snapshot, plan: Plan) -> bool:

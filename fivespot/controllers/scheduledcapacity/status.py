@@ -11,6 +11,7 @@ from fivespot.api.scheduledcapacity import CapacityCondition, CapacityPhase, Cap
 from fivespot.contract import RESOLVED, clean
 from fivespot.contract.history import Facts, advance
 from fivespot.contract.precedence import Want
+from fivespot.contract.replica_time import advance_replica_time, read_replica_time
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.runtime import Condition, Head, find_condition, set_conditions
 from fivespot.runtime.objects import rfc3339
@@ -103,18 +104,30 @@ def status_events(stored: Mapping[str, Any], status: Mapping[str, Any]) -> Itera
 
 
 def _history(s: Snapshot, plan: Plan, times: Timeliness) -> dict[str, Any]:
-    leaving = not plan.up and times.deadline is not None
+    stored = dict(s.stored.get("history") or {})
+    replicas = read_replica_time(stored)
+    stored.pop("replicas", None)
+    # Only an activation opens a period: what the capacity takes down without having lent it is no hand-back.
+    leaving = not plan.up and times.deadline is not None and "current" in stored
     facts = Facts(
         now=s.now,
-        wanted=plan.up,
+        wanted=plan.up or times.lent,
         ready=times.ready,
-        exists=leaving or (plan.up and (plan.obstacle is None or times.ready is not False)),
+        exists=leaving or times.lent or (plan.up and (plan.obstacle is None or times.ready is not False)),
         late=times.late,
         # A target is polled, so that a handback which is first seen complete after its deadline may have kept it.
         deadline=None,
         leaving=leaving and plan.obstacle is None,
     )
-    return advance(s.stored.get("history"), facts)
+    history = advance(stored, facts)
+    ready = _ready_replicas(s, plan) if "current" in history else 0
+    return history | {"replicas": advance_replica_time(replicas, ready, s.now)}
+
+
+def _ready_replicas(s: Snapshot, plan: Plan) -> int | None:
+    if not isinstance(s.target, Target):
+        return None if s.target.reason is CapacityReason.TARGET_UNREACHABLE else 0
+    return plan.value if s.target.ready is None and plan.obstacle is None else s.target.ready_or_written
 
 
 def _phase(s: Snapshot, plan: Plan, times: Timeliness) -> tuple[CapacityPhase, str, str]:

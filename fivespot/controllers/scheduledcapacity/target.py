@@ -13,7 +13,6 @@ import msgspec
 from fivespot.api import names
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, CapacityReason, ScheduledCapacitySpec, TargetType
 from fivespot.runtime import Head, Object, owner_reference
-from fivespot.runtime.objects import group_of
 
 FIELD_MANAGER: Final = "5spot-capacity-controller"
 _MIN_SIZE: Final = "cluster.x-k8s.io/cluster-api-autoscaler-node-group-min-size"
@@ -22,8 +21,6 @@ _MANAGED_BY: Final = "cluster.x-k8s.io/replicas-managed-by"
 _LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 _REPLICAS: Final = ("spec", "replicas")
 _TOPOLOGY: Final = "capi-topology"
-_COUNT_READY: Final = (names.CLUSTER_API_GROUP, "apps")
-"""Groups whose kinds leave ``status.readyReplicas`` out only while it is 0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +67,11 @@ class Target:
     shared: bool = False
     scaled_by: str = ""
 
+    @property
+    def ready_or_written(self) -> int:
+        """The ready replicas, or the number of an owned target, which does not count them."""
+        return (self.value or 0) if self.ready is None else self.ready
+
 
 @dataclass(frozen=True, slots=True)
 class Unusable:
@@ -92,14 +94,24 @@ def range_annotations(low: int, high: int) -> dict[str, str]:
     return {_MIN_SIZE: str(low), _MAX_SIZE: str(high)}
 
 
-def read_scaled(spec: ScheduledCapacitySpec, obj: Object, scale: Object) -> Target:
-    """Read an object that is scaled, and its scale subresource."""
+def declares_ready(definition: Object, version: str) -> bool:
+    """Whether a CustomResourceDefinition has ``status.readyReplicas``, which its objects may leave out while it is 0."""
+    path = ("schema", "openAPIV3Schema", "properties", "status", "properties", "readyReplicas")
+    versions = _at(definition.decode(truncate=True), "spec", "versions") or ()
+    return any(each.get("name") == version and _at(each, *path) is not None for each in versions)
+
+
+def read_scaled(spec: ScheduledCapacitySpec, obj: Object, scale: Object, *, counts_ready: bool) -> Target:
+    """Read an object that is scaled, and its scale subresource.
+
+    :param counts_ready: its kind has ``status.readyReplicas``; the replicas of any other count as ready.
+    """
     body, sizes, annotations = obj.decode(truncate=True), scale.decode(), obj.head.annotations
     path = spec.handback.drained_path if spec.handback else None
     replicas = _count(sizes, "status", "replicas") or 0
     ready = _count(body, "status", "readyReplicas")
     if ready is None:
-        ready = 0 if group_of(str(body.get("apiVersion"))) in _COUNT_READY else replicas
+        ready = 0 if counts_ready else replicas
     return Target(
         head=obj.head,
         value=_count(sizes, "spec", "replicas") or 0,

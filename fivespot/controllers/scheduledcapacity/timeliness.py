@@ -6,10 +6,11 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from fivespot.api import Reason, duration_seconds
-from fivespot.api.scheduledcapacity import CapacityHandback, CapacityReason
+from fivespot.api.scheduledcapacity import CapacityCondition, CapacityHandback, CapacityReason
 from fivespot.contract import late
-from fivespot.contract.precedence import Want
+from fivespot.contract.history import read_history
 from fivespot.contract.provider import strict_instant
+from fivespot.runtime import find_condition
 
 from .decide import Plan, Snapshot
 from .target import Unusable
@@ -23,6 +24,7 @@ class Timeliness:
 
     :param ready: it has the active capacity; None where that is not known.
     :param back: nothing above the inactive capacity is asked for or in use; None where that is not known.
+    :param lent: it stays at its active capacity, because its new schedule has never given a verdict.
     :param requested: since when the active capacity has been awaited.
     :param deadline: by when it has to be ready, or back; None once it is.
     :param late: the reason of condition Late; "" while it is on time.
@@ -30,6 +32,7 @@ class Timeliness:
 
     ready: bool | None = False
     back: bool | None = None
+    lent: bool = False
     requested: datetime | None = None
     deadline: datetime | None = None
     late: str = ""
@@ -40,9 +43,13 @@ def timeliness(s: Snapshot, plan: Plan) -> Timeliness:
     held = plan.obstacle is not None and plan.obstacle.reason == Reason.STOPPED
     if plan.up:
         return _start(s, plan, held=held)
-    if plan.want is Want.INACTIVE and not plan.verdict.known:
-        return Timeliness()
     deadline, back = strict_instant(s.stored.get("handbackDeadline")), _is_back(s, plan)
+    if deadline is None and plan.undecided and not s.governor:
+        lent = _lent_size(s)
+        return Timeliness(ready=_has_ready(s, lent) if lent else False, lent=bool(lent))
+    if deadline is None and back is False and _was_back(s, plan):
+        # Such as the surge of a rolling update.
+        return Timeliness(back=True)
     if back or (back is None and deadline is None and s.stored.get("writtenValue", 0) <= plan.high):
         return Timeliness(back=back)
     timeout = duration_seconds((s.spec.handback or CapacityHandback()).timeout)
@@ -67,6 +74,26 @@ def _start(s: Snapshot, plan: Plan, *, held: bool) -> Timeliness:
     deadline = requested + timeout
     reason = late.NOT_READY_IN_TIME if s.now >= deadline else ""
     return Timeliness(ready=ready, requested=requested, deadline=deadline, late=reason)
+
+
+def _lent_size(s: Snapshot) -> int:
+    """Return the least active capacity while the record has a period that is still wanted; else 0."""
+    history, capacity = read_history(s.stored.get("history")), s.spec.capacity
+    if history is None or history.current is None or history.current.unwanted is not None:
+        return 0
+    return max(1, capacity.active_range.min if capacity.active_range else capacity.active_value or 0)
+
+
+def _has_ready(s: Snapshot, size: int) -> bool | None:
+    if isinstance(s.target, Unusable):
+        return None if s.target.reason is CapacityReason.TARGET_UNREACHABLE else False
+    return s.target.ready_or_written >= size
+
+
+def _was_back(s: Snapshot, plan: Plan) -> bool:
+    """Whether the last hand-back is complete, and nothing has been lent since."""
+    complete = find_condition(s.stored.get("conditions"), CapacityCondition.HANDBACK_COMPLETE) or {}
+    return complete.get("status") == "True" and not plan.changes and s.stored.get("writtenValue", 0) <= plan.high
 
 
 def _is_back(s: Snapshot, plan: Plan) -> bool | None:
