@@ -296,6 +296,21 @@ Schedules:
           {{ $value }} ScheduledMachines in {{ $labels.namespace }} get no verdict from their {{ $labels.kind }}
           ({{ $labels.reason }}) and stay as they are.
 
+  - name: fivespot_scheduled_capacities_unresolved
+    type: gauge
+    labels: [namespace, kind, reason]
+    leader: true
+    meaning: ScheduledCapacities whose schedule gives no verdict.
+    alerts:
+      - name: FivespotCapacityUnresolved
+        expr: max by (job, namespace, kind, reason) ($metric) > 0
+        for: 10m
+        severity: warning
+        summary: Capacities do not follow their schedule.
+        description: >-
+          {{ $value }} ScheduledCapacities in {{ $labels.namespace }} get no verdict from their {{ $labels.kind }}
+          ({{ $labels.reason }}) and stay as they are.
+
   - name: fivespot_spot_schedule_resolutions_total
     type: counter
     labels: [namespace, kind, result]

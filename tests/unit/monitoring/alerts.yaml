@@ -190,3 +190,10 @@
   labels: {job: fivespot, namespace: a, name: pool, reason: HandbackOverdue}
   quiet: [2, 20]
   fires: {6: ScheduledCapacity a/pool is late (HandbackOverdue).}
+
+- alert: FivespotCapacityUnresolved
+  series:
+    fivespot_scheduled_capacities_unresolved{namespace="a",kind="Tide",reason="ProviderNotFound"}: 2x20 stale
+  labels: {job: fivespot, namespace: a, kind: Tide, reason: ProviderNotFound}
+  quiet: [8, 30]
+  fires: {12: 2 ScheduledCapacities in a get no verdict from their Tide (ProviderNotFound) and stay as they are.}
