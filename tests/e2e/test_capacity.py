@@ -57,7 +57,7 @@ def run_from_page(environment: Environment, page: str, namespace: str, folder: P
     Walkthrough({}, steps).run(folder, {"PATH": path, "HOME": str(folder), "KUBECONFIG": str(kubeconfig)}, 180)
 
 
-@pytest.mark.contract("E10")
+@pytest.mark.contract("E1", "E10")
 def test_a_pool_that_others_apply_is_handed_over_without_the_loss_of_a_machine(
     environment: Environment, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
@@ -104,6 +104,9 @@ def test_a_pool_that_others_apply_is_handed_over_without_the_loss_of_a_machine(
         for name in ("batch", "argo"):
             says(name, "CapacityWritten", "True")
         assert machines() == before
+
+        run_from_page(environment, "install.md", namespace, tmp_path)
+        assert machines() == set()
     environment.delete_namespace(namespace)
 
 
