@@ -16,7 +16,16 @@ from .rows import Report, Row
 
 __all__ = ["as_csv", "as_json", "as_text", "on_time"]
 
-_HEADINGS: Final = ("HOURS", "ACTIVATIONS", "LATE STARTS", "LATE BACK", "ON TIME", "LEAD TIME", "RESERVE")
+_HEADINGS: Final = (
+    "HOURS",
+    "REPLICA HOURS",
+    "ACTIVATIONS",
+    "LATE STARTS",
+    "LATE BACK",
+    "ON TIME",
+    "LEAD TIME",
+    "RESERVE",
+)
 _NOT_TEXT: Final = re.compile(
     r"[^a-z]|(?:true|false)$|(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*[-./ ]?[0-9]", re.IGNORECASE
 )
@@ -26,8 +35,11 @@ _NOT_TEXT: Final = re.compile(
 def as_text(report: Report, *, all_namespaces: bool) -> str:
     """Return the table, with a line of totals and notes on what it cannot know."""
     total, by_namespace = report.total, report.by == "namespace"
+    # Without capacities the column would repeat the hours.
+    pools = any(row.replica_seconds != row.totals.ready_seconds for row in report.rows)
 
     def line(namespace: str, name: str, cells: list[str]) -> list[str]:
+        cells = cells if pools else [*cells[:1], *cells[2:]]
         return [*[namespace] * (all_namespaces or by_namespace), *[name] * (not by_namespace), *cells]
 
     lines = [line("NAMESPACE", report.by.upper(), [*_HEADINGS, "SINCE"])]
@@ -70,7 +82,8 @@ def _cells(row: Row) -> list[str]:
     totals = row.totals
     counts = map(str, (totals.activations, totals.late_starts, totals.late_handbacks))
     enough = (f"{each // timedelta(minutes=1)}m" if each else "-" for each in (row.lead_time, row.reserve))
-    return [f"{totals.ready_seconds / 3600:.1f}", *counts, on_time(row), *enough, f"{row.since:%Y-%m-%d}"]
+    hours = (f"{seconds / 3600:.1f}" for seconds in (totals.ready_seconds, row.replica_seconds))
+    return [*hours, *counts, on_time(row), *enough, f"{row.since:%Y-%m-%d}"]
 
 
 def _values(row: Row) -> dict[str, object]:
@@ -87,4 +100,5 @@ def _values(row: Row) -> dict[str, object]:
         "onTime": row.on_time and round(row.on_time, 6),
         "enoughLeadTimeSeconds": row.lead_time and int(row.lead_time.total_seconds()),
         "enoughReserveSeconds": row.reserve and int(row.reserve.total_seconds()),
+        "replicaHours": round(row.replica_seconds / 3600, 4),
     }

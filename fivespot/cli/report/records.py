@@ -17,6 +17,7 @@ from fivespot.cli.cluster.summaries import text_at, value_at
 from fivespot.cli.console import warn
 from fivespot.contract import clean
 from fivespot.contract.history import History, read_history
+from fivespot.contract.replica_time import ReplicaTime, read_replica_time
 from fivespot.controllers.scheduledmachineset import SETS, Account, read_ledger
 from fivespot.runtime import ForbiddenError, Object, Resource
 from fivespot.runtime.errors import NotServedError, ProtocolError
@@ -42,6 +43,7 @@ class Record:
     schedule: str
     history: History | Account | None
     set_name: str = ""
+    replicas: ReplicaTime | None = None
 
 
 class _Reference(msgspec.Struct):
@@ -103,4 +105,6 @@ def _record(kind: str, obj: Object) -> Record:
         body = obj.decode_as(_body, truncate=True)
     schedule = clean(f"{body.spec.schedule.kind}/{body.spec.schedule.name}", 320)
     history, owner = read_history(body.status.history), obj.head.labels.get(names.LABEL_SET, "")
-    return Record(kind, obj.head.namespace, obj.head.name, schedule, history, owner)
+    return Record(
+        kind, obj.head.namespace, obj.head.name, schedule, history, owner, read_replica_time(body.status.history)
+    )

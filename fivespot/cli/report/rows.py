@@ -11,6 +11,7 @@ from functools import reduce
 from typing import Final
 
 from fivespot.api import names
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.console import natural
 from fivespot.contract.history import Totals
 
@@ -38,6 +39,7 @@ class Row:
 
     :param since: from when all of them that have a history are counted; None if none is in the report's time.
     :param unrecorded: those of the objects that have no history.
+    :param replica_seconds: the time ready of each machine, and of each replica of a capacity.
     """
 
     namespace: str
@@ -46,6 +48,7 @@ class Row:
     unrecorded: int
     since: datetime | None
     totals: Totals
+    replica_seconds: int = 0
 
     @property
     def on_time(self) -> float | None:
@@ -99,7 +102,11 @@ def _row(record: Record, month: str | None, start: datetime, now: datetime) -> R
         return Row(record.namespace, record.name, objects, objects, None, Totals())
     chosen = (totals for name, totals in history.totals(now).items() if month in (None, name))
     total = reduce(Totals.plus, chosen, Totals())
-    return Row(record.namespace, record.name, objects, 0, max(history.since, start), total)
+    replicas = total.ready_seconds
+    if record.kind == SCHEDULED_CAPACITIES.kind:
+        months = record.replicas.seconds(now) if record.replicas else {}
+        replicas = sum(seconds for name, seconds in months.items() if month in (None, name))
+    return Row(record.namespace, record.name, objects, 0, max(history.since, start), total, replicas)
 
 
 def _sum(namespace: str, name: str, rows: Sequence[Row]) -> Row:
@@ -110,6 +117,7 @@ def _sum(namespace: str, name: str, rows: Sequence[Row]) -> Row:
         sum(row.unrecorded for row in rows),
         max((row.since for row in rows if row.since is not None), default=None),
         reduce(Totals.plus, (row.totals for row in rows), Totals()),
+        sum(row.replica_seconds for row in rows),
     )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
@@ -12,6 +13,7 @@ from fivespot.cli.report.png import draw
 from fivespot.cli.report.records import Record
 from fivespot.cli.report.rows import build_report
 from fivespot.contract.history import read_history
+from fivespot.contract.replica_time import advance_replica_time, read_replica_time
 from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
 
 NOW = datetime(2027, 2, 1, 3, tzinfo=UTC)
@@ -46,6 +48,7 @@ def test_a_month_is_added_up_with_the_margins_that_would_have_been_enough() -> N
         "onTime": 0.95,
         "enoughLeadTimeSeconds": 300,
         "enoughReserveSeconds": 180,
+        "replicaHours": 212,
     }
     assert (days["withoutRecord"], days["since"], days["onTime"]) == (1, None, None)
 
@@ -54,6 +57,20 @@ def test_a_month_is_added_up_with_the_margins_that_would_have_been_enough() -> N
 def test_a_month_before_the_record_is_not_reported_as_idle(month, hours, unrecorded) -> None:
     total = as_json(build_report(FLEET, month, "namespace", NOW))["total"]
     assert (total["hoursReady"], total["withoutRecord"]) == (hours, unrecorded)
+
+
+@pytest.mark.contract("E11")
+@pytest.mark.parametrize(("month", "hours"), [("2027-01", 40 * 2), ("2027-02", 40 * 1 + 7 * 2)])
+def test_the_replicas_of_a_capacity_count_in_the_month_in_which_they_were_ready(month, hours) -> None:
+    stored = None
+    for at, ready in (("01-31T22", 40), ("01-31T23", None), ("02-01T01", 7)):
+        now = datetime.fromisoformat(f"2027-{at}:00Z")
+        stored = read_replica_time({"replicas": advance_replica_time(stored, ready, now)})
+    pool = replace(record("pool"), kind="ScheduledCapacity", replicas=stored)
+    report = build_report([pool, FLEET[1]], month, "machine", NOW)
+    total = as_json(report)["total"]
+    assert total["replicaHours"] == hours + total["hoursReady"]
+    assert f" {hours}.0 " in as_text(report, all_namespaces=False)
 
 
 def test_the_table_has_a_row_for_each_machine_and_the_total() -> None:
