@@ -72,6 +72,7 @@ class CapacityReason(StrEnum):
     SCALED_BY_ANOTHER = "ScaledByAnother"
     WRITTEN = "Written"
     DRAINED = "Drained"
+    NO_REPLICAS = "NoReplicas"
     REPLICAS_SHARED = "ReplicasShared"
     REPLICAS_NOT_SHARED = "ReplicasNotShared"
 

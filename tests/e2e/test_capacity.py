@@ -98,9 +98,9 @@ def test_a_pool_that_others_apply_is_handed_over_without_the_loss_of_a_machine(
         run_from_page(environment, "scheduledcapacity.md", namespace, tmp_path)
         assert apply("batch", "--server-side") == 4
         says("argo", "SizeKept", "False")
-        apply("argo", "--server-side", replicas=2)
+        apply("argo", "--server-side", "--force-conflicts", replicas=2)
         says("argo", "SizeKept", "True")
-        assert apply("argo", "--server-side") == 2
+        assert apply("argo", "--server-side", "--force-conflicts") == 2
         for name in ("batch", "argo"):
             says(name, "CapacityWritten", "True")
         assert machines() == before

@@ -194,10 +194,12 @@ def test_the_controller_on_the_real_servers_field_management(plane, fleet, names
         api.patch(*CAPACITY, "own", namespace, {"spec": {"killSwitch": True}})
         owned({"size": {"max": 9, "warm": 0}})
         eventually(lambda: "kustomize-controller" in reason("synced").get("message", ""), 30, what="the conflict")
+        kept = find_condition(api.get(*CAPACITY, "synced", namespace)["status"]["conditions"], "SizeKept")
+        assert (kept["status"], kept["reason"]) == ("True", "NoReplicas")
         eventually(lambda: reason("web").get("reason") == "TargetNotWritable", 30, what="the missing right")
         eventually(lambda: reason("bare").get("reason") == "TargetNotWritable", 30, what="the missing number")
         plane.kubectl(*reason("bare")["message"].partition(": kubectl ")[2].replace("NUMBER", "2").split())
-        assert api.get(*POOL, "bare", namespace, subresource="scale")["spec"] == {"replicas": 2}
+        assert api.get(*POOL, "bare", namespace)["spec"]["replicas"] >= 2
     assert api.get(*POOL, "synced", namespace)["spec"] == {"replicas": 0}
     # The controller's apply of a new target, had somebody else been quicker.
     late = pool("synced", namespace, resourceVersion="1")

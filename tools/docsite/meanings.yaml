@@ -27,7 +27,7 @@ conditions:
   CapacityWritten: The target has the wanted number.
   HandbackComplete: Nothing above the inactive capacity is in use.
   HostGovernanceConflict: A ScheduledMachine has the Node that `spec.nodeName` names.
-  SizeKept: Another field manager sets the replicas. While it is True, they can be removed from its manifest without a change of size.
+  SizeKept: Another field manager sets the replicas. While it is True, they can be removed from its manifest without the loss of a replica.
 
 reasons:
   # ScheduledCapacity
@@ -35,6 +35,7 @@ reasons:
   Drained: The target reports no more in use than the inactive capacity.
   HandbackTimedOut: More than the inactive capacity is in use after `handback.timeout`. Nothing is forced.
   NoDrainSignalConfigured: The handback counts as complete, because there is no `handback.drainedPath`.
+  NoReplicas: The target is at 0, so removing `replicas` from the other writer's manifest deletes nothing.
   ReplicasNotShared: Removing `replicas` from the other writer's manifest would reset the number. The message of Ready says what comes first.
   ReplicasShared: The controller has applied the present number too.
   ScaledByAnother: Something else sets the number, so the target is left alone. The message names it.

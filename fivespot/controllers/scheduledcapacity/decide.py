@@ -126,7 +126,8 @@ def decide(s: Snapshot) -> Plan:
     moved = spec.capacity.active_range is not None and target.range != (str(low), str(high))
     changes = moved or value != target.value
     plan = replace(plan, value=value, changes=changes, write=changes or target.outdated)
-    if target.declarer is not None and target.declarer.server_side and not target.shared:
+    # A scale leaves a 0 out, so the server takes an apply of 0 for a change, and refuses it.
+    if target.declarer is not None and target.declarer.server_side and target.value and not target.shared:
         plan = replace(plan, share=not (s.rival or s.stopped or s.unguarded))
     if (obstacle := _obstacle(s, plan, target)) is not None:
         plan = replace(plan, write=False, obstacle=obstacle)
@@ -182,6 +183,8 @@ def _other_writer(s: Snapshot, plan: Plan, target: Target) -> str:
         return f"the older ScheduledCapacity {s.rival} scales it; delete one of them"
     if (declarer := target.declarer) is None:
         return target.scaled_by
+    if not target.value:
+        return f"{declarer} sets replicas; remove that from {declarer.source} while it is at 0"
     if not declarer.server_side:
         first = f"first annotate {declarer.source} with argocd.argoproj.io/sync-options: ServerSideApply=true, and sync"
     elif target.shared or plan.share:

@@ -186,9 +186,12 @@ def _about_target(s: Snapshot, plan: Plan) -> Iterator[Condition]:
     yield resolved
     yield written
     if isinstance(s.target, Target) and (declarer := s.target.declarer) is not None:
-        kept = declarer.server_side and (s.target.shared or plan.share)
-        reason = CapacityReason.REPLICAS_SHARED if kept else CapacityReason.REPLICAS_NOT_SHARED
-        yield Condition(CapacityCondition.SIZE_KEPT, str(kept), reason)
+        if not s.target.value:
+            yield Condition(CapacityCondition.SIZE_KEPT, "True", CapacityReason.NO_REPLICAS)
+        elif declarer.server_side and (s.target.shared or plan.share):
+            yield Condition(CapacityCondition.SIZE_KEPT, "True", CapacityReason.REPLICAS_SHARED)
+        else:
+            yield Condition(CapacityCondition.SIZE_KEPT, "False", CapacityReason.REPLICAS_NOT_SHARED)
 
 
 def _about_time(s: Snapshot, plan: Plan, times: Timeliness) -> Iterator[Condition]:

@@ -95,7 +95,7 @@ def range_annotations(low: int, high: int) -> dict[str, str]:
 
 
 def declares_ready(definition: Object, version: str) -> bool:
-    """Whether a CustomResourceDefinition has ``status.readyReplicas``, which its objects may leave out while it is 0."""
+    """Whether a CustomResourceDefinition has ``status.readyReplicas``, which objects may leave out while it is 0."""
     path = ("schema", "openAPIV3Schema", "properties", "status", "properties", "readyReplicas")
     versions = _at(definition.decode(truncate=True), "spec", "versions") or ()
     return any(each.get("name") == version and _at(each, *path) is not None for each in versions)
