@@ -127,6 +127,16 @@ spec:
         description: '{{ $value }} ScheduledMachines in {{ $labels.namespace }} get no verdict from their {{ $labels.kind
           }} ({{ $labels.reason }}) and stay as they are.'
         runbook: docs/runbooks.md#fivespotscheduleunresolved
+    - alert: FivespotCapacityUnresolved
+      expr: max by (job, namespace, kind, reason) (fivespot_scheduled_capacities_unresolved) > 0
+      for: 10m
+      labels:
+        severity: warning
+      annotations:
+        summary: Capacities do not follow their schedule.
+        description: '{{ $value }} ScheduledCapacities in {{ $labels.namespace }} get no verdict from their {{ $labels.kind
+          }} ({{ $labels.reason }}) and stay as they are.'
+        runbook: docs/runbooks.md#fivespotcapacityunresolved
     - alert: FivespotScheduleFlapping
       expr: sum by (job, namespace, name) (increase(fivespot_capital_markets_transitions_total[1h])) > 10
       labels:

@@ -290,7 +290,8 @@ spec:
                 type: string
               conditions:
                 description: 'Ready: settled as wanted. TargetResolved: the target can be used. CapacityWritten:
-                  it has the wanted number. HandbackComplete: nothing above the inactive capacity is in use.'
+                  it has the wanted number. HandbackComplete: nothing above the inactive capacity is in use. SizeKept:
+                  replicas can be removed from the manifest of the target''s other writer.'
                 type: array
                 items:
                   description: A condition, as in the Kubernetes API conventions.
@@ -341,8 +342,8 @@ spec:
                 format: date-time
                 maxLength: 64
               corrections:
-                description: How often the number was set back since the verdict or the spec changed. After two,
-                  other writers are left alone.
+                description: How often the number was set back since the verdict or the spec changed; an hour without
+                  a correction resets it. After two, other writers are left alone.
                 type: integer
               targetRef:
                 description: The target.
@@ -486,6 +487,22 @@ spec:
                       starts, hand-backs, late hand-backs, and the seconds of the longest start and of the longest
                       teardown.'
                     type: string
+                  replicas:
+                    description: The time for which replicas were ready while the capacity was lent.
+                    type: object
+                    properties:
+                      since:
+                        description: Beginning of the time that the months do not include yet.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      ready:
+                        description: The replicas that have been ready since then.
+                        type: integer
+                      months:
+                        description: 'Up to 13 months in UTC, one a line: the month, and the seconds of all replicas
+                          together.'
+                        type: string
         required:
         - spec
     subresources:
