@@ -110,6 +110,7 @@ class TargetAccess:
             assert head is not None
             key = Key(head.namespace, head.name)
             if plan.share:
+                # With a conversion webhook the server answers an outdated version by 500, not 409; both are retried.
                 metadata = {"uid": head.uid, "resourceVersion": str(head.version)}
                 scale = {**_SCALE, "metadata": metadata, "spec": {"replicas": s.target.value}}
                 await self._client.apply(resource, key, scale, subresource="scale", field_manager=FIELD_MANAGER)
