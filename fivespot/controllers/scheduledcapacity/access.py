@@ -9,9 +9,11 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
+from fivespot.api import names
 from fivespot.api.scheduledcapacity import CapacityReason, ScheduledCapacitySpec
 from fivespot.controllers.scheduledmachine import conceal
 from fivespot.runtime import (
+    CRDS,
     ApiError,
     Client,
     Discovery,
@@ -28,12 +30,26 @@ from fivespot.runtime.errors import BadRequestError, KindNotServedError, NotServ
 from fivespot.runtime.objects import group_of
 
 from .decide import Plan, Snapshot
-from .target import Target, Unusable, owned_body, range_annotations, read_owned, read_scaled, target_of
+from .target import (
+    FIELD_MANAGER,
+    Target,
+    Unusable,
+    declares_ready,
+    owned_body,
+    range_annotations,
+    read_owned,
+    read_scaled,
+    target_of,
+)
 
 __all__ = ["TargetAccess"]
 
-_FIELD_MANAGER: Final = "5spot-capacity-controller"
 _ADOPTER: Final = "5spot-capacity-adoption"
+_SCALE: Final = {"apiVersion": "autoscaling/v1", "kind": "Scale"}
+_COUNT_READY: Final = (names.CLUSTER_API_GROUP, "apps", "")
+"""Groups whose scalable kinds all have ``status.readyReplicas``."""
+_NO_REPLICAS: Final = "the spec replicas field"
+"""From the API server's only sign of a scale without a number: an internal error."""
 _GRANT: Final = "an administrator can grant it with the chart's fleet.scaleTargets or fleet.capacityGroups"
 
 
@@ -47,6 +63,7 @@ class TargetAccess:
         self._client = client
         self._discovery = Discovery(client)
         self._groups = groups
+        self._declares_ready: dict[Resource, bool] = {}
 
     async def read(self, owner: Head, spec: ScheduledCapacitySpec) -> Target | Unusable:
         type_, name = target_of(spec, owner.name)
@@ -63,7 +80,8 @@ class TargetAccess:
             obj = await self._client.get(resource, key)
             if spec.target is not None:
                 return read_owned(spec, owner, obj)
-            return read_scaled(spec, obj, await self._client.get(resource, key, subresource="scale"))
+            scale = await self._client.get(resource, key, subresource="scale")
+            return read_scaled(spec, obj, scale, counts_ready=await self._counts_ready(resource))
         except (KindNotServedError, NotServedError, NotFoundError) as error:
             if obj is not None:
                 return Unusable(CapacityReason.TARGET_NOT_WRITABLE, f"{type_.kind} {name} has no scale subresource")
@@ -75,6 +93,12 @@ class TargetAccess:
             return Unusable(CapacityReason.TARGET_CRD_NOT_INSTALLED, problem)
         except ForbiddenError as error:
             return Unusable(CapacityReason.TARGET_NOT_WRITABLE, f"the manager may not {error.request}; {_GRANT}")
+        except ApiError as error:
+            if _NO_REPLICAS not in str(error):
+                raise
+            command = f"kubectl -n {key.namespace} scale {type_.kind.lower()}.{group}/{name} --replicas=NUMBER"
+            problem = f"{type_.kind} {name} does not state its replicas; set them once to its present size: {command}"
+            return Unusable(CapacityReason.TARGET_NOT_WRITABLE, problem)
 
     async def write(self, s: Snapshot, plan: Plan) -> str | Unusable:
         """Carry out a plan, on the target as it was read and no other state; return its uid."""
@@ -85,13 +109,19 @@ class TargetAccess:
                 return await self._apply(resource, s, head, plan.value)
             assert head is not None
             key = Key(head.namespace, head.name)
+            if plan.share:
+                # With a conversion webhook the server answers an outdated version by 500, not 409; both are retried.
+                metadata = {"uid": head.uid, "resourceVersion": str(head.version)}
+                scale = {**_SCALE, "metadata": metadata, "spec": {"replicas": s.target.value}}
+                await self._client.apply(resource, key, scale, subresource="scale", field_manager=FIELD_MANAGER)
+                return head.uid
             # The range goes first, so that the autoscaler does not undo the replicas.
             if s.spec.capacity.active_range is not None and s.target.range != (str(plan.low), str(plan.high)):
                 patch = merge_patch({"metadata": {"annotations": range_annotations(plan.low, plan.high)}}, head)
-                head = (await self._client.patch(resource, key, patch, field_manager=_FIELD_MANAGER)).head
+                head = (await self._client.patch(resource, key, patch, field_manager=FIELD_MANAGER)).head
             if plan.value != s.target.value:
                 patch = merge_patch({"spec": {"replicas": plan.value}}, head)
-                await self._client.patch(resource, key, patch, subresource="scale", field_manager=_FIELD_MANAGER)
+                await self._client.patch(resource, key, patch, subresource="scale", field_manager=FIELD_MANAGER)
         except NotFoundError as error:
             raise StaleReadError(f"{s.target_name} was deleted since it was read") from error
         except (BadRequestError, ForbiddenError, InvalidError) as error:
@@ -111,10 +141,19 @@ class TargetAccess:
             {"uid": head.uid, "resourceVersion": str(head.version)} if head else {"resourceVersion": "1"}
         )
         try:
-            return (await self._client.apply(resource, key, body, force=True, field_manager=_FIELD_MANAGER)).head.uid
+            return (await self._client.apply(resource, key, body, force=True, field_manager=FIELD_MANAGER)).head.uid
         except ApiError as error:
             # B4.8: the server quotes values, and a template may hold credentials.
             raise conceal(error, body) from None
+
+    async def _counts_ready(self, resource: Resource) -> bool:
+        if resource.group not in _COUNT_READY and resource not in self._declares_ready:
+            try:
+                definition = await self._client.get(CRDS, Key("", resource.qualified))
+            except (ForbiddenError, NotFoundError):
+                definition = None
+            self._declares_ready[resource] = definition is not None and declares_ready(definition, resource.version)
+        return self._declares_ready.get(resource, True)
 
     async def _checked_as_another(self, resource: Resource) -> bool:
         """Whether the name that the admission policy guesses for a kind's resource belongs to another kind."""

@@ -10,6 +10,7 @@ from fivespot.api import ConditionType, Reason
 from fivespot.api.scheduledcapacity import CapacityCondition, CapacityPhase, CapacityReason
 from fivespot.contract import RESOLVED, clean
 from fivespot.contract.history import Facts, advance
+from fivespot.contract.replica_time import advance_replica_time, read_replica_time
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.lending.controls import Want
 from fivespot.runtime import Condition, Head, find_condition, set_conditions
@@ -29,6 +30,7 @@ _OPTIONAL: Final = (
     ConditionType.LATE,
     CapacityCondition.HANDBACK_COMPLETE,
     CapacityCondition.HOST_GOVERNANCE_CONFLICT,
+    CapacityCondition.SIZE_KEPT,
 )
 _AT_REST: Final = {Want.INACTIVE: CapacityPhase.INACTIVE, Want.DISABLED: CapacityPhase.DISABLED}
 _SETTLED: Final = (CapacityPhase.ACTIVE, CapacityPhase.TERMINATED, *_AT_REST.values())
@@ -102,18 +104,30 @@ def status_events(stored: Mapping[str, Any], status: Mapping[str, Any]) -> Itera
 
 
 def _history(s: Snapshot, plan: Plan, times: Timeliness) -> dict[str, Any]:
-    leaving = not plan.up and times.deadline is not None
+    stored = dict(s.stored.get("history") or {})
+    replicas = read_replica_time(stored)
+    stored.pop("replicas", None)
+    # Only an activation opens a period: what the capacity takes down without having lent it is no hand-back.
+    leaving = not plan.up and times.deadline is not None and "current" in stored
     facts = Facts(
         now=s.now,
-        wanted=plan.up,
+        wanted=plan.up or times.lent,
         ready=times.ready,
-        exists=leaving or (plan.up and (plan.obstacle is None or times.ready is not False)),
+        exists=leaving or times.lent or (plan.up and (plan.obstacle is None or times.ready is not False)),
         late=times.late,
         # A target is polled, so that a handback which is first seen complete after its deadline may have kept it.
         deadline=None,
         leaving=leaving and plan.obstacle is None,
     )
-    return advance(s.stored.get("history"), facts)
+    history = advance(stored, facts)
+    ready = _ready_replicas(s, plan) if "current" in history else 0
+    return history | {"replicas": advance_replica_time(replicas, ready, s.now)}
+
+
+def _ready_replicas(s: Snapshot, plan: Plan) -> int | None:
+    if not isinstance(s.target, Target):
+        return None if s.target.reason is CapacityReason.TARGET_UNREACHABLE else 0
+    return plan.value if s.target.ready is None and plan.obstacle is None else s.target.ready_or_written
 
 
 def _phase(s: Snapshot, plan: Plan, times: Timeliness) -> tuple[CapacityPhase, str, str]:
@@ -171,6 +185,13 @@ def _about_target(s: Snapshot, plan: Plan) -> Iterator[Condition]:
             resolved = Condition(resolved.type, "False", written.reason, written.message)
     yield resolved
     yield written
+    if isinstance(s.target, Target) and (declarer := s.target.declarer) is not None:
+        if not s.target.value:
+            yield Condition(CapacityCondition.SIZE_KEPT, "True", CapacityReason.NO_REPLICAS)
+        elif declarer.server_side and (s.target.shared or plan.share):
+            yield Condition(CapacityCondition.SIZE_KEPT, "True", CapacityReason.REPLICAS_SHARED)
+        else:
+            yield Condition(CapacityCondition.SIZE_KEPT, "False", CapacityReason.REPLICAS_NOT_SHARED)
 
 
 def _about_time(s: Snapshot, plan: Plan, times: Timeliness) -> Iterator[Condition]:
