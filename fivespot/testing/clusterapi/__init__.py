@@ -25,6 +25,7 @@ from fivespot._deprecated import keep_old_names
 from .kinds import (
     SIMULATED,
     SIMULATED_EARLIER,
+    SIMULATED_REMOTE,
     BootstrapScript,
     Contract,
     KindFamily,
@@ -47,6 +48,7 @@ __all__ = [
     "SIMULATED",
     "SIMULATED_EARLIER",
     "SIMULATED_LABEL",
+    "SIMULATED_REMOTE",
     "TERMINATE_AFTER",
     "BootstrapScript",
     "Contract",

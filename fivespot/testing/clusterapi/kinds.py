@@ -20,6 +20,7 @@ __all__ = [
     "CORE_GROUP",
     "SIMULATED",
     "SIMULATED_EARLIER",
+    "SIMULATED_REMOTE",
     "BootstrapScript",
     "ClusterScript",
     "Contract",
@@ -28,6 +29,8 @@ __all__ = [
     "MachineScript",
     "NodeScript",
     "Outcome",
+    "PooledHost",
+    "RemoteScript",
 ]
 
 Outcome = Literal["Succeed", "Fail", "Never"]
@@ -102,6 +105,35 @@ class MachineScript(LifeScript):
     """False stands for a missing SSH key: neither provisioning nor removal can begin, and the status says why."""
 
 
+class SecretReference(_Model):
+    """A Secret in the object's namespace."""
+
+    name: str = ""
+
+
+class RemoteScript(MachineScript):
+    """Script of a machine that behaves as k0smotron's RemoteMachine, with the fields of that kind."""
+
+    pool: str = ""
+    """Take `address` and `sshKeyRef` from a free host of this pool."""
+    address: str = ""
+    """Of the host; never contacted."""
+    ssh_key_ref: SecretReference = SecretReference()
+    """Has to exist, for the removal too."""
+
+
+class _Host(_Model):
+    address: str
+    ssh_key_ref: SecretReference
+
+
+class PooledHost(_Model):
+    """A host of a pool."""
+
+    pool: str
+    machine: _Host
+
+
 class Endpoint(_Model):
     """Address of a cluster's API server."""
 
@@ -127,6 +159,20 @@ class SimulatedMachine(BaseModel):
     """Simulated infrastructure machine: provisioned, registered as a Node and removed when its script says so."""
 
     spec: Annotated[MachineScript, preserve_unknown_fields()] = MachineScript()
+    status: Anything | None = None
+
+
+class SimulatedRemoteMachine(BaseModel):
+    """Simulated machine on a host that exists already, and is reached with an SSH key."""
+
+    spec: Annotated[RemoteScript, preserve_unknown_fields()] = RemoteScript()
+    status: Anything | None = None
+
+
+class SimulatedPooledHost(BaseModel):
+    """Simulated host that one machine of its pool can reserve."""
+
+    spec: PooledHost
     status: Anything | None = None
 
 
@@ -164,6 +210,7 @@ class KindFamily:
     :param machine_kind: name of the infrastructure machine kind, likewise.
     :param more_versions: API versions that are served beside v1beta1, with the same schema.
     :param prunes: the schemas of these two drop unknown fields, as those of real providers do.
+    :param remote: machines behave as k0smotron's RemoteMachine, with its pools, its SSH Secret and its back-off.
     """
 
     prefix: str = "Simulated"
@@ -172,6 +219,7 @@ class KindFamily:
     machine_kind: str = ""
     more_versions: tuple[str, ...] = ()
     prunes: bool = False
+    remote: bool = False
 
     @property
     def bootstrap(self) -> Resource:
@@ -180,6 +228,11 @@ class KindFamily:
     @property
     def machine(self) -> Resource:
         return self._resource(f"infrastructure.{CORE_GROUP}", self.machine_kind or f"{self.prefix}Machine")
+
+    @property
+    def pooled(self) -> Resource:
+        """The hosts of pools, which only a remote family has."""
+        return self._resource(f"infrastructure.{CORE_GROUP}", f"Pooled{self.machine.kind}")
 
     @property
     def cluster(self) -> Resource:
@@ -193,9 +246,10 @@ class KindFamily:
         """The CustomResourceDefinitions, with the label that names the contract."""
         return [
             self._definition(self.bootstrap, SimulatedBootstrap),
-            self._definition(self.machine, SimulatedMachine),
+            self._definition(self.machine, SimulatedRemoteMachine if self.remote else SimulatedMachine),
             self._definition(self.cluster, SimulatedCluster),
             self._definition(self.control_plane, SimulatedControlPlane),
+            *([self._definition(self.pooled, SimulatedPooledHost)] if self.remote else []),
         ]
 
     def _resource(self, group: str, kind: str) -> Resource:
@@ -213,7 +267,8 @@ class KindFamily:
             labels={f"{CORE_GROUP}/{self.contract}": _VERSION},
         )
         for version in definition["spec"]["versions"] if self.prunes else ():
-            version["schema"]["openAPIV3Schema"]["properties"]["spec"].pop("x-kubernetes-preserve-unknown-fields")
+            spec = version["schema"]["openAPIV3Schema"]["properties"]["spec"]
+            spec.pop("x-kubernetes-preserve-unknown-fields", None)
         return definition
 
 
@@ -221,3 +276,5 @@ SIMULATED: Final = KindFamily()
 """Follows contract v1beta2."""
 SIMULATED_EARLIER: Final = KindFamily("SimulatedEarlier", "v1beta1")
 """Follows contract v1beta1 of Cluster API 1.10 and older, which newer releases still support."""
+SIMULATED_REMOTE: Final = KindFamily("Remote", remote=True)
+"""Stands in for k0smotron's RemoteMachine and PooledRemoteMachine, under their names: not for a cluster that has it."""

@@ -46,7 +46,7 @@ from .workload import (
     set_node_ready,
 )
 
-__all__ = ["build_bootstraps", "build_clusters", "build_control_planes", "build_machines"]
+__all__ = ["MachineProvider", "build_bootstraps", "build_clusters", "build_control_planes", "build_machines"]
 
 
 _NODE = "node"

@@ -88,10 +88,10 @@ class SimulatedProvider(Generic[Script]):
         self.controller.watches(self.objects, predicate=not_written_by(self.controller.name))
         kinds = context.cache.kinds
         self._machines: KindSource = self.controller.watches_kind(
-            kinds, MACHINE_KIND, context.cache.informer, self._referred, _spec_changed
+            kinds, MACHINE_KIND, context.cache.informer, self.referred_by, _spec_changed
         )
         self._clusters: KindSource = self.controller.watches_kind(
-            kinds, CLUSTER_KIND, context.cache.informer, self._in_cluster
+            kinds, CLUSTER_KIND, context.cache.informer, self.in_cluster
         )
 
     async def reconcile(self, key: Key) -> Result:
@@ -212,13 +212,15 @@ class SimulatedProvider(Generic[Script]):
         if change:
             await self.client.patch_status(self.resource, obj.head, change)
 
-    def _referred(self, change: Change) -> Iterable[Key]:
+    def referred_by(self, change: Change) -> Iterable[Key]:
+        """The objects to look at again when a Machine changes."""
         spec = read_machine(change.object).spec
         references = (spec.infrastructure_ref, spec.bootstrap.config_ref)
         kind = self.resource.kind
         return [Key(change.key.namespace, ref.name) for ref in references if ref is not None and ref.kind == kind]
 
-    def _in_cluster(self, change: Change) -> Iterable[Key]:
+    def in_cluster(self, change: Change) -> Iterable[Key]:
+        """The objects to look at again when a Cluster changes."""
         return [obj.key for obj in self.objects.by_index(_BY_CLUSTER, str(change.key))]
 
 

@@ -11,6 +11,7 @@ from fivespot.testing._objects import SECRETS
 
 from .kinds import CORE_GROUP, SIMULATED, KindFamily
 from .providers import build_bootstraps, build_clusters, build_control_planes, build_machines
+from .remote import build_remote_machines
 from .views import CLUSTER_LABEL
 from .workload import Workload, build_kubelet
 
@@ -48,7 +49,7 @@ def add_providers(
         manager.add(partial(build_clusters, family))
         manager.add(partial(build_control_planes, family))
         manager.add(partial(build_bootstraps, family))
-        manager.add(partial(build_machines, family, workload))
+        manager.add(partial(build_remote_machines if family.remote else build_machines, family, workload))
     if kubelet:
         manager.add(build_kubelet)
 
