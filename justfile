@@ -117,6 +117,7 @@ build-controlplane:
     @python -m controlplane build
     @python -m testhosts
     @python -m release helm >/dev/null
+    @-python -m release flux >/dev/null
 
 # Start a real control plane and print its kubeconfig, until Ctrl-C (--help for options)
 controlplane *ARGS:

@@ -7,7 +7,7 @@ from .clusterapi import build_cluster_api
 from .clusterctl import ClusterctlFailed, build_clusterctl, clusterctl
 from .core_manager import FAST_GATES, CoreManager
 from .crds import cluster_api_crds, machine_crds, read_crds, stand_in_crds
-from .goprogram import CONTROLLER_RUNTIME, build_go_program
+from .goprogram import CONTROLLER_RUNTIME, FLUX_SYNC, build_go_program
 from .gotool import GoUnavailable
 from .ports import free_ports
 from .process import ControlPlaneFailed
@@ -17,6 +17,7 @@ from .versions import cluster_api_version, kubernetes_version
 __all__ = [
     "CONTROLLER_RUNTIME",
     "FAST_GATES",
+    "FLUX_SYNC",
     "Api",
     "ApiError",
     "AuditLog",

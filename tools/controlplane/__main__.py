@@ -11,6 +11,7 @@ import time
 from pathlib import Path
 
 from . import (
+    FLUX_SYNC,
     BuildFailed,
     ControlPlane,
     ControlPlaneFailed,
@@ -57,6 +58,7 @@ def main(arguments: list[str] | None = None) -> int:
             build_cluster_api()
             build_clusterctl()
             build_go_program()
+            build_go_program(FLUX_SYNC)
             return 0
         return _run(
             version,

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from . import chart, image
-from .programs import HELM, REPOSITORY, ReleaseError, say
+from .programs import FLUX, HELM, REPOSITORY, ReleaseError, say
 
 
 def _manifests(_: argparse.Namespace) -> None:
@@ -17,6 +17,10 @@ def _manifests(_: argparse.Namespace) -> None:
 
 def _helm(_: argparse.Namespace) -> None:
     print(HELM.find())
+
+
+def _flux(_: argparse.Namespace) -> None:
+    print(FLUX.find())
 
 
 def _image(arguments: argparse.Namespace) -> None:
@@ -35,6 +39,7 @@ def _parser() -> argparse.ArgumentParser:
     commands = parser.add_subparsers(required=True)
     commands.add_parser("manifests", help="write the generated files of manifests/").set_defaults(run=_manifests)
     commands.add_parser("helm", help="print the path of helm, installing it if needed").set_defaults(run=_helm)
+    commands.add_parser("flux", help="print the path of flux, installing it if needed").set_defaults(run=_flux)
     build = commands.add_parser(
         "image",
         description="Build the Containerfile with buildah, and write an OCI layout and two SBOMs to OUTPUT/ARCH.",

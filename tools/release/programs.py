@@ -14,7 +14,7 @@ from controlplane.build import MINIMUM_GO, locked
 from controlplane.gotool import GoUnavailable, find_go, go_environment
 from controlplane.versions import cache_root
 
-__all__ = ["GRYPE", "HELM", "REPOSITORY", "SYFT", "GoProgram", "ReleaseError", "cache", "require", "run", "say"]
+__all__ = ["FLUX", "GRYPE", "HELM", "REPOSITORY", "SYFT", "GoProgram", "ReleaseError", "cache", "require", "run", "say"]
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 
@@ -58,7 +58,10 @@ def require(*names: str) -> None:
 
 @dataclass(frozen=True)
 class GoProgram:
-    """A program that conda-forge packages and that can be built from its Go module."""
+    """A program that conda-forge packages.
+
+    :param go_package: to build it from where conda-forge is not available; "" if its Go module does not suffice.
+    """
 
     name: str
     version: str
@@ -91,6 +94,8 @@ class GoProgram:
         return True
 
     def _compile(self, folder: Path) -> None:
+        if not self.go_package:
+            raise ReleaseError(f"{self.name} {self.version} is missing: put it on PATH, or micromamba to install it")
         say(f"building {self.name} {self.version} from its Go module: about five minutes, once")
         try:
             go = find_go(MINIMUM_GO, say)
@@ -101,5 +106,6 @@ class GoProgram:
 
 
 HELM = GoProgram("helm", "4.2.0", "kubernetes-helm", "helm.sh/helm/v4/cmd/helm")
+FLUX = GoProgram("flux", "2.8.8", "flux", "")
 SYFT = GoProgram("syft", "1.44.0", "syft", "github.com/anchore/syft/cmd/syft")
 GRYPE = GoProgram("grype", "0.110.0", "grype", "github.com/anchore/grype/cmd/grype")
