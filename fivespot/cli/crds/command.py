@@ -27,6 +27,7 @@ _ACCOUNT = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?/[a-z0-9]([-a-z0-9.]*[a-z0-
     help="Write one file per kind into this directory, instead of all to standard output.",
 )
 @provider_option(help="Write the kind of this provider, such as my_package:WEEKS, instead; may be given several times.")
+@click.option("--kind", multiple=True, metavar="KIND", help="Write only this kind; may be given several times.")
 @click.option("--rbac", is_flag=True, help="Write the roles that the providers need instead of the definitions.")
 @click.option(
     "--service-account",
@@ -35,7 +36,9 @@ _ACCOUNT = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?/[a-z0-9]([-a-z0-9.]*[a-z0-
     show_default=True,
     help="ServiceAccount that --rbac binds the roles to.",
 )
-def crds(output: Path | None, provider: tuple[str, ...], rbac: bool, service_account: str) -> None:
+def crds(
+    output: Path | None, provider: tuple[str, ...], kind: tuple[str, ...], rbac: bool, service_account: str
+) -> None:
     """Write the CustomResourceDefinitions of fivespot's kinds as YAML.
 
     To install them: fivespot crds | kubectl apply --server-side -f -
@@ -44,15 +47,17 @@ def crds(output: Path | None, provider: tuple[str, ...], rbac: bool, service_acc
         raise ConfigError(f"--service-account: {service_account!r} is not NAMESPACE/NAME")
     if rbac and output is not None:
         raise ConfigError("--rbac writes to standard output; remove --output")
+    if rbac and kind:
+        raise ConfigError("--kind selects definitions; remove it, or --rbac")
     providers = load_providers(provider)
     if rbac:
         click.echo(render_rbac(providers, account=service_account), nl=False)
         return
     try:
         if output is None:
-            click.echo("---\n".join(render(providers).values()), nl=False)
+            click.echo("---\n".join(render(providers, kind).values()), nl=False)
             return
-        written = write(output, providers)
+        written = write(output, providers, kind)
     except SchemaError as error:
         raise ConfigError(f"the definition cannot be generated: {error}") from error
     except OSError as error:

@@ -12,6 +12,7 @@ from fivespot.api import scheduledcapacity, scheduledmachine, scheduledmachinese
 from fivespot.providers.grants import grant_definition
 from fivespot.providers.registry import shipped_providers
 from fivespot.providers.sdk import Provider, rbac_manifests
+from fivespot.runtime import ConfigError
 
 __all__ = ["definitions", "render", "render_rbac", "write"]
 
@@ -42,12 +43,16 @@ def definitions(providers: Sequence[Provider[Any]] = ()) -> list[dict[str, Any]]
     ]
 
 
-def render(providers: Sequence[Provider[Any]] = ()) -> dict[str, str]:
-    """Map file names to YAML, one file per kind. The same models give the same bytes."""
-    return {
-        f"{definition['spec']['names']['plural']}.yaml": _HEADER + _yaml([definition])
-        for definition in definitions(providers)
-    }
+def render(providers: Sequence[Provider[Any]] = (), kinds: Sequence[str] = ()) -> dict[str, str]:
+    """Map file names to YAML, one file per kind. The same models give the same bytes.
+
+    :param kinds: only these; by default all.
+    :raises ConfigError: one of them is unknown.
+    """
+    known = {definition["spec"]["names"]["kind"]: definition for definition in definitions(providers)}
+    if unknown := [kind for kind in kinds if kind not in known]:
+        raise ConfigError(f"--kind: {unknown[0]!r} is none of {', '.join(known)}")
+    return {f"{known[kind]['spec']['names']['plural']}.yaml": _HEADER + _yaml([known[kind]]) for kind in kinds or known}
 
 
 def render_rbac(providers: Sequence[Provider[Any]] = (), *, account: str = "") -> str:
@@ -58,14 +63,14 @@ def render_rbac(providers: Sequence[Provider[Any]] = (), *, account: str = "") -
     return _yaml(rbac_manifests(*chosen, name=role, namespace=namespace, account=name))
 
 
-def write(directory: Path, providers: Sequence[Provider[Any]] = ()) -> list[Path]:
+def write(directory: Path, providers: Sequence[Provider[Any]] = (), kinds: Sequence[str] = ()) -> list[Path]:
     """Write all files into a directory, creating it if necessary; returns their paths.
 
     :raises OSError: a file cannot be written.
     """
     directory.mkdir(parents=True, exist_ok=True)
     written = []
-    for name, text in render(providers).items():
+    for name, text in render(providers, kinds).items():
         path = directory / name
         path.write_text(text, encoding="utf-8")
         written.append(path)
