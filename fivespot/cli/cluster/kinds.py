@@ -15,7 +15,6 @@ from fivespot.runtime import Client, ConfigError, Discovery, GroupKind, Resource
 
 __all__ = [
     "INSTALL",
-    "INSTALL_CRDS",
     "MACHINE",
     "SCHEDULED_MACHINE",
     "DiscoveredKind",
@@ -25,7 +24,6 @@ __all__ = [
 ]
 
 INSTALL: Final = "install fivespot with Helm or kustomize; see docs/install.md"
-INSTALL_CRDS: Final = "fivespot crds | kubectl apply --server-side -f -"
 MACHINE: Final = GroupKind(names.CLUSTER_API_GROUP, "Machine")
 
 

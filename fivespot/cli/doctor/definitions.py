@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
 from fivespot import __version__
 from fivespot.api import names
-from fivespot.cli.cluster.kinds import INSTALL_CRDS
 from fivespot.cli.cluster.summaries import items_at, text_at, value_at
 from fivespot.cli.console import count
 from fivespot.cli.crds.definitions import definitions
@@ -27,7 +26,6 @@ from .installation import Installation
 __all__ = ["check_crds", "check_versions", "is_installed"]
 
 _OLDEST_KUBERNETES: Final = (1, 31)
-_UPDATE_CRDS: Final = "fivespot crds | kubectl apply --server-side --force-conflicts -f -"
 
 
 async def check_versions(installation: Installation, result: CheckResult) -> None:
@@ -77,39 +75,50 @@ async def check_crds(installation: Installation, result: CheckResult) -> None:
     needed.update(
         kind for each in await installation.managers() for kind in each.controllers if kind in FLEET_CONTROLLERS
     )
-    for name in sorted(shipped.keys() - installed):
-        if shipped[name]["spec"]["names"]["singular"] in needed:
-            remedy = await installation.reinstall(INSTALL_CRDS)
-            result.error("CrdMissing", f"{name} is not installed", *remedy, cause=Cause("", name))
+    missing = [
+        name for name in sorted(shipped.keys() - installed) if shipped[name]["spec"]["names"]["singular"] in needed
+    ]
+    for name in missing:
+        remedy = await installation.reinstall(_apply(shipped[each] for each in missing))
+        result.error("CrdMissing", f"{name} is not installed", *remedy, cause=Cause("", name))
+    outdated: dict[str, str] = {}
     for name in installed:
-        _check_definition(await client.get(CRDS, Key("", name)), shipped.get(name), result)
+        if lacks := _check_definition(await client.get(CRDS, Key("", name)), shipped.get(name), result):
+            outdated[name] = lacks
+    update = _apply((shipped[name] for name in outdated), "--force-conflicts ")
+    for name, lacks in outdated.items():
+        advice = "The API server drops what a definition lacks. Update it:"
+        result.error("CrdOutdated", f"{name} lacks {lacks}", advice, update, cause=Cause("", name))
     result.summary = f"{count(len(installed), 'definition')} established; ours are those of this release"
 
 
-def _check_definition(obj: Object, shipped: Mapping[str, Any] | None, result: CheckResult) -> None:
+def _apply(chosen: Iterable[Mapping[str, Any]], flags: str = "") -> str:
+    """Return the command that applies these definitions alone: another may be 5-Spot's, or of a newer release."""
+    kinds = "".join(f"--kind {definition['spec']['names']['kind']} " for definition in chosen)
+    return f"fivespot crds {kinds}| kubectl apply --server-side {flags}-f -"
+
+
+def _check_definition(obj: Object, shipped: Mapping[str, Any] | None, result: CheckResult) -> str:
+    """Report what is wrong with a definition, except for the fields that it lacks, which are returned."""
     name, body, state = obj.head.name, obj.decode(), read_definition(obj)
     if state.unusable_reason:
         problem = f"{name} {state.unusable_reason}, so the manager cannot use it"
         result.error("CrdUnusable", problem, "See its scope, versions and conditions:", f"kubectl describe crd {name}")
-        return
+        return ""
     if shipped is None:
-        return
+        return ""
     wanted = shipped["spec"]["versions"][0]
     if wanted["name"] not in state.served:
         problem = f"{name} serves {', '.join(state.served)}, and the manager needs {wanted['name']}"
-        result.error("CrdOutdated", problem, "Convert its objects (fivespot migrate), and update it:", _UPDATE_CRDS)
-        return
+        advice = "Convert its objects (fivespot migrate), and update it:"
+        result.error("CrdOutdated", problem, advice, _apply([shipped], "--force-conflicts "))
+        return ""
     found = next(version for version in body["spec"]["versions"] if version["name"] == wanted["name"])
     ours, theirs = (dict(_fields(value_at(each, "schema", "openAPIV3Schema"), "")) for each in (wanted, found))
     missing = [path for path in ours if path not in theirs and path.rpartition(".")[0] in theirs]
     if value_at(found, "subresources", "status") is None and value_at(wanted, "subresources", "status") is not None:
         missing.insert(0, "the status subresource")
-    if missing:
-        more = f" and {len(missing) - 3} more fields" if len(missing) > 3 else ""
-        problem = f"{name} lacks {', '.join(missing[:3])}{more}"
-        advice = "The API server drops what a definition lacks. Update it:"
-        result.error("CrdOutdated", problem, advice, _UPDATE_CRDS, cause=Cause("", name))
-    elif ours != theirs:
+    if not missing and ours != theirs:
         problem = f"{name} has other fields or validation rules than fivespot {__version__}"
         advice = "If it is of a newer release, update this program. To compare them:"
         compare = "fivespot crds | kubectl diff --server-side --force-conflicts -f -"
@@ -117,7 +126,10 @@ def _check_definition(obj: Object, shipped: Mapping[str, Any] | None, result: Ch
     if old := [version for version in items_at(body, "status", "storedVersions") if version != state.storage]:
         problem = f"objects of {name} may still be stored as {', '.join(old)}, which blocks the removal of that version"
         advice = "Rewrite them, then take the version out of status.storedVersions:"
-        result.warning("OldStoredVersion", problem, advice, f"kubectl get {name} -A -o json | kubectl replace -f -")
+        # After kubectl replace, the next kubectl apply would take every field for its own, and remove stops with them.
+        rewrite = f"kubectl get {name} -A -o json | kubectl patch -f - --type=merge -p '{{}}'"
+        result.warning("OldStoredVersion", problem, advice, rewrite)
+    return ", ".join(missing[:3]) + (f" and {len(missing) - 3} more fields" if len(missing) > 3 else "")
 
 
 def _fields(schema: object, path: str) -> Iterator[tuple[str, list[str]]]:

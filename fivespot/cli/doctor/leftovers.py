@@ -24,8 +24,12 @@ async def check_orphans(installation: Installation, result: CheckResult) -> None
     """Find Machines, bootstrap and infrastructure objects that carry our label and that nothing will delete."""
     owners = {obj.key: obj.head.uid for obj in await installation.session.machines(installation.namespace)}
     children = await _children(installation, result)
+    machines = {(head.namespace, head.name) for resource, head in children if resource.group_kind == MACHINE}
     for resource, head in children:
         is_machine = resource.group_kind == MACHINE
+        # Also where a restore has dropped the owner references: deleted by itself, it would go before the drain.
+        if not is_machine and (head.namespace, head.name) in machines:
+            continue
         if head.deleting or any(
             owner.kind != names.KIND for owner in head.owners if owner.controller or not is_machine
         ):
@@ -36,7 +40,14 @@ async def check_orphans(installation: Installation, result: CheckResult) -> None
         if (owner in owners and uid in (None, owners[owner])) or await _exists_now(installation, owner, uid):
             continue
         problem = f"{resource.kind} {head.namespace}/{head.name} belongs to a ScheduledMachine that is gone"
-        advice = "It may still occupy a host. Unless clusterctl move is under way, or you kept it on purpose:"
+        if is_machine and owner in owners and head.controller is None:
+            advice = "Another has its name, as after a restore, and the machine may be in use. To see what it does:"
+            result.warning("Orphan", problem, advice, f"fivespot why {owner}")
+            continue
+        advice = (
+            "It may still occupy a host, which its deletion resets. Unless that host is lent under another name, a "
+            "move or restore is under way, or you kept it on purpose:"
+        )
         result.warning(
             "Orphan", problem, advice, f"kubectl -n {head.namespace} delete {resource.qualified} {head.name}"
         )
