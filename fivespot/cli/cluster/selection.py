@@ -165,7 +165,8 @@ def _not_for_capacities(key: Key) -> str:
     stop = """--type merge -p '{"spec":{"enabled":false}}'"""
     return (
         "cannot be held or reclaimed. To keep it up or down for a time, change its schedule with fivespot override; "
-        f"to take it back: kubectl -n {key.namespace} patch scap {key.name} {stop}"
+        "to take it back (a GitOps tool undoes this if its manifest has enabled): "
+        f"kubectl -n {key.namespace} patch scap {key.name} {stop} --field-manager=emergency"
     )
 
 
