@@ -36,6 +36,9 @@ _LATE: Final = timedelta(seconds=60)
 _STOPPED_ON: Final = re.compile(r" on Lease ([a-z0-9-]+)/([a-z0-9.-]+)")
 """The Lease with the stop, in the message of condition Paused."""
 _SEE_MANAGER: Final = f"kubectl -n {names.SYSTEM_NAMESPACE} get deployments,pods,leases"
+_SURVIVES_FLUX: Final = " --field-manager=emergency"
+"""Flux removes every field that kubectl has set under its own name."""
+_APPLY: Final = "kubectl apply --server-side -f -"
 _GRANT: Final = "grant the right to the controller's ServiceAccount"
 _SERVICE_ACCOUNT: Final = f"system:serviceaccount:{names.SYSTEM_NAMESPACE}:5spot-controller"
 
@@ -105,7 +108,8 @@ def _pauses(j: Evaluated) -> Iterator[Remedy]:
     if s.world.cluster.paused:
         change = """-p '{"spec":{"paused":false}}'"""
         yield Remedy(
-            f"Cluster {s.spec.cluster} is paused; to resume it",
+            f"Cluster {s.spec.cluster} is paused; to resume all its machines, unless clusterctl move or a restore is "
+            "under way",
             f"kubectl -n {namespace} patch {_CLUSTERS} {s.spec.cluster} --type=merge {change}",
         )
     if s.own_pause is not None and s.own_pause.by:
@@ -122,7 +126,7 @@ def _stop(j: Evaluated) -> Iterator[Remedy]:
     stopped = _STOPPED_ON.search(j.snapshot.stopped)
     if stopped is not None and not j.snapshot.head.deleting:
         yield Remedy(
-            "an administrator has stopped everything; to resume the manager",
+            "an administrator has stopped everything; to resume the manager, for all machines",
             f"kubectl -n {stopped[1]} annotate lease {stopped[2]} {names.ANNOTATION_STOP}-",
         )
 
@@ -138,7 +142,7 @@ def _schedule(j: Evaluated) -> Iterator[Remedy]:
         if reason == PROVIDER_CRD_NOT_INSTALLED and defined:
             yield Remedy("the definition of the kind cannot be used", f"kubectl describe crd {resource}")
         elif reason == PROVIDER_CRD_NOT_INSTALLED and kind in SHIPPED:
-            yield Remedy(f"{kind} is not installed", "fivespot crds | kubectl apply --server-side -f -")
+            yield Remedy(f"{kind} is not installed", f"fivespot crds --kind {kind} | {_APPLY}")
         elif reason == PROVIDER_CRD_NOT_INSTALLED:
             yield Remedy(
                 f"{kind} is not installed; to see which kinds of schedules are",
@@ -212,8 +216,9 @@ def _lateness(j: Evaluated) -> Iterator[Remedy]:
         )
     elif reason == HANDBACK_OVERDUE and j.plan.want.down and not s.spec.kill_switch:
         yield Remedy(
-            "if you need the server more than its Pods, the kill switch ends a drain (it cannot hurry a provider)",
-            _patch(j, '{"spec":{"killSwitch":true}}'),
+            "if you need the server more than its Pods, the kill switch ends a drain (it cannot hurry a provider, and "
+            "a GitOps tool undoes it if its manifest has killSwitch)",
+            _patch(j, '{"spec":{"killSwitch":true}}') + _SURVIVES_FLUX,
         )
 
 
@@ -239,7 +244,8 @@ def _in_the_way(j: Evaluated) -> Iterator[Remedy]:
         taken = [_MACHINES]
     for resource in taken:
         yield Remedy(
-            f"{resource} {name} has the name and belongs to somebody else; to look at it, before you delete it",
+            f"{resource} {name} has the name and belongs to somebody else, whose machine its deletion may destroy; "
+            "to look at it",
             f"kubectl -n {namespace} get {resource} {name} -o yaml",
         )
     if world.templates.usable is not Known.NO:
