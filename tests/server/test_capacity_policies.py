@@ -8,11 +8,13 @@ import itertools
 import pytest
 
 from controlplane import Api, ApiError, read_crds
+from fivespot.api import names
 from fivespot.runtime import Resource, find_condition
 from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess, install
 from harness.providers import ProviderKind, provider_crd
 from support import eventually, make_namespace
 from support.capacities import CAPACITY, MAX_SIZE, POOLS, RANGES, VM_POOLS, owning, pool, pool_crd, scaling
+from support.spec_edits import CAPACITY_EDITS
 
 pytestmark = pytest.mark.server
 
@@ -105,12 +107,11 @@ def test_an_editor_without_rights_may_stop_a_capacity_and_nothing_else(plane, au
         return refusal(editor.patch, *CAPACITY, "pool", namespace, {"spec": spec})
 
     assert "may not" in refused(capacity={"activeValue": 50})
-    assert "may not" in refused(killSwitch=True, schedule={"name": "another"})
+    for field in CAPACITY_EDITS.keys() - ({"template"} if body is scaling else set()):
+        assert "may not" in refused(killSwitch=True, **{field: CAPACITY_EDITS[field]}), field
     assert refused(killSwitch=True, enabled=False) == ""
     assert "may not" in refused(killSwitch=False)
     assert "may not" in refused(enabled=True)
-    if body is owning:
-        assert "may not" in refused(template={"image": "b"})
 
 
 @pytest.mark.contract("E8")
@@ -125,6 +126,28 @@ def test_the_account_changes_only_the_scale_and_the_range_of_what_it_does_not_ow
         for patch in ({"spec": {"image": "b"}}, *({"metadata": each} for each in changes)):
             assert "changes nothing" in refusal(fleet.patch, *kind, "pool", namespace, patch)
         assert "cannot delete" in refusal(fleet.delete, *kind, "pool", namespace)
+
+
+@pytest.mark.contract("E8")
+def test_the_account_adopts_a_restored_target_and_no_other(plane, fleet, namespace):
+    uid = plane.api.create(owning("pool", namespace))["metadata"]["uid"]
+    mark = {"5spot.finos.org/template-hash": "0"}
+    ours = {"apiVersion": CAPACITY[0], "kind": CAPACITY[1], "name": "pool", "uid": uid, "controller": True}
+
+    def adopt(*owners, name="pool", **more):
+        return refusal(fleet.patch, *VM_POOL, name, namespace, {"metadata": {"ownerReferences": owners}, **more})
+
+    plane.api.create(pool("pool", namespace, of=VM_POOLS, annotations=mark))
+    plane.api.create(pool("controlled", namespace, of=VM_POOLS, annotations=mark, ownerReferences=[ours]))
+    plane.api.create(pool("unmarked", namespace, of=VM_POOLS))
+    refusals = [
+        *(adopt(ours | {"name": name}, name=name) for name in ("controlled", "unmarked")),
+        *(adopt(ours | wrong) for wrong in ({"name": "else"}, {"kind": "ScheduledMachine"}, {"controller": False})),
+        adopt(ours, ours | {"uid": "2", "controller": False}),
+        adopt(ours, spec={"replicas": 9}),
+    ]
+    assert all("changes nothing" in each for each in refusals), refusals
+    assert adopt(ours) == ""
 
 
 @pytest.mark.parametrize(
@@ -163,6 +186,10 @@ def test_the_controller_on_the_real_servers_field_management(plane, fleet, names
     with ManagerProcess(plane, "--controllers=scheduledcapacity", f"--namespaces={namespace}", account=FLEET_ACCOUNT):
         owned({"image": "a", "size": {"max": 9, "warm": 5}})
         api.patch(*CAPACITY, "own", namespace, {"spec": {"template": {"image": None}, "enabled": False}})
+        owned({"size": {"max": 9, "warm": 0}})
+        restored = {"ownerReferences": None, "annotations": {names.ANNOTATION_CAPACITY_UID: "earlier"}}
+        api.patch(*VM_POOL, "own", namespace, {"metadata": restored, "spec": {"size": {"warm": 5}}})
+        api.patch(*CAPACITY, "own", namespace, {"spec": {"killSwitch": True}})
         owned({"size": {"max": 9, "warm": 0}})
         eventually(lambda: "kustomize-controller" in reason("synced").get("message", ""), 30, what="the conflict")
         eventually(lambda: reason("web").get("reason") == "TargetNotWritable", 30, what="the missing right")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from datetime import datetime
 from functools import cache, partial
 
@@ -70,8 +71,14 @@ todays_operations = cache(partial(operations.describe, REPOSITORY, documented_on
 PARTS = ("python", "operations", "schemas", "stored")
 
 
-def test_the_version_of_the_package_is_recorded() -> None:
-    assert __version__ in RELEASES, "run ./dev record"
+def test_every_release_in_the_changelog_is_recorded_and_work_in_progress_has_a_higher_version() -> None:
+    top, *older = re.findall(r"^## (\S+)", (REPOSITORY / "CHANGELOG.md").read_text(), re.MULTILINE)
+    if top == "Unreleased":
+        ours, last = ([*map(int, re.findall("[0-9]+", each))] for each in (__version__, older[0]))
+        assert ours > last, "raise the version"
+    else:
+        assert top == __version__
+    assert {top, *older} - {"Unreleased"} == set(RELEASES), "run ./dev record"
 
 
 @pytest.mark.parametrize("part", PARTS)
