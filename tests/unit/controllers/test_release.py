@@ -7,12 +7,15 @@ import asyncio
 import pytest
 
 from fivespot.api import names
-from fivespot.runtime import merge_patch
-from fivespot.testing.clusterapi import SIMULATED
+from fivespot.runtime import Resource, merge_patch
+from fivespot.testing.clusterapi import SIMULATED, SIMULATED_REMOTE
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
-from unit.controllers.one_machine import KEY, one_machine
+from fivespot.testing.system import EmbeddedSystem
+from simulation.fleet import add_machine, add_switch
+from unit.controllers.one_machine import KEY, One, one_machine
 
+SECRETS = Resource("", "v1", "secrets", "Secret")
 AT_ONCE = {"gracefulShutdownTimeout": "0s"}
 
 
@@ -48,6 +51,57 @@ async def test_a_machine_that_never_had_bootstrap_data_is_released(fivespot_clus
             await one.cluster.client.delete(MACHINES, KEY, uid=(await one.machine()).head.uid)
         await asyncio.sleep(5)
         assert await nothing_left(one)
+
+
+@pytest.mark.contract("B9.1")
+async def test_no_bootstrap_data_are_named_while_a_provider_could_still_claim_a_host(fivespot_cluster):
+    async with one_machine(fivespot_cluster, **AT_ONCE, **bootstrap(create="Never"), **infrastructure()) as (one, _):
+        pause = {"metadata": {"annotations": {names.ANNOTATION_PAUSED: ""}}}
+        await one.cluster.client.patch(MACHINES, KEY, merge_patch(pause))
+        await one.edit(killSwitch=True)
+        await asyncio.sleep(60)
+        machine = await one.machine()
+        assert (machine.head.deleting, (await one.find(SIMULATED.machine)).head.deleting) == (True, False)
+        assert "dataSecretName" not in machine.decode()["spec"]["bootstrap"]
+        resume = {"metadata": {"annotations": {names.ANNOTATION_PAUSED: None}}}
+        await one.cluster.client.patch(MACHINES, KEY, merge_patch(resume))
+        await asyncio.sleep(5)
+        assert await nothing_left(one)
+
+
+@pytest.mark.contract("B9.1")
+async def test_a_remote_machine_without_bootstrap_data_is_released_although_its_provider_has_backed_off(
+    fivespot_cluster,
+):
+    family = SIMULATED_REMOTE
+    async with EmbeddedSystem(fivespot_cluster, family=family) as system, system.manager():
+        one, secret = One(system), {"apiVersion": "v1", "kind": "Secret"}
+        await system.add_cluster("default")
+        await one.cluster.client.create(SECRETS, {**secret, "metadata": {"name": "ssh", "namespace": "default"}})
+        await add_switch(system, "web", enabled=True)
+        parts = {
+            "bootstrapSpec": template(family.bootstrap, create="Never"),
+            "infrastructureSpec": template(family.machine, address="192.0.2.9", sshKeyRef={"name": "ssh"}),
+        }
+        await add_machine(system, "web", "web", kind="ManualSchedule", **AT_ONCE, **parts)
+        await asyncio.sleep(1400)
+        await one.turn(on=False)
+        await asyncio.sleep(5)
+        assert (await one.status())["phase"] == "Inactive"
+
+
+@pytest.mark.contract("B9.4")
+async def test_the_kill_switch_does_not_hide_a_stalled_deletion(fivespot_cluster):
+    async with one_machine(fivespot_cluster, **AT_ONCE, **infrastructure(delete="Fail")) as (one, _):
+        await one.turn(on=False)
+        await asyncio.sleep(200)
+        before = await one.condition("Stalled")
+        assert before["reason"] == "DeletionStalled"
+        await one.edit(killSwitch=True)
+        await asyncio.sleep(5)
+        after = await one.condition("Stalled")
+        assert after == {**before, "observedGeneration": before["observedGeneration"] + 1}
+        assert "machine.cluster.x-k8s.io/exclude-node-draining" in (await one.machine()).head.annotations
 
 
 @pytest.mark.contract("B9.2")

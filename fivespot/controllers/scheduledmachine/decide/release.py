@@ -13,6 +13,7 @@ from fivespot.runtime.objects import replace
 
 from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import read_instant
+from ..observe.provider_kinds import REMOTE_MACHINE
 from ..observe.snapshot import Child, Slot, Snapshot
 from .common_plans import child_in, known_refusal, unprepared, waking
 from .plan import CreateReleasingMachine, DeleteMachine, PatchMachine, Plan
@@ -23,10 +24,13 @@ __all__ = ["name_bootstrap_data", "releasing", "with_release"]
 def name_bootstrap_data(s: Snapshot, machine: MachineView) -> tuple[PatchMachine, ...]:
     """Return the patch for a Machine that goes before it has bootstrap data, if a provider holds its infrastructure.
 
-    It precedes the deletion where it can: a provider that has backed off may not look again for a quarter of an hour.
+    It waits for the deletion of that object, because a provider such as Metal3 would take it as the signal to claim a
+    host. Only k0smotron gets it earlier: that deletion may be the last time it looks for a quarter of an hour.
     """
     infrastructure = child_in(s, Slot.INFRASTRUCTURE)
     if machine.bootstrap_data or infrastructure is None or not infrastructure.head.finalizers or unprepared(s):
+        return ()
+    if not infrastructure.deleting and infrastructure.group_kind.kind != REMOTE_MACHINE:
         return ()
     return (PatchMachine(machine, no_bootstrap_data=True, optional=True),)
 

@@ -5,17 +5,19 @@ The caches hold only the metadata of its objects, so its complaint is read from 
 
 from __future__ import annotations
 
+import json
 from datetime import datetime, timedelta
 
-from fivespot.api import Phase, Reason
+from fivespot.api import Phase, Reason, names
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry import EventNote
 
 from ..observe.cluster_api import MachineView
 from ..observe.instants import read_instant
+from ..observe.provider_kinds import REMOTE_FINALIZER, REMOTE_MACHINE
 from ..observe.snapshot import Child, Complaint, Question, Slot, Snapshot
 from .common_plans import ask, waking
-from .plan import Plan
+from .plan import PatchMachine, Plan
 
 __all__ = ["while_removing", "while_starting"]
 
@@ -36,7 +38,7 @@ def while_starting(s: Snapshot, plan: Plan, machine: MachineView) -> Plan:
     what = "has no bootstrap data" if child.slot is Slot.BOOTSTRAP else "is not provisioned"
     remedy = (
         f"correct spec.{child.slot.field}, which replaces the Machine, or what the provider names: "
-        f"{_kubectl('describe', child)}"
+        f"{_kubectl('describe', child)}{_wake(child)}"
     )
     return _stalled(plan, Reason.PROVISIONING_STALLED, child, what, complaint, remedy)
 
@@ -63,12 +65,16 @@ def while_removing(s: Snapshot, plan: Plan) -> Plan:
         due = _after(s, s.timings.teardown_limit, *since)
         if s.machine is not None and s.machine.provider_id and s.now < due:
             return waking(plan, due)
-    remedy = f"check that the provider runs, and give the object what it lacks: {_kubectl('edit', child)}"
+    remedy = f"check that the provider runs, and give the object what it lacks: {_kubectl('edit', child)}{_wake(child)}"
+    if complaint.hostless and REMOTE_FINALIZER in child.head.finalizers:
+        remedy = f"it got no host from its pool, so there is nothing to clean up; let it go: {_let_go(child)}"
     return _stalled(plan, Reason.DELETION_STALLED, child, "is not released", complaint, remedy)
 
 
 def _only_waits(s: Snapshot, plan: Plan) -> bool:
-    return not (plan.steps or plan.quiet or plan.phase is Phase.ERROR or s.paused)
+    """A patch of a Machine that is going already, such as the kill switch's, does not end the wait for a provider."""
+    acts = any(not (isinstance(step, PatchMachine) and step.machine.deleting) for step in plan.steps)
+    return not (acts or plan.quiet or plan.phase is Phase.ERROR or s.paused)
 
 
 def _after(s: Snapshot, seconds: float, *timestamps: str | None) -> datetime:
@@ -77,6 +83,25 @@ def _after(s: Snapshot, seconds: float, *timestamps: str | None) -> datetime:
 
 def _kubectl(verb: str, child: Child) -> str:
     return f"kubectl -n {child.head.namespace} {verb} {child.resource.qualified} {child.head.name}"
+
+
+def _wake(child: Child) -> str:
+    """Return the end of a remedy for a provider that looks again only when its object changes."""
+    if child.group_kind.kind != REMOTE_MACHINE:
+        return ""
+    annotate = f'{_kubectl("annotate", child)} --overwrite {names.GROUP}/retry="$(date +%s)"'
+    return f"; after you have added a Secret or a host, make the provider look again: {annotate}"
+
+
+def _let_go(child: Child) -> str:
+    """Return the command that removes k0smotron's finalizer alone, and fails on the next object of that name."""
+    finalizer = f"/metadata/finalizers/{child.head.finalizers.index(REMOTE_FINALIZER)}"
+    steps = [
+        {"op": "test", "path": "/metadata/uid", "value": child.head.uid},
+        {"op": "test", "path": finalizer, "value": REMOTE_FINALIZER},
+        {"op": "remove", "path": finalizer},
+    ]
+    return f"{_kubectl('patch', child)} --type=json -p '{json.dumps(steps, separators=(',', ':'))}'"
 
 
 def _stalled(plan: Plan, reason: Reason, child: Child, what: str, complaint: Complaint, remedy: str) -> Plan:

@@ -11,6 +11,7 @@ import msgspec
 from fivespot.contract import clean
 from fivespot.runtime import Object
 from fivespot.runtime.errors import ProtocolError
+from fivespot.runtime.objects import UNDECODABLE
 
 from .redact import conceal_text
 from .snapshot import Complaint
@@ -50,6 +51,11 @@ class _Reported(msgspec.Struct):
     status: _Status | None = None
 
 
+class _Pooled(msgspec.Struct, gc=False):
+    pool: str = ""
+    address: str = ""
+
+
 _decoder: Final = msgspec.json.Decoder(_Reported)
 
 
@@ -66,7 +72,16 @@ def read_complaint(obj: Object) -> Complaint:
     said = failures or [_words(c) for c in unmet if c.message]
     embedded: Mapping[str, Any] = {"spec": reported.spec}
     text = clean(conceal_text(said[0], embedded), _LIMIT) if said else ""
-    return Complaint(text, failed=bool(failures), removing=any(_REMOVAL.match(c.reason) for c in unmet))
+    removing = any(_REMOVAL.match(c.reason) for c in unmet)
+    return Complaint(text, failed=bool(failures), removing=removing, hostless=_hostless(reported.spec))
+
+
+def _hostless(spec: msgspec.Raw) -> bool:
+    try:
+        found = msgspec.json.decode(spec, type=_Pooled)
+    except UNDECODABLE:
+        return False
+    return bool(found.pool) and not found.address
 
 
 def _words(condition: _Condition) -> str:

@@ -100,11 +100,13 @@ class Complaint(msgspec.Struct, frozen=True):
 
     :param text: a failure, or else what it waits for; "" if it says nothing.
     :param removing: it says that it is removing the machine.
+    :param hostless: the object is to get a host from a pool, and has none.
     """
 
     text: str = ""
     failed: bool = False
     removing: bool = False
+    hostless: bool = False
 
 
 class Question(Enum):

@@ -202,7 +202,7 @@ def test_the_stop_is_lifted_and_the_lease_stays_with_its_holder(terminal, reader
 # Messages -------------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.contract("B9.3")
+@pytest.mark.contract("B9.4")
 def test_a_pooled_machine_that_got_no_host_is_let_go_and_the_next_one_is_safe_from_the_command(terminal, reader):
     add_desk(terminal, REMOTE, {"pool": "desks"}, wait=200)
     terminal.patch(REMOTE, "desk", metadata={"finalizers": ["example.com/audit", *finalizers(reader)]})
@@ -225,7 +225,7 @@ def test_a_pooled_machine_that_got_no_host_is_let_go_and_the_next_one_is_safe_fr
     assert len(finalizers(reader)) == 2
 
 
-@pytest.mark.contract("B9.3")
+@pytest.mark.contract("B9.4")
 @pytest.mark.parametrize("at", ["opening", "close"])
 def test_a_provider_that_has_backed_off_finds_a_secret_that_is_created_again(terminal, reader, at):
     if at == "close":
