@@ -199,6 +199,7 @@ class Reason(StrEnum):
     HOSTS_SETTLED = "HostsSettled"
     HOSTS_CHANGING = "HostsChanging"
     HOSTS_IN_TROUBLE = "HostsInTrouble"
+    HOSTS_PAUSED = "HostsPaused"
     MEMBER_REFUSED = "MemberRefused"
     MEMBER_NAME_TAKEN = "MemberNameTaken"
     MEMBER_EDITED = "MemberEdited"

@@ -45,7 +45,7 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness, created_uid: str = 
     type_, name = target_of(s.spec, s.head.name)
     uid = target.head.uid if target.head else created_uid or s.stored.get("targetRef", {}).get("uid")
     conditions = [
-        *_summary(s, phase, reason, message),
+        *_summary(s, phase, reason, message, starting=times.requested is not None),
         *_about_schedule(s, plan),
         *_about_target(s, plan),
         *_about_time(s, plan, times),
@@ -138,7 +138,7 @@ def _phase(s: Snapshot, plan: Plan, times: Timeliness) -> tuple[CapacityPhase, s
     return phase, handback.reason, f"{size}; {handback.message}"
 
 
-def _summary(s: Snapshot, phase: CapacityPhase, reason: str, message: str) -> Iterator[Condition]:
+def _summary(s: Snapshot, phase: CapacityPhase, reason: str, message: str, *, starting: bool) -> Iterator[Condition]:
     """The conditions by which Helm, Flux and Argo CD judge an object (B4.1)."""
     resolved = resolved_condition(s.resolution)
     if resolved.status != "True" and (phase in _SETTLED or reason == Reason.AWAITING_SCHEDULE):
@@ -147,7 +147,7 @@ def _summary(s: Snapshot, phase: CapacityPhase, reason: str, message: str) -> It
         yield Condition(ConditionType.READY, "True" if phase in _SETTLED else "False", reason, message)
     if phase in (CapacityPhase.ERROR, CapacityPhase.HANDBACK_TIMED_OUT):
         yield Condition(ConditionType.STALLED, "True", reason, message)
-    elif phase not in _SETTLED:
+    elif phase not in _SETTLED or starting:
         yield Condition(ConditionType.RECONCILING, "True", reason, message)
 
 

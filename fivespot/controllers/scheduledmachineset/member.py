@@ -19,6 +19,7 @@ from fivespot.lending.servers import Server, server_of
 from fivespot.runtime.objects import UNDECODABLE, Head, Object
 from fivespot.schedule.durations import whole_seconds
 
+from .health import Health, health_of
 from .hosts import digest, stops_of, without_stops
 
 __all__ = ["Applied", "Member", "Note", "Stage", "left_by_set", "read_member", "stopped_by_set"]
@@ -77,10 +78,8 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
     :param failed_start: when its last Machine was created, if that one never became ready.
     :param blocked: why it cannot have its server, if another ScheduledMachine is the cause.
     :param settled: its status is current, and says that it is as wanted.
-    :param in_grace: its status is current, and says that it waits for the end of its grace period.
     :param down: its status is current, and says that nothing is left of its machine.
     :param outdated: its Machine was made from an earlier spec.
-    :param doomed: its next Machine cannot be created; a field that would be dropped does not count.
     """
 
     obj: Object
@@ -99,12 +98,11 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
     ready: bool
     waiting: bool
     settled: bool
-    in_grace: bool
+    health: Health
     down: bool
     late: bool
     outdated: bool
     launchable: bool
-    doomed: bool
     trouble: Note | None
 
     @property
@@ -156,6 +154,7 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
     invalid = conditions.get(ConditionType.STALLED, {}).get("reason") == Reason.REFERENCES_INVALID
     at_rest = status.get("phase") in _DOWN or (invalid and not wanted)
     blocked, launchable = _blocked(conditions), not says(ConditionType.LAUNCHABLE, "False")
+    doomed = not launchable and conditions[ConditionType.LAUNCHABLE].get("reason") != Reason.UNKNOWN_FIELDS
     stage = Stage.ASIDE if head.deleting or blocked else _stage(status, conditions, reason, gated=gated)
     return Member(
         obj=obj,
@@ -174,12 +173,11 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
         ready=wanted and status.get("ready") is True,
         waiting=reason == Reason.WAITING_FOR_TURN,
         settled=current and says(ConditionType.READY) and not head.deleting,
-        in_grace=current and reason == Reason.GRACE_PERIOD_ACTIVE,
+        health=health_of(status.get("phase"), conditions, current=current, doomed=doomed),
         down=current and at_rest and not status.get("machineRef"),
         late=says(ConditionType.LATE),
         outdated=says(ConditionType.UP_TO_DATE, "False"),
         launchable=launchable,
-        doomed=not launchable and conditions[ConditionType.LAUNCHABLE].get("reason") != Reason.UNKNOWN_FIELDS,
         trouble=_trouble(status, conditions),
     )
 

@@ -6,15 +6,25 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from fivespot.api import ConditionType, Phase, Reason, names
+from fivespot.contract import PROVIDER_NOT_READY
 from fivespot.runtime.objects import Condition, set_conditions
 
 from .decide import Action, Plan, Snapshot, is_kept, is_pinned
+from .health import Health
 from .hosts import Host
 from .member import Member, Note
 
 __all__ = ["build_status"]
 
 _NOTES: Final = 20
+_REASONS: Final[Mapping[Health, str]] = {
+    Health.IN_GRACE: Reason.GRACE_PERIOD_ACTIVE,
+    Health.PAUSED: Reason.HOSTS_PAUSED,
+    Health.NO_VERDICT: PROVIDER_NOT_READY,
+    Health.IN_TROUBLE: Reason.HOSTS_IN_TROUBLE,
+    Health.STALLED: Reason.HOSTS_IN_TROUBLE,
+}
+"""The reason of Ready by the worst member, from which the health checks give the set that member's health."""
 
 
 def build_status(s: Snapshot, plan: Plan, stored: Mapping[str, Any], generation: int) -> dict[str, Any]:
@@ -48,22 +58,26 @@ def build_status(s: Snapshot, plan: Plan, stored: Mapping[str, Any], generation:
         notes.setdefault(name, note)
     message = _message(counts, unwanted=len(listed) - counts["wanted"])
     stalled = next((obstacle.note for _, obstacle in failed if obstacle.lasting), None)
-    unsettled = [member for _, member in listed if not member.settled or member.doomed]
-    unsettled += [member for member in s.awaited.values() if not (member.down and member.taken_back(s.now))]
+    awaits = any(not (member.down and member.taken_back(s.now)) for member in s.awaited.values())
+    settled = not plan.needed and len(kept) == len(unlisted) and not awaits
+    settled = settled and all(member.settled for _, member in listed)
+    judged = [member for _, member in listed] + [member for member in unlisted if not member.down]
+    worst = max((member.health for member in judged), default=Health.AS_WANTED)
+    if failed:
+        worst = max(worst, Health.IN_TROUBLE)
+    elif plan.needed or awaits:
+        worst = max(worst, Health.PAUSED if s.stopped else Health.CHANGING)
     if stalled is not None:
         ready = Condition(ConditionType.READY, "False", stalled.reason, stalled.message)
-    elif not plan.needed and len(kept) == len(unlisted) and not unsettled:
-        ready = Condition(ConditionType.READY, "True", Reason.HOSTS_SETTLED, message)
+    elif settled and worst <= Health.PAUSED:
+        ready = Condition(ConditionType.READY, "True", _REASONS.get(worst, Reason.HOSTS_SETTLED), message)
     else:
-        # Health checks let a sync pass on GracePeriodActive, which may last for hours.
-        unsettled += [member for member in unlisted if not member.down]
-        in_grace = unsettled and not plan.needed and all(member.in_grace for member in unsettled)
-        reason = Reason.GRACE_PERIOD_ACTIVE if in_grace else Reason.HOSTS_CHANGING
-        reason = Reason.HOSTS_IN_TROUBLE if troubled or failed else reason
+        reason = _REASONS.get(worst, Reason.HOSTS_CHANGING)
         ready = Condition(ConditionType.READY, "False", reason, s.hold if s.hold and plan.needed else message)
     conditions = [ready]
     if ready.status == "False":
-        type_ = ConditionType.RECONCILING if stalled is None else ConditionType.STALLED
+        stuck = stalled is not None or worst is Health.STALLED
+        type_ = ConditionType.STALLED if stuck else ConditionType.RECONCILING
         conditions.append(Condition(type_, "True", ready.reason, ready.message))
     absent = [each for each in (ConditionType.RECONCILING, ConditionType.STALLED) if each != conditions[-1].type]
     phase = Phase.ERROR if stalled else Phase.SHUTTING_DOWN if s.deleting else Phase.ACTIVE
@@ -101,6 +115,9 @@ def _remarks(s: Snapshot, listed: list[tuple[Host, Member]], kept: list[Member])
                 "its spec was edited, which lasts until the set changes this host; copy the edit into the set, or "
                 f"undo it by removing annotation {names.ANNOTATION_SET_APPLIED}"
             )
+            if member.applied.stops:
+                # Without the annotation, the set's own stop would count as a person's and stay for good.
+                message = "its spec was edited, which lasts until the set changes this host; copy the edit into the set"
             yield member.name, Note(Reason.MEMBER_EDITED, message)
     for member in sorted(kept, key=lambda member: member.name):
         state = "belongs to another Cluster" if member.name in s.hosts else "is off the list"

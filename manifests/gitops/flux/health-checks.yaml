@@ -5,22 +5,37 @@ metadata:
   name: selected-by-label
 spec:
   healthCheckExprs:
+    # The same two expressions for all three kinds.
     - apiVersion: 5spot.finos.org/v1beta1
       kind: ScheduledMachine
-      failed: status.phase == 'Error' || status.conditions.exists(c, c.type == 'Stalled' && c.status == 'True')
+      failed: >-
+        status.conditions.exists(c, c.type in ['Stalled', 'Late'] && c.status == 'True'
+        || c.type == 'Launchable' && c.status == 'False' && c.reason != 'UnknownFields'
+        || c.type == 'Ready' && (c.reason == 'HostsInTrouble' || status.phase == 'Error'))
       current: >-
-        status.conditions.exists(c, c.type in ['Ready', 'Paused'] && c.status == 'True'
-        || c.type == 'Ready' && c.reason == 'GracePeriodActive')
+        status.conditions.exists(c, c.type == 'Paused' && c.status == 'True'
+        || c.type == 'Ready' && (c.reason in ['GracePeriodActive', 'HostsPaused', 'Stopped']
+        || c.status == 'True' && !status.conditions.exists(r, r.type == 'Reconciling' && r.status == 'True')))
     - apiVersion: 5spot.finos.org/v1alpha1
       kind: ScheduledMachineSet
       failed: >-
-        status.conditions.exists(c, c.type == 'Stalled' && c.status == 'True'
-        || c.type == 'Ready' && c.reason == 'HostsInTrouble' && status.late + status.notLaunchable > 0)
-      current: status.conditions.exists(c, c.type == 'Ready' && (c.status == 'True' || c.reason == 'GracePeriodActive'))
+        status.conditions.exists(c, c.type in ['Stalled', 'Late'] && c.status == 'True'
+        || c.type == 'Launchable' && c.status == 'False' && c.reason != 'UnknownFields'
+        || c.type == 'Ready' && (c.reason == 'HostsInTrouble' || status.phase == 'Error'))
+      current: >-
+        status.conditions.exists(c, c.type == 'Paused' && c.status == 'True'
+        || c.type == 'Ready' && (c.reason in ['GracePeriodActive', 'HostsPaused', 'Stopped']
+        || c.status == 'True' && !status.conditions.exists(r, r.type == 'Reconciling' && r.status == 'True')))
     - apiVersion: 5spot.finos.org/v1alpha1
       kind: ScheduledCapacity
-      failed: status.conditions.exists(c, c.type == 'Stalled' && c.status == 'True')
-      current: status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+      failed: >-
+        status.conditions.exists(c, c.type in ['Stalled', 'Late'] && c.status == 'True'
+        || c.type == 'Launchable' && c.status == 'False' && c.reason != 'UnknownFields'
+        || c.type == 'Ready' && (c.reason == 'HostsInTrouble' || status.phase == 'Error'))
+      current: >-
+        status.conditions.exists(c, c.type == 'Paused' && c.status == 'True'
+        || c.type == 'Ready' && (c.reason in ['GracePeriodActive', 'HostsPaused', 'Stopped']
+        || c.status == 'True' && !status.conditions.exists(r, r.type == 'Reconciling' && r.status == 'True')))
     - apiVersion: spotschedules.5spot.finos.org/v1alpha1
       kind: CapitalMarketsSchedule
       failed: status.conditions.exists(c, c.type == 'Ready' && c.reason == 'InvalidSpec')
