@@ -17,6 +17,7 @@ from fivespot.api.scheduledcapacity import (
 from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective_verdict
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.precedence import Want, want_of
+from fivespot.contract.provider import strict_instant
 from fivespot.contract.verdict_status import held_verdict
 from fivespot.runtime import Head, find_condition
 
@@ -26,6 +27,8 @@ __all__ = ["Obstacle", "Plan", "Snapshot", "decide", "refused"]
 
 _CORRECTIONS: Final = 2
 """How often the number is set back before its other writer is left alone: a person may have edited it."""
+_CALM: Final = timedelta(hours=1)
+"""A number that has stayed as wanted for this long has no other writer."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -85,6 +88,7 @@ class Plan:
     :param low: the least number that is wanted, and ``high`` the greatest; they differ only under an autoscaler.
     :param value: the number for the target.
     :param changes: the number or the range is not as wanted. ``write`` is also true for an outdated template.
+    :param share: the replicas are applied at their present value, in place of any other write (E10).
     :param corrections: the earlier writes that undid another writer's; ``corrects`` says whether this one does.
     """
 
@@ -96,9 +100,15 @@ class Plan:
     value: int
     changes: bool = False
     write: bool = False
+    share: bool = False
     obstacle: Obstacle | None = None
     corrections: int = 0
     corrects: bool = False
+
+    @property
+    def undecided(self) -> bool:
+        """Whether it is down only because the schedule has never given a verdict, so that the target stays as it is."""
+        return self.want is Want.INACTIVE and not self.verdict.known
 
 
 def decide(s: Snapshot) -> Plan:
@@ -109,13 +119,15 @@ def decide(s: Snapshot) -> Plan:
     up = not want.down and not s.governor
     low, high = _bounds(spec, up=up)
     plan = Plan(verdict=verdict, want=want, up=up, low=low, high=high, value=low)
-    plan = replace(plan, corrections=s.stored.get("corrections", 0) if _same_task(s, plan) else 0)
+    plan = replace(plan, corrections=_corrections(s) if _same_task(s, plan) else 0)
     if isinstance(target, Unusable):
         return refused(plan, target)
     value = min(max(target.value or 0, low), high)
     moved = spec.capacity.active_range is not None and target.range != (str(low), str(high))
     changes = moved or value != target.value
     plan = replace(plan, value=value, changes=changes, write=changes or target.outdated)
+    if target.declarer is not None and target.declarer.server_side and not target.shared:
+        plan = replace(plan, share=not (s.rival or s.stopped or s.unguarded))
     if (obstacle := _obstacle(s, plan, target)) is not None:
         plan = replace(plan, write=False, obstacle=obstacle)
     elif target.unmarked and not (s.stopped or s.unguarded):
@@ -127,7 +139,7 @@ def decide(s: Snapshot) -> Plan:
 
 def refused(plan: Plan, why: Unusable) -> Plan:
     """Return the plan for a target that could not be read, or whose write failed."""
-    return replace(plan, write=False, obstacle=Obstacle(CapacityPhase.PENDING, why.reason, why.message))
+    return replace(plan, write=False, share=False, obstacle=Obstacle(CapacityPhase.PENDING, why.reason, why.message))
 
 
 def _bounds(spec: ScheduledCapacitySpec, *, up: bool) -> tuple[int, int]:
@@ -141,6 +153,12 @@ def _bounds(spec: ScheduledCapacitySpec, *, up: bool) -> tuple[int, int]:
 def _was(s: Snapshot, type_: str, status: str) -> bool:
     found = find_condition(s.stored.get("conditions"), type_) or {}
     return (found.get("status"), found.get("observedGeneration")) == (status, s.head.generation)
+
+
+def _corrections(s: Snapshot) -> int:
+    last = strict_instant(s.stored.get("lastWriteTime"))
+    calm = last is not None and s.now - last >= _CALM and _was(s, CapacityCondition.CAPACITY_WRITTEN, "True")
+    return 0 if calm else int(s.stored.get("corrections", 0))
 
 
 def _same_task(s: Snapshot, plan: Plan) -> bool:
@@ -158,9 +176,23 @@ def _only_lowers(plan: Plan, target: Target) -> bool:
     return not plan.up and target.head is not None and not target.outdated and lower
 
 
+def _other_writer(s: Snapshot, plan: Plan, target: Target) -> str:
+    """Return who else sets the number, and the remedy. Replicas that nobody declares are defaulted to 1."""
+    if s.rival:
+        return f"the older ScheduledCapacity {s.rival} scales it; delete one of them"
+    if (declarer := target.declarer) is None:
+        return target.scaled_by
+    if not declarer.server_side:
+        first = f"first annotate {declarer.source} with argocd.argoproj.io/sync-options: ServerSideApply=true, and sync"
+    elif target.shared or plan.share:
+        return f"{declarer} sets replicas; remove that from {declarer.source}, which leaves it at {target.value}"
+    else:
+        first = f"wait until this is over: {s.stopped or s.unguarded}"
+    return f"{declarer} sets replicas. Do not remove that yet, or the target may shrink to 1; {first}"
+
+
 def _obstacle(s: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
-    if s.rival or target.scaled_by:
-        other = f"the older ScheduledCapacity {s.rival} scales it; delete one of them" if s.rival else target.scaled_by
+    if other := _other_writer(s, plan, target):
         return Obstacle(
             CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, f"{s.target_name} is left alone: {other}"
         )
