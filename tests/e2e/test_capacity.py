@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -13,39 +12,12 @@ from controlplane import select
 from fivespot.runtime import Resource, find_condition
 from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess
 from support import eventually
-from support.capacities import CAPACITY, MAX_SIZE, MIN_SIZE, pool_crd, scaling
+from support.capacities import CAPACITY, MAX_SIZE, MIN_SIZE, scaling
+from support.deployments import add_templates, machine_deployment
 from support.doc_pages import Step, Walkthrough
 from support.environment import POLL, Environment
 
 SHIPPED = ("--controllers=scheduledcapacity", "--require-admission-policy", "--enable-leader-election")
-
-
-def add_templates(environment: Environment, namespace: str, request: pytest.FixtureRequest) -> list[dict]:
-    """Create templates of the simulated kinds, until the test ends; return the references to them."""
-    references = []
-    for made in (environment.family.bootstrap, environment.family.machine):
-        resource = Resource(made.group, made.version, f"{made.kind.lower()}templates", f"{made.kind}Template")
-        definition = pool_crd(resource, scale=False)
-        definition["metadata"]["labels"] = {f"cluster.x-k8s.io/{environment.family.contract}": made.version}
-        environment.plane.install_crds([definition])
-        request.addfinalizer(
-            partial(environment.api.delete, definition["apiVersion"], definition["kind"], resource.qualified)
-        )
-        type_ = {"apiVersion": resource.api_version, "kind": resource.kind}
-        metadata = {"name": "pool", "namespace": namespace}
-        environment.api.create({**type_, "metadata": metadata, "spec": {"template": {"spec": {}}}})
-        by_group = environment.core_version == "v1beta2"
-        references.append({**({"apiGroup": made.group, "kind": resource.kind} if by_group else type_), "name": "pool"})
-    return references
-
-
-def machine_deployment(environment: Environment, name: str, namespace: str, references: list[dict], **spec) -> dict:
-    bootstrap, infrastructure = references
-    machine = {"clusterName": "prod", "bootstrap": {"configRef": bootstrap}, "infrastructureRef": infrastructure}
-    spec |= {"clusterName": "prod", "selector": {"matchLabels": {"pool": name}}}
-    spec["template"] = {"metadata": {"labels": {"pool": name}}, "spec": machine}
-    type_ = {"apiVersion": f"cluster.x-k8s.io/{environment.core_version}", "kind": "MachineDeployment"}
-    return {**type_, "metadata": {"name": name, "namespace": namespace}, "spec": spec}
 
 
 def run_from_page(environment: Environment, page: str, namespace: str, folder: Path) -> None:

@@ -1,16 +1,16 @@
 """A repository sees no drift, and the health checks for Argo CD and Flux judge real statuses as docs/gitops.md says.
 
-Neither tool runs here. The checks are built by kustomize and evaluated as the tools document it: Lua 5.1 without its
-standard libraries, and CEL in the order failed, current.
+The checks are built by kustomize. Flux's are evaluated by its own libraries; Argo CD's as it documents it, in Lua 5.1
+without the standard libraries.
 """
 
 from __future__ import annotations
 
 import asyncio
 import json
-import shutil
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -19,19 +19,28 @@ import pytest
 import yaml
 
 from controlplane import Api, ControlPlane, KubectlFailed
+from fivespot.api import names, scheduledcapacity, scheduledmachineset
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.contract import read_provider
+from fivespot.controllers.scheduledcapacity import build as build_capacities
+from fivespot.controllers.scheduledmachine import Holds
 from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.controllers.scheduledmachineset import build as build_sets
 from fivespot.providers.registry import SHIPPED
+from fivespot.runtime import Object, Resource
+from fivespot.testing.system import EmbeddedSystem
 from harness import MANIFESTS, ManagerProcess, install
+from harness.providers import provider_crd
 from release.programs import HELM, ReleaseError, run
-from simulation.lab import hosts, running_lab
-from simulation.pools import running
-from support import eventually, make_namespace
-from support.capacities import POOLS
+from simulation.fleet import SCHEDULED_MACHINES
+from simulation.lab import hosts, manifest, running_lab, template
+from simulation.pools import TIDES, World
+from support import eventually, flux, make_namespace
+from support.capacities import POOLS, TIDE, pool, pool_crd, scaling
 from support.doc_pages import manifests_of
 from support.machines import MACHINE, SCHEDULE, machine, schedule
 from support.scenario import BOOTSTRAP, MACHINES
+from support.schedule_kinds import body
 
 Json = dict[str, Any]
 DOCS = MANIFESTS.parent / "docs"
@@ -43,7 +52,7 @@ WITH_DEFAULT_VERDICT = ("TimeBasedSpotSchedule", "CapitalMarketsSchedule")
 @dataclass
 class HealthChecks:
     lua: dict[str, str]
-    cel: dict[str, Json]
+    kustomization: Json
 
     def argo(self, obj: Json) -> str:
         script = self.lua[f"resource.customizations.health.{obj['apiVersion'].partition('/')[0]}_{obj['kind']}"]
@@ -52,41 +61,21 @@ class HealthChecks:
         return str(judge(script, lua.table_from(obj, recursive=True)).status)
 
     def flux(self, obj: Json) -> str:
-        # Flux compares the generations only if the status has one.
-        generation = obj["metadata"]["generation"]
-        if obj.get("status", {}).get("observedGeneration", generation) != generation:
-            return "in progress"
-        cel = import_module("cel_expr_python.cel")
-        environment = cel.NewEnv(variables={"status": cel.Type.DYN})
-        for verdict in ("failed", "current"):
-            result = environment.compile(self.cel[obj["kind"]][verdict]).eval(data={"status": obj["status"]}).value()
-            assert isinstance(result, bool), result
-            if result:
-                return verdict
-        return "in progress"
+        return flux.health(obj, self.kustomization)
 
 
 @pytest.fixture(scope="module")
-def checks(control_plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory) -> HealthChecks:
+def checks(tmp_path_factory: pytest.TempPathFactory) -> HealthChecks:
     """Both components, applied to the examples of the page."""
-    folder = tmp_path_factory.mktemp("gitops")
-    shutil.copytree(MANIFESTS / "gitops", folder / "fivespot")
-    kustomization, flux = manifests_of(DOCS / "gitops.md")
-    kustomization["components"].append("fivespot/flux")
-    settings = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "argocd-cm"}, "data": {"url": "kept"}}
-    (folder / "kustomization.yaml").write_text(yaml.safe_dump(kustomization))
-    (folder / "install.yaml").write_text(yaml.safe_dump_all([settings, flux]))
-    built = {
-        obj["metadata"]["name"]: obj for obj in yaml.safe_load_all(control_plane.kubectl("kustomize", str(folder)))
-    }
-    assert built["argocd-cm"]["data"].pop("url") == "kept"
-    expressions = built["machines"]["spec"]["healthCheckExprs"]
-    return HealthChecks(built["argocd-cm"]["data"], {entry["kind"]: entry for entry in expressions})
+    settings, kustomization = flux.documented(tmp_path_factory.mktemp("gitops"))
+    assert settings.pop("url") == "kept"
+    return HealthChecks(settings, kustomization)
 
 
 @pytest.mark.programs
 def test_every_kind_has_both_checks(checks: HealthChecks) -> None:
-    assert {key.partition("_")[2] for key in checks.lua} == checks.cel.keys() >= {*REPORTING, *SHIPPED}
+    expressed = {entry["kind"] for entry in checks.kustomization["spec"]["healthCheckExprs"]}
+    assert {key.partition("_")[2] for key in checks.lua} == expressed >= {*REPORTING, *SHIPPED}
 
 
 def first_examples(namespace: str) -> list[Json]:
@@ -207,20 +196,108 @@ async def test_health_follows_a_set(fivespot_cluster, checks: HealthChecks) -> N
         assert health() == ("Degraded", "failed")
 
 
-@pytest.mark.programs
-@pytest.mark.virtual_time
-async def test_health_follows_a_capacity(checks: HealthChecks) -> None:
-    async def health() -> tuple[str, str]:
-        obj = await w.get(SCHEDULED_CAPACITIES)
-        return checks.argo(obj), checks.flux(obj)
+@dataclass
+class Trio:
+    """A machine, a set with one such machine, and a capacity, on one schedule that the test plays."""
 
-    async with running() as w:
-        await w.change(POOLS, status={"replicas": 5, "readyReplicas": 5})
-        assert await health() == ("Healthy", "current")
-        await w.says(active=False)
-        assert await health() == ("Progressing", "in progress")
-        await asyncio.sleep(660)
-        assert await health() == ("Degraded", "failed")
+    world: World
+    checks: HealthChecks
+    holds: Holds
+
+    async def health(self, *kinds: Resource) -> tuple[str, str, str]:
+        """Return the one health of these kinds: in Argo CD, in Flux, and for kstatus without our checks."""
+        found = {}
+        for kind in kinds or (SCHEDULED_MACHINES, SETS, SCHEDULED_CAPACITIES):
+            obj = await self.world.get(kind)
+            found[kind.kind] = self.checks.argo(obj), self.checks.flux(obj), flux.health(obj)
+        assert len(set(found.values())) == 1, found
+        return next(iter(found.values()))
+
+    async def change_machines(self, **change: Any) -> tuple[str, str, str]:
+        """Change the machine and the set's member alike; return their health a minute later."""
+        for name in ("pool", "a"):
+            await self.world.change(SCHEDULED_MACHINES, name, **change)
+        await asyncio.sleep(60)
+        return await self.health(SCHEDULED_MACHINES, SETS)
+
+
+@pytest.fixture
+async def trio(fivespot_cluster, checks: HealthChecks) -> AsyncIterator[Trio]:
+    cluster, holds, w = fivespot_cluster, Holds(), World(fivespot_cluster)
+    shared = template(schedule=TIDE, readyTimeout="10m", nodeDrainTimeout="1m", gracefulShutdownTimeout="5m")
+    shared["spec"]["infrastructureSpec"]["spec"] = {"createAfterSeconds": 900, "deleteAfterSeconds": 1500}
+    async with EmbeddedSystem(cluster) as system:
+        kinds = scheduledmachineset.definition(), scheduledcapacity.definition(), pool_crd(POOLS), provider_crd("Tide")
+        await cluster.install(*kinds)
+        await system.add_cluster("default")
+        await w.create(POOLS, pool())
+        await w.change(POOLS, status={"replicas": 0, "readyReplicas": 0})
+        await w.create(SCHEDULED_CAPACITIES, scaling(readyTimeout="10m"))
+        await w.create(SETS, manifest(hosts("a"), name="pool", template=shared))
+        await w.create(SCHEDULED_MACHINES, {**machine("pool", "default"), **shared})
+        fleet = cluster.manager(partial(build_sets, holds=holds), partial(build_capacities, holds=holds), name="fleet")
+        async with system.manager(holds=holds), fleet:
+            await asyncio.sleep(60)
+            yield Trio(w, checks, holds)
+
+
+HEALTHY, PROGRESSING = ("Healthy", "current", "current"), ("Progressing", "in progress", "in progress")
+LATE = ("Degraded", "failed", "in progress")
+
+
+@pytest.mark.contract("B4.9")
+@pytest.mark.programs
+async def test_machines_sets_and_capacities_have_one_health_for_one_state(trio: Trio) -> None:
+    w = trio.world
+    assert await trio.health() == PROGRESSING, "there is no schedule"
+    await w.create(TIDES, body("Tide", "tide", {}))
+    await w.says(active=False)
+    assert await trio.health() == HEALTHY
+    await w.says(active=True)
+    await asyncio.sleep(60)
+    assert await trio.health() == PROGRESSING
+    await asyncio.sleep(660)
+    assert await trio.health() == LATE
+    await w.change(POOLS, status={"replicas": 5, "readyReplicas": 5})
+    await asyncio.sleep(400)
+    assert await trio.health() == HEALTHY
+
+    await w.says(conditions=[{"type": "Ready", "status": "False", "reason": "Ebb", "message": "no water"}])
+    assert await trio.health() == ("Degraded", "in progress", "in progress")
+    await w.says(conditions=None, active=False)
+    assert await trio.health(SCHEDULED_MACHINES, SETS) == ("Healthy", "current", "in progress"), "in grace"
+    await asyncio.sleep(360)
+    assert await trio.health() == PROGRESSING
+    await asyncio.sleep(1000)
+    assert await trio.health() == ("Degraded", "failed", "failed"), "not back, and the provider says nothing"
+    await w.change(POOLS, status={"replicas": 0, "readyReplicas": 0})
+    await asyncio.sleep(600)
+    assert await trio.health() == HEALTHY
+
+    stop = {"name": "lease", "uid": "1", "resourceVersion": "1", "annotations": {names.ANNOTATION_STOP: "storage"}}
+    trio.holds.lease_observed(Object.parse(json.dumps({"metadata": stop}).encode()))
+    await w.says(active=True)
+    assert await trio.health() == ("Suspended", "current", "in progress")
+
+
+@pytest.mark.contract("B4.9")
+@pytest.mark.programs
+async def test_a_set_has_the_health_of_its_member(trio: Trio) -> None:
+    def pause(value: str | None) -> Json:
+        return {"annotations": {names.ANNOTATION_PAUSED: value}}
+
+    w = trio.world
+    await w.create(TIDES, body("Tide", "tide", {}))
+    await w.says(active=False)
+    assert await trio.change_machines(metadata=pause("")) == ("Suspended", "current", "current")
+    await w.says(active=True)
+    assert await trio.change_machines(spec={}) == ("Suspended", "current", "in progress")
+    unknown = {"bootstrapSpec": {"kind": "NotInstalled"}}
+    assert await trio.change_machines(metadata=pause(None), spec=unknown) == ("Degraded", "failed", "failed")
+    await w.says(active=False)
+    await asyncio.sleep(60)
+    for kind in (SCHEDULED_MACHINES, SETS):
+        assert (await trio.health(kind))[:2] == ("Degraded", "failed"), "the next opening would fail"
 
 
 @pytest.mark.usefixtures("manager")
@@ -235,14 +312,14 @@ def test_no_kind_differs_from_its_manifest_after_a_reconcile(
     assert {obj["kind"] for obj in examples} == set(pages.values())
     for number, obj in enumerate(examples):
         obj["metadata"] = {"name": f"example-{number}", "namespace": namespace}
-    manifest = "\n".join(map(json.dumps, examples))
-    kubectl("apply", *options, "-f", "-", stdin=manifest)
+    text = "\n".join(map(json.dumps, examples))
+    kubectl("apply", *options, "-f", "-", stdin=text)
 
     def without_drift() -> bool:
         kinds = {(obj["apiVersion"], obj["kind"]) for obj in examples}
         assert all("conditions" in obj.get("status", {}) for kind in kinds for obj in api.list(*kind, namespace))
         try:
-            return kubectl("diff", *options, "-f", "-", stdin=manifest) == ""
+            return kubectl("diff", *options, "-f", "-", stdin=text) == ""
         except KubectlFailed as error:
             # A status that is written between kubectl's read and its dry run shows as a difference too.
             raise AssertionError(error) from error
