@@ -13,7 +13,7 @@ from fivespot.runtime.objects import replace
 
 from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import read_instant
-from ..observe.provider_kinds import REMOTE_MACHINE
+from ..observe.provider_kinds import BACK_OFF
 from ..observe.snapshot import Child, Slot, Snapshot
 from .common_plans import child_in, known_refusal, unprepared, waking
 from .plan import CreateReleasingMachine, DeleteMachine, PatchMachine, Plan
@@ -30,7 +30,7 @@ def name_bootstrap_data(s: Snapshot, machine: MachineView) -> tuple[PatchMachine
     infrastructure = child_in(s, Slot.INFRASTRUCTURE)
     if machine.bootstrap_data or infrastructure is None or not infrastructure.head.finalizers or unprepared(s):
         return ()
-    if not infrastructure.deleting and infrastructure.group_kind.kind != REMOTE_MACHINE:
+    if not infrastructure.deleting and infrastructure.group_kind.kind not in BACK_OFF:
         return ()
     return (PatchMachine(machine, no_bootstrap_data=True, optional=True),)
 

@@ -14,7 +14,7 @@ from fivespot.runtime.telemetry import EventNote
 
 from ..observe.cluster_api import MachineView
 from ..observe.instants import read_instant
-from ..observe.provider_kinds import REMOTE_FINALIZER, REMOTE_MACHINE
+from ..observe.provider_kinds import BACK_OFF, REMOTE_FINALIZER
 from ..observe.snapshot import Child, Complaint, Question, Slot, Snapshot
 from .common_plans import ask, waking
 from .plan import PatchMachine, Plan
@@ -87,7 +87,7 @@ def _kubectl(verb: str, child: Child) -> str:
 
 def _wake(child: Child) -> str:
     """Return the end of a remedy for a provider that looks again only when its object changes."""
-    if child.group_kind.kind != REMOTE_MACHINE:
+    if child.group_kind.kind not in BACK_OFF:
         return ""
     annotate = f'{_kubectl("annotate", child)} --overwrite {names.GROUP}/retry="$(date +%s)"'
     return f"; after you have added a Secret or a host, make the provider look again: {annotate}"

@@ -7,16 +7,18 @@ from typing import Any, Final
 
 from fivespot.api import names
 
-__all__ = ["KATA_PATHS", "NEED_VERSION", "REGISTER_TAINTS", "REMOTE_FINALIZER", "REMOTE_MACHINE", "add_kata_file"]
+__all__ = ["BACK_OFF", "KATA_PATHS", "NEED_VERSION", "REGISTER_TAINTS", "REMOTE_FINALIZER", "add_kata_file"]
 
 Taints = Sequence[Mapping[str, str]]
 
 NEED_VERSION: Final = frozenset({"KubeadmConfig", "TinkerbellMachine"})
 """Kinds whose provider accepts a Machine without ``spec.version``, and then never starts it."""
 
-REMOTE_MACHINE: Final = "RemoteMachine"
-"""k0smotron's kind. Its provider watches no Machines and no Secrets, and backs off for up to a quarter of an hour."""
+BACK_OFF: Final = frozenset({"RemoteMachine"})
+"""Kinds whose provider watches no Machines and no Secrets, and may not look again for a quarter of an hour."""
+
 REMOTE_FINALIZER: Final = "remotemachine.k0smotron.io/finalizer"
+"""k0smotron's, which it never removes from a RemoteMachine that got no host from its pool."""
 
 
 def _kubeadm(spec: dict[str, Any], taints: Taints) -> None:
