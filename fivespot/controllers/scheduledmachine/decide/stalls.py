@@ -74,7 +74,8 @@ def while_removing(s: Snapshot, plan: Plan) -> Plan:
 def _only_waits(s: Snapshot, plan: Plan) -> bool:
     """A patch of a Machine that is going already, such as the kill switch's, does not end the wait for a provider."""
     acts = any(not (isinstance(step, PatchMachine) and step.machine.deleting) for step in plan.steps)
-    return not (acts or plan.quiet or plan.phase is Phase.ERROR or s.paused)
+    others_first = plan.reason == Reason.WAITING_FOR_SERVER
+    return not (acts or plan.quiet or plan.phase is Phase.ERROR or s.paused or others_first)
 
 
 def _after(s: Snapshot, seconds: float, *timestamps: str | None) -> datetime:
