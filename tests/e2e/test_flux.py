@@ -62,8 +62,10 @@ def test_a_capacity_takes_over_a_machine_deployment_of_four_and_no_machine_is_de
     schedule = environment.schedules.reference()
     capacity = scaling("pool", namespace, of=resource, schedule=schedule, capacity={"activeValue": 4})
     assert "ScheduledCapacity" in git.sync([deployment, capacity], wait=PATIENT), "Flux still sets the replicas"
-    assert find_condition(api.get(*CAPACITY, "pool", namespace)["status"]["conditions"], "SizeKept")["status"] == "True"
+    status = api.get(*CAPACITY, "pool", namespace)["status"]
+    assert find_condition(status["conditions"], "SizeKept")["status"] == "True"
 
+    deployment["metadata"]["annotations"] = dict(re.findall(r"annotation (\S+)=(\S+)", status["message"]))
     del deployment["spec"]["replicas"]
     git.sync([deployment, capacity])
     # A target is polled, and until then Flux would fail on the old status.

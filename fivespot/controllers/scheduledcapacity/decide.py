@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from fivespot.api import ConditionType, Reason
+from fivespot.api import ConditionType, Reason, names
 from fivespot.api.scheduledcapacity import (
     CapacityCondition,
     CapacityPhase,
@@ -25,6 +25,8 @@ from .target import Target, Unusable, target_of
 
 __all__ = ["Obstacle", "Plan", "Snapshot", "decide", "refused"]
 
+_HANDED_OVER: Final = f"{names.GROUP}/scaled-by"
+"""Nothing reads it: any visible change makes a GitOps tool apply the manifest."""
 _CORRECTIONS: Final = 2
 """How often the number is set back before its other writer is left alone: a person may have edited it."""
 _CALM: Final = timedelta(hours=1)
@@ -192,7 +194,10 @@ def _other_writer(s: Snapshot, plan: Plan, target: Target) -> str:
     if not declarer.server_side:
         first = f"first annotate {declarer.source} with argocd.argoproj.io/sync-options: ServerSideApply=true, and sync"
     elif target.shared or plan.share:
-        return f"{declarer} sets replicas; remove that from {declarer.source}, which leaves it at {target.value}"
+        remedy = f"remove that from {declarer.source}, which leaves it at {target.value}"
+        if declarer.skips_unchanged:
+            remedy += f", and add the annotation {_HANDED_OVER}={s.head.name} there, or Flux sees nothing to apply"
+        return f"{declarer} sets replicas; {remedy}"
     else:
         first = f"wait until this is over: {s.stopped or s.unguarded}"
     return f"{declarer} sets replicas. Do not remove that yet, or the target may shrink to 1; {first}"

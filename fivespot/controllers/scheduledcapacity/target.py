@@ -37,6 +37,11 @@ class Declarer:
         return "the Cluster's topology" if self.manager == _TOPOLOGY else f"field manager {self.manager}"
 
     @property
+    def skips_unchanged(self) -> bool:
+        """Whether it may keep the field after the removal: Flux applies nothing that would change only ownership."""
+        return self.manager != _TOPOLOGY
+
+    @property
     def source(self) -> str:
         return "its entry in spec.topology.workers" if self.manager == _TOPOLOGY else "the manifest that it applies"
 
@@ -95,7 +100,7 @@ def range_annotations(low: int, high: int) -> dict[str, str]:
 
 
 def declares_ready(definition: Object, version: str) -> bool:
-    """Whether a CustomResourceDefinition has ``status.readyReplicas``, which its objects may leave out while it is 0."""
+    """Whether a CustomResourceDefinition has ``status.readyReplicas``, which its objects may omit while it is 0."""
     path = ("schema", "openAPIV3Schema", "properties", "status", "properties", "readyReplicas")
     versions = _at(definition.decode(truncate=True), "spec", "versions") or ()
     return any(each.get("name") == version and _at(each, *path) is not None for each in versions)
