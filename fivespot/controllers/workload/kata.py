@@ -80,7 +80,9 @@ class KataCopies:
         if digest == self.hash_of(obj):
             return
         if copy is None and self._access.secrets[key.namespace].get(key) is not None:
-            raise Problem(Reason.NAME_TAKEN, f"Secret {key.name} belongs to somebody else; delete it")
+            raise Problem(
+                Reason.NAME_TAKEN, f"Secret {key.name} belongs to somebody else; delete it if nothing uses it"
+            )
         metadata = {
             "name": key.name,
             "namespace": key.namespace,

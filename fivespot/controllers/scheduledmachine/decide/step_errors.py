@@ -54,7 +54,7 @@ def is_over_quota(error: ApiError) -> bool:
 
 def name_taken(what: str) -> str:
     """Return the message for a foreign object that has the name of a child."""
-    remedy = "delete it, or create the ScheduledMachine under another name"
+    remedy = "if you are sure that no machine needs it, delete it, or create the ScheduledMachine under another name"
     return f"{what} exists and is not controlled by this ScheduledMachine: {remedy}"
 
 

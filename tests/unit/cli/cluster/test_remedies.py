@@ -307,6 +307,17 @@ def test_what_was_forgotten_is_ended(terminal, reader, cause, code, up):
     assert is_ready(terminal) is up
 
 
+def test_a_missing_ssh_key_is_created_and_the_host_goes_back(terminal, reader):
+    add_secret(terminal)
+    add_desk(terminal, REMOTE, {"address": "192.0.2.8", "sshKeyRef": {"name": "ssh"}})
+    terminal.delete(SECRETS, "ssh")
+    (reader.home / "KEYFILE").write_text("not a key")
+    [command] = reader.doctor("keys", "SshKeyMissing")
+    reader.follow(command)
+    close(terminal, 60)
+    assert terminal.machine("desk")["status"]["phase"] == "Inactive"
+
+
 def test_members_without_a_set_go_on_by_themselves(terminal, reader):
     marks = {"labels": {names.LABEL_SET: "gone"}, "annotations": {names.ANNOTATION_AWAIT_TURN: ""}}
     terminal.create(SCHEDULED_MACHINES, "desk", terminal.machine("web")["spec"], **marks)
