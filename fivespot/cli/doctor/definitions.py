@@ -151,7 +151,7 @@ def _check_definition(obj: Object, shipped: Mapping[str, Any] | None, result: Ch
     if old := [version for version in items_at(body, "status", "storedVersions") if version != state.storage]:
         problem = f"objects of {name} may still be stored as {', '.join(old)}, which blocks the removal of that version"
         advice = "Rewrite them, then take the version out of status.storedVersions:"
-        # After kubectl replace, the next kubectl apply would take every field for its own, and remove stops with them.
+        # kubectl replace would record the whole object as last applied, and the next kubectl apply would be refused.
         rewrite = f"kubectl get {name} -A -o json | kubectl patch -f - --type=merge -p '{{}}'"
         result.warning("OldStoredVersion", problem, advice, rewrite)
     return ", ".join(missing[:3]) + (f" and {len(missing) - 3} more fields" if len(missing) > 3 else "")

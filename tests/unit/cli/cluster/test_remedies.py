@@ -385,7 +385,7 @@ def test_a_missing_definition_is_installed_alone(terminal, reader, monkeypatch):
     assert changed(before, definitions(terminal)) == {key.name}
 
 
-def test_a_kill_switch_outlasts_the_rewriting_of_stored_objects_and_the_next_apply(terminal, reader):
+def test_after_the_rewriting_of_stored_objects_an_apply_passes_and_keeps_the_kill_switch(terminal, reader):
     metadata = {"name": "desk", "namespace": terminal.namespace}
     spec = {name: value for name, value in terminal.machine("web")["spec"].items() if name != "killSwitch"}
     manifest = {"apiVersion": SCHEDULED_MACHINES.api_version, "kind": names.KIND, "metadata": metadata, "spec": spec}
