@@ -37,6 +37,11 @@ class Declarer:
         return "the Cluster's topology" if self.manager == _TOPOLOGY else f"field manager {self.manager}"
 
     @property
+    def skips_unchanged(self) -> bool:
+        """Whether it may keep the field after the removal: Flux applies nothing that would change only ownership."""
+        return self.manager != _TOPOLOGY
+
+    @property
     def source(self) -> str:
         return "its entry in spec.topology.workers" if self.manager == _TOPOLOGY else "the manifest that it applies"
 

@@ -91,7 +91,9 @@ class KataCopies:
         if copy is not None and copy.head.labels.get(_HASH) == digest and _ENCODED in copy.head.labels:
             return
         if copy is None and self._access.secrets[key.namespace].get(key) is not None:
-            raise Problem(Reason.NAME_TAKEN, f"Secret {key.name} belongs to somebody else; delete it")
+            raise Problem(
+                Reason.NAME_TAKEN, f"Secret {key.name} belongs to somebody else; delete it if nothing uses it"
+            )
         metadata = {
             "name": key.name,
             "namespace": key.namespace,
