@@ -25,6 +25,11 @@ _COMM_ROUND: Final = 3
 _GONE: Final = (FileNotFoundError, ProcessLookupError, PermissionError)
 _TITLE: Final = re.compile(rb" /| --")
 """Where the arguments begin, if a program has joined its command line into one."""
+_SCRIPT: Final = re.compile(
+    rb"(?:[^\0]*/)?(?:(?:python|pypy|node|nodejs|ruby|perl|php|bash|dash|zsh|ksh|sh)[0-9.]*\0"
+    rb"(?:-(?![A-Za-z]*[cer]\0|-eval\0)[^\0]*\0)*+|java\0(?:-[^\0]*\0)*?-jar\0)(?P<path>[^-\0][^\0]*)"
+)
+"""An interpreter, its options and the file that it runs. After -c, -e or -r comes code or a library instead."""
 _POD: Final = re.compile(rb"pod[0-9a-f]{8}(?:[-_]?[0-9a-f]{4}){3}[-_]?[0-9a-f]{12}")
 """A Pod's cgroup under either driver. Seen from a Pod's own cgroup namespace, the path need not contain `kubepods`."""
 _SHIM: Final = re.compile(rb"[^\0]*containerd-shim[^\0]*\0-namespace\0k8s\.io\0")
@@ -43,7 +48,8 @@ class _Patterns:
 
     def __init__(self, settings: AgentSettings) -> None:
         self.settings = settings
-        self._texts = {text.encode(): text for text in settings.match_argv_substrings}
+        # A block scalar of YAML ends in a line break.
+        self._texts = {(text.strip("\r\n") or text).encode(): text for text in settings.match_argv_substrings}
         self._names = {
             name.encode(): entry for entry in settings.match_commands for name in (entry, program_name(entry)) if name
         }
@@ -62,6 +68,8 @@ class _Patterns:
         started_as = _TITLE.split(cmdline.partition(b"\0")[0], maxsplit=1)[0].replace(b"\\", b"/").rpartition(b"/")[2]
         if started_as in self._names:
             yield self._names[started_as]
+        if (script := _SCRIPT.match(cmdline)) and (name := script["path"].rpartition(b"/")[2]) in self._names:
+            yield self._names[name]
         yield from (entry for text, entry in self._texts.items() if text in line)
 
 

@@ -60,7 +60,7 @@ def config_map_name(node: str) -> str:
 
 def program_name(entry: str) -> str:
     """Return the name for which an entry of ``match_commands`` stands: a path stands for its last part."""
-    return entry.rpartition("/")[2]
+    return entry.replace("\\", "/").rpartition("/")[2]
 
 
 def why_unmatchable(entry: str) -> str:

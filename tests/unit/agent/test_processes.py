@@ -247,9 +247,44 @@ def test_new_settings_apply_to_known_processes(proc, tmp_path):
         ("backup: copying /opt/pricer", False),
     ],
 )
-def test_only_the_first_argument_names_a_program(proc, tmp_path, line, found):
+def test_a_later_argument_names_no_program(proc, tmp_path, line, found):
     proc(10, "main", line=line)
     assert bool(find("pricer", root=tmp_path)) == found
+
+
+@pytest.mark.contract("F10")
+def test_a_script_that_starts_through_env_is_found_by_its_name(tmp_path):
+    script = tmp_path / unique(12)
+    script.write_text("#!/usr/bin/env sh\necho\nread line\n")
+    script.chmod(0o755)
+    with subprocess.Popen([script], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        assert process.stdout.readline()
+        assert find(script.name) == Match(process.pid, script.name)
+
+
+@pytest.mark.parametrize(
+    ("line", "found"),
+    [
+        ("/usr/bin/python3.12 -u /opt/pricer --live", True),
+        ("python3 -m pricer", True),
+        ("node --max-old-space-size=4096 pricer", True),
+        ("java -Xmx4g -jar lib/pricer", True),
+        ("java -cp /opt/pricer Backup", False),
+        ("python3 backup.py /opt/pricer", False),
+        ("bash -lc ls\t/opt/pricer", False),
+        ("ssh pricer", False),
+    ],
+)
+def test_an_interpreter_has_the_name_of_the_file_that_it_runs(proc, tmp_path, line, found):
+    proc(10, "main", line=line.replace(" ", "\0") + "\0")
+    assert bool(find("pricer", root=tmp_path)) == found
+
+
+def test_entries_match_as_windows_and_yaml_write_them(proc, tmp_path):
+    proc(10, "main", line="D:\\Tools\\pricer.exe\0--live\0")
+    assert find("D:\\Tools\\pricer.exe", root=tmp_path)
+    assert find(substrings=("exe --live\n",), root=tmp_path)
+    assert not find(substrings=("\n",), root=tmp_path)
 
 
 def test_a_host_may_be_a_pod_of_another_cluster(proc, tmp_path):
