@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import re
 from datetime import timedelta
 from functools import partial
 
@@ -13,6 +14,7 @@ from fivespot.api import names, scheduledmachine
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.contract.history import read_history
 from fivespot.contract.replica_time import read_replica_time
+from fivespot.controllers.scheduledcapacity import build
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Holds
 from fivespot.runtime import Key, NotFoundError, Resource
 from fivespot.runtime.manager import ControllerSettings
@@ -339,6 +341,57 @@ async def test_of_two_capacities_for_one_target_the_older_decides_until_it_is_de
         assert (await w.replicas(), await w.state("another")) == (5, ("Error", "ScaledByAnother"))
         await w.delete(SCHEDULED_CAPACITIES)
         assert await w.replicas() == 9
+
+
+@pytest.mark.contract("E11")
+async def test_the_hours_of_a_target_with_two_capacities_count_once():
+    async with running(target=pool(replicas=5)) as w:
+        await w.change(POOLS, status={"replicas": 5, "readyReplicas": 5})
+        await w.create(SCHEDULED_CAPACITIES, scaling("spare", target="pool"))
+        await asyncio.sleep(1800)
+        assert (await counted(w))[2] == pytest.approx(5 * 1800, abs=5 * POLL)
+        stored, now = (await w.status("spare"))["history"], w.cluster.clock.now()
+        assert (read_history(stored).totals(now), read_replica_time(stored).seconds(now)) == ({}, {})
+
+
+@pytest.mark.contract("E4")
+async def test_of_two_capacities_the_one_to_delete_is_not_the_owner_of_the_target():
+    own = owning("farm", of=POOLS, capacity={"field": "replicas", "activeValue": 4})
+    async with world(own) as w, w.cluster.manager(partial(build, groups=[POOLS.group])):
+        await asyncio.sleep(5)
+        await w.create(SCHEDULED_CAPACITIES, scaling("spare", target="farm"))
+        [named] = re.findall(r"delete ScheduledCapacity (\w+)", (await w.status("spare"))["message"])
+        await w.delete(SCHEDULED_CAPACITIES, named)
+        await asyncio.sleep(POLL)
+        assert await w.replicas("farm") == 4
+
+
+@pytest.mark.contract("E4")
+@pytest.mark.parametrize("switch", [{"killSwitch": True}, {"enabled": False}])
+async def test_a_correction_is_announced_and_the_remedy_under_a_switch_works(switch):
+    async with running(scaling(**switch)) as w:
+        for left in (0, 0, 6):
+            await w.change(POOLS, spec={"replicas": 6})
+            await asyncio.sleep(POLL)
+            assert await w.replicas() == left
+            events = await w.client.list(Resource("events.k8s.io", "v1", "events", "Event"))
+            assert ("Warning", "ScaledByAnother") in [(e["type"], e["reason"]) for e in (e.decode() for e in events)]
+        [number] = re.findall(r"scale it to (\d+)", (await w.status())["message"])
+        await w.change(POOLS, spec={"replicas": int(number)})
+        await asyncio.sleep(POLL)
+        assert (await w.status())["phase"] in ("Terminated", "Disabled")
+
+
+@pytest.mark.contract("E11")
+async def test_a_period_that_an_earlier_release_has_opened_counts_its_replicas_from_the_upgrade():
+    async with world(target=pool(replicas=5)) as w:
+        await w.change(POOLS, status={"replicas": 5, "readyReplicas": 5})
+        async with w.manager():
+            await asyncio.sleep(POLL)
+        await w.change(SCHEDULED_CAPACITIES, status={"history": {"replicas": None}})
+        async with w.manager():
+            await asyncio.sleep(1200)
+        assert (await counted(w))[2] == pytest.approx(5 * 1200, abs=50)
 
 
 @pytest.mark.contract("E2", "E6")

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from fivespot.api import ConditionType, Reason, names
 from fivespot.api.scheduledcapacity import (
+    SCHEDULED_CAPACITIES,
     CapacityCondition,
     CapacityPhase,
     CapacityReason,
@@ -189,7 +190,12 @@ def _only_lowers(plan: Plan, target: Target) -> bool:
 def _other_writer(s: Snapshot, plan: Plan, target: Target) -> str:
     """Return who else sets the number, and the remedy. Replicas that nobody declares are defaulted to 1."""
     if s.rival:
-        return f"the older ScheduledCapacity {s.rival} scales it; delete one of them"
+        owner = target.head.controller if target.head else None
+        remedy = "delete one of them"
+        if owner is not None and owner.kind == SCHEDULED_CAPACITIES.kind:
+            other = s.rival if owner.name == s.head.name else s.head.name
+            remedy = f"delete ScheduledCapacity {other}, and not {owner.name}, which would delete the target too"
+        return f"the older ScheduledCapacity {s.rival} scales it; {remedy}"
     if (declarer := target.declarer) is None:
         return target.scaled_by
     if not target.value:
@@ -232,8 +238,9 @@ def _obstacle(s: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
         problem = "ScheduledMachines cannot be read, so it is not known whether one has spec.nodeName"
         return Obstacle(CapacityPhase.PENDING, Reason.RECONCILE_FAILED, problem)
     if plan.changes and plan.corrections >= _CORRECTIONS:
+        until = "the verdict or the spec changes" if by_schedule else f"you scale it to {plan.value} or edit the spec"
         problem = (
-            f"{s.target_name} is left alone until the verdict or the spec changes: another writer keeps changing it, "
+            f"{s.target_name} is left alone until {until}: another writer keeps changing it, "
             f"now to {target.value}; kubectl get -o yaml --show-managed-fields names it"
         )
         return Obstacle(CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, problem)

@@ -77,7 +77,10 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness, created_uid: str = 
         if plan.changes:
             status["lastWriteTime"] = rfc3339(s.now)
     status = {field: value for field, value in status.items() if value is not None}
-    return status if status == s.stored else {**status, "history": _history(s, plan, times)}
+    # A period that an earlier release has opened does not count its replicas yet.
+    history = s.stored.get("history") or {}
+    steady = status == s.stored and ("current" not in history or "replicas" in history)
+    return status if steady else {**status, "history": _history(s, plan, times)}
 
 
 def invalid_status(head: Head, stored: Mapping[str, Any], problem: str, now: datetime) -> dict[str, Any]:
@@ -93,7 +96,10 @@ def invalid_status(head: Head, stored: Mapping[str, Any], problem: str, now: dat
 
 
 def status_events(stored: Mapping[str, Any], status: Mapping[str, Any]) -> Iterator[EventNote]:
-    """Yield an event for a new reason of Ready, and a Warning for a new reason of Late."""
+    """Yield an event for a new reason of Ready, and a Warning for a new reason of Late and for a correction."""
+    if status.get("corrections", 0) > stored.get("corrections", 0):
+        message = f"another writer's change was undone: {status['message']}; to change that, edit spec.capacity"
+        yield EventNote(reason=CapacityReason.SCALED_BY_ANOTHER, message=message, warning=True)
     for type_ in (ConditionType.READY, ConditionType.LATE):
         old, new = (find_condition(each.get("conditions"), type_) or {} for each in (stored, status))
         if new and new["reason"] != old.get("reason"):
@@ -119,6 +125,9 @@ def _history(s: Snapshot, plan: Plan, times: Timeliness) -> dict[str, Any]:
         deadline=None,
         leaving=leaving and plan.obstacle is None,
     )
+    if s.rival:
+        # The older capacity counts the target's hours.
+        facts = Facts(now=s.now, wanted=False, ready=False, exists=False, late="", deadline=None, leaving=False)
     history = advance(stored, facts)
     ready = _ready_replicas(s, plan) if "current" in history else 0
     return history | {"replicas": advance_replica_time(replicas, ready, s.now)}
