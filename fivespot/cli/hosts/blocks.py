@@ -12,7 +12,7 @@ from fivespot.runtime import ConfigError
 
 from .columns import Column, Titles, plain
 from .tables import DELIMITERS, Row
-from .values import SPREADSHEET_ERROR
+from .values import SPREADSHEET_ERROR, why_unusable
 
 _TOTALS: Final = ("total", "totals", "grand total", "subtotal", "sum", "summe", "gesamt")
 _TAG: Final = re.compile(r"#\w")
@@ -51,6 +51,11 @@ class Filter(NamedTuple):
         if (match := re.fullmatch(r"([^=]+?)\s*(!=|==?)\s*(.*)", text, re.DOTALL)) is None:
             raise ConfigError(f"--where {text}: write TITLE=VALUE or TITLE!=VALUE, such as Status=Active")
         return cls(match[1], match[3].strip(), match[2] != "!=")
+
+    def finds(self, cell: str) -> bool:
+        """Whether a cell has the value. An entry of a list is enough to leave a host out, but lends only as a tag."""
+        entries = re.split(r"[,;\n]", cell) if not self.equal or plain(self.title) == "tags" else []
+        return self.value.casefold() in (cell.casefold(), *filter(None, (each.strip().casefold() for each in entries)))
 
 
 class Block(NamedTuple):
@@ -92,7 +97,9 @@ def read_blocks(
     for each in filters:
         columns = [(block, _require(each.title, [block.header])) for block in blocks]
         values = {cell.casefold(): cell for block, at in columns for row in block.rows for cell in row.cells[at:][:1]}
-        if each.value and each.value.casefold() not in values:
+        if twice := [b.header for b, _ in columns if [*map(plain, b.header.cells)].count(plain(each.title)) > 1]:
+            raise ConfigError(f'line {twice[0].line}: --where cannot tell the columns "{each.title}" apart; rename one')
+        if each.value and not any(map(each.finds, values)):
             found = ", ".join(sorted(filter(None, values.values()))[:_NAMED])
             account.warnings.append(f'no row has "{each.value}" in column "{each.title}"; there are: {found}')
     return [block._replace(rows=list(_hosts(block, filters, account))) for block in blocks]
@@ -180,9 +187,15 @@ def _why_no_host(row: Row, block: Block, *, tagged: bool) -> str:
 
 def _why_filtered(row: Row, header: Row, filters: Sequence[Filter]) -> str:
     """Of the values that are asked of one column, any will do."""
+    undecided = ""
     for each in filters:
         cell = row.cells[_require(each.title, [header])]
         same = [other for other in filters if other.equal is each.equal and plain(other.title) == plain(each.title)]
-        if any(other.value.casefold() == cell.casefold() for other in same) is not each.equal:
-            return f"{each.title} is {cell[:64] or 'empty'}"
+        # "Not empty" is the one question that a date can answer.
+        if (why := why_unusable(cell)) and any(other.value for other in same):
+            undecided = f'line {row.line}, column "{each.title}": {why}'
+        elif any(other.finds(cell) for other in same) is not each.equal:
+            return f"{each.title} is {'not empty' if why else cell[:64] or 'empty'}"
+    if undecided:
+        raise ConfigError(undecided)
     return ""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -23,6 +23,7 @@ from .values import value_at
 __all__ = ["hosts"]
 
 _NAMED: Final = 10
+_IDENTITY: Final = ("hostID", "infrastructure.address", "infrastructure.port")
 _PARTS: Final = ("bootstrap", "infrastructure")
 
 
@@ -114,19 +115,32 @@ def _write(
 ) -> None:
     with unusable(f"--into {path}"):
         write_atomically(path.resolve(), replace_list(read_utf8(str(path)), str(path), target, "hosts", entries))
-    before = [str(each.get("name")) for each in listed]
-    now = {entry["name"] for entry in entries}
-    click.echo(f"{path}: {count(len(now), 'host')}, {len(now.difference(before))} new", err=True)
+    before = {str(each.get("name")): dict(_fields(each)) for each in listed}
+    now = {entry["name"]: dict(_fields(entry)) for entry in entries}
+    kept = [name for name in before if name in now]
+    changed = sum(before[name] != now[name] for name in kept)
+    click.echo(f"{path}: {count(len(now), 'host')}, {len(now) - len(kept)} new, {changed} changed", err=True)
     if gone := [name for name in before if name not in now]:
-        more = f" and {len(gone) - _NAMED} more" if len(gone) > _NAMED else ""
-        warn(f"{count(len(gone), 'host')} left the list: {', '.join(gone[:_NAMED])}{more}")
-    kept = [each for each in listed if str(each.get("name")) in now]
-    if lost := sorted({*_fields(kept)} - {*_fields(entries)}):
-        warn(f'no host sets {", ".join(lost[:_NAMED])} any more; if a column has it: --column "TITLE={lost[0]}"')
+        warn(f"{count(len(gone), 'host')} left the list: {_some(gone)}")
+    for field in sorted({field for name in kept for field in before[name]}):
+        had = [name for name in kept if field in before[name]]
+        if lost := [name for name in had if field not in now[name]]:
+            unread = all(field not in each for each in now.values())
+            remedy = f'; if a column has it: --column "TITLE={field}"' * unread
+            warn(f"{field} is no longer set for {_some(lost)}{remedy}")
+        moved = [name for name in had if name not in lost and before[name][field] != now[name][field]]
+        if moved and field in _IDENTITY:
+            warn(f"{field} has changed for {_some(moved)}, which may now mean another server")
 
 
-def _fields(entries: Iterable[dict[str, Any]]) -> Iterator[str]:
-    """Yield the fields that entries set, two levels deep, such as ``infrastructure.address``."""
-    for entry in entries:
-        for field, value in entry.items():
-            yield from (f"{field}.{inner}" for inner in value) if isinstance(value, dict) else (str(field),)
+def _some(hosts: Sequence[str]) -> str:
+    return ", ".join(hosts[:_NAMED]) + (f" and {len(hosts) - _NAMED} more" if len(hosts) > _NAMED else "")
+
+
+def _fields(entry: dict[str, Any]) -> Iterator[tuple[str, Any]]:
+    """Yield the fields of an entry with their values, two levels deep, such as ``infrastructure.address``."""
+    for field, value in entry.items():
+        if isinstance(value, dict):
+            yield from ((f"{field}.{inner}", each) for inner, each in value.items())
+        else:
+            yield str(field), value

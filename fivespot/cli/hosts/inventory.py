@@ -15,11 +15,10 @@ from fivespot.schedule.freeze.encodings import decode_feed
 
 from .blocks import Account, Block, Filter, lines_text, read_blocks
 from .columns import NAME, Path, Titles, field_name, plain
-from .tables import DELIMITERS, Row, check_quotes, csv_rows, other_format
-from .values import ADDRESS, TYPE_NAMES, Cell, column_type, convert, type_of, value_at
+from .tables import DELIMITERS, TITLE_ROWS, Row, check_quotes, csv_rows, other_format
+from .values import ADDRESS, TYPE_NAMES, Cell, column_type, convert, doubts, type_of, value_at
 from .workbook import is_workbook, read_sheets
 
-_TITLE_ROWS: Final = 50
 _NO_HEADER: Final = 'has no header with a column "name"; add one, or name the column: --column "TITLE=name"'
 
 Json = dict[str, Any]
@@ -93,7 +92,9 @@ def _from_csv(raw: bytes, reading: Reading) -> tuple[list[Row], Row]:
 
 
 def _from_workbook(raw: bytes, reading: Reading, account: Account) -> tuple[list[Row], Row]:
-    sheets = read_sheets(raw, reading.sheet)
+    sheets, hidden = read_sheets(raw, reading.sheet)
+    for name in (name for name, rows in hidden.items() if _best_header(rows, reading.titles)):
+        account.warnings.append(f'the hidden sheet "{name}" seems to have hosts, and is left out; --sheet reads it')
     found = {name: best for name, rows in sheets.items() if (best := _best_header(rows, reading.titles))}
     if len(found) != 1:
         raise ConfigError(
@@ -107,7 +108,7 @@ def _from_workbook(raw: bytes, reading: Reading, account: Account) -> tuple[list
 
 def _best_header(rows: Iterable[Row], titles: Titles) -> tuple[int, int, int] | None:
     """Rank the row with the most known titles, and the earliest of those. Its negated line comes last."""
-    ranks = ((titles.known(row.cells), len(row.filled), -row.line) for row in islice(rows, _TITLE_ROWS))
+    ranks = ((titles.known(row.cells), len(row.filled), -row.line) for row in islice(rows, TITLE_ROWS))
     return max((rank for rank in ranks if rank[0]), default=None)
 
 
@@ -132,6 +133,7 @@ def _values(cells: Sequence[Cell], reading: Reading, account: Account) -> list[A
         return []
     type_, column = column_type(cells, reading.template), cells[0].column
     values, name = [convert(cell, type_) for cell in cells], field_name(column.path)
+    account.warnings += (f"{lines_text(lines)}: {name} {why}" for lines, why in doubts(cells, type_))
     if type_ == "address":
         if cut := [cell.line for cell, value in zip(cells, values, strict=True) if value != cell.text]:
             account.notes.append(f"{name}: the prefix length was removed in {lines_text(cut)}")

@@ -11,6 +11,8 @@ from typing import Final, NamedTuple
 from fivespot.runtime import ConfigError
 
 DELIMITERS: Final = ",;\t|"
+TITLE_ROWS: Final = 50
+"""The first header is within these."""
 
 _BLANK: Final = " \t\r\n\xa0\u200b\ufeff\x1a"
 _MARKED: Final = re.compile(r'="(.*)"|\'([0-9].*)')

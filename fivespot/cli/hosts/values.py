@@ -5,7 +5,7 @@ from __future__ import annotations
 import ipaddress
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, NoReturn
 
 from fivespot.runtime import ConfigError
@@ -30,8 +30,17 @@ _FORMATTED: Final = re.compile(
 )
 """A whole number with a sign, separators of thousands, or zeros as decimals. 22.000 could be either."""
 _NUMERIC: Final = re.compile(r"[-+]?[0-9]{1,15}([., '\u2019\xa0\u202f][0-9]+){0,2}([eE][-+][0-9]+)?")
-_NO_ADDRESS: Final = re.compile(r"[-+0-9,']*(\.[0-9]*)?([eE]\+[0-9]+)?|.*[\s,;].*")
-"""What a spreadsheet makes of an address that it takes for a number, and several addresses in one cell."""
+_NO_ADDRESS: Final = re.compile(r"[-+0-9,']*(\.[0-9]*)?([eE]\+[0-9]+)?|.*[\s,;].*|(?i:n/a)|[^\w:]+")
+"""What a spreadsheet makes of an address that it takes for a number, several addresses in one cell, and none."""
+_MONTH: Final = "(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)"
+_DOUBTFUL: Final = (
+    (re.compile(r"[0-9](?:[.,][0-9]+)?E\+[0-9]+"), "looks like a long number whose digits a spreadsheet has cut"),
+    (re.compile(rf"[0-9]{{1,2}}-{_MONTH}|{_MONTH}-[0-9]{{2}}"), "looks like a date that a spreadsheet has made of it"),
+    (
+        re.compile(r"n/a|tbd|to be filled by o\.e\.m\.|default string|not specified|[-?\u2013\u2014]+", re.IGNORECASE),
+        "looks like a placeholder, and is used as it is; an empty cell sets nothing",
+    ),
+)
 _TRUTH: Final = {
     **dict.fromkeys(("true", "wahr", "vrai", "verdadero", "verdadeiro", "vero", "waar"), True),
     **dict.fromkeys(("false", "falsch", "faux", "falso", "onwaar"), False),
@@ -72,16 +81,33 @@ def type_of(value: object) -> str:
     return "" if value is None else {bool: "bool", int: "int", str: "text"}.get(type(value), "json")
 
 
+def why_unusable(text: str) -> str:
+    """Return why a cell has lost its value, with the remedy; "" if it has one."""
+    if isinstance(text, Unusable):
+        return text
+    return "is the error of a formula; correct the cell" if SPREADSHEET_ERROR.fullmatch(text) else ""
+
+
+def doubts(cells: Sequence[Cell], type_: str) -> Iterator[tuple[list[int], str]]:
+    """Yield the lines of values that are valid and probably not meant, with the reason."""
+    if type_ == "address":
+        named = [cell.line for cell in cells if not _is_ip(cell.text)]
+        if 0 < 2 * len(named) <= len(cells):
+            yield named, "is no IP address, unlike the others, and is taken for a host name"
+    elif type_ == "text":
+        for sign, why in _DOUBTFUL:
+            if lines := [c.line for c in cells if sign.fullmatch(c.text) and not isinstance(c.text, Text)]:
+                yield lines, why
+
+
 def column_type(cells: Sequence[Cell], template: Mapping[str, Any]) -> str:
     """Return the type of a field: the stated one, else the template's, else the one that all its cells have.
 
     :raises ConfigError: a cell is unusable, or they leave the type open.
     """
     for cell in cells:
-        if isinstance(cell.text, Unusable):
-            cell.refuse(cell.text)
-        if SPREADSHEET_ERROR.fullmatch(cell.text):
-            cell.refuse("is the error of a formula; correct the cell")
+        if why := why_unusable(cell.text):
+            cell.refuse(why)
         if "\n" in cell.text and cell.column.type not in ("text", "json"):
             cell.refuse("has a line break; correct the cell or its quotes")
     path, stated = cells[0].column.path, next(filter(None, (cell.column.type for cell in cells)), "")
@@ -119,11 +145,19 @@ def convert(cell: Cell, type_: str) -> Any:
         cell.refuse(f"is not {TYPE_NAMES[type_]}{'' if cell.column.type else f'; correct it, or say {cell.flag}'}")
 
 
+def _is_ip(text: str) -> bool:
+    try:
+        ipaddress.ip_interface(text)
+    except ValueError:
+        return False
+    return True
+
+
 def _address(text: str) -> str:
     """Return an address without its prefix length, which NetBox and other IPAM tools add."""
     if _NO_ADDRESS.fullmatch(text):
         raise ValueError(text)
-    if re.fullmatch(r"[0-9A-Fa-f:.]+/[0-9.]+", text):
+    if re.fullmatch(r"[0-9A-Fa-f:.]+/[0-9.]+|[-0-9.]+", text):
         ipaddress.ip_interface(text)
         return text.partition("/")[0]
     return text

@@ -11,7 +11,7 @@ from typing import Any, Final
 from fivespot.cli.extras import require_modules
 from fivespot.runtime import ConfigError
 
-from .tables import Row, Text, Unusable, trimmed
+from .tables import TITLE_ROWS, Row, Text, Unusable, trimmed
 
 _MOST_BYTES: Final = 32 * 2**20
 _MOST_CELLS: Final = 1_000_000
@@ -25,8 +25,10 @@ def is_workbook(raw: bytes) -> bool:
     return raw.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0"))
 
 
-def read_sheets(raw: bytes, name: str | None) -> dict[str, list[Row]]:
+def read_sheets(raw: bytes, name: str | None) -> tuple[dict[str, list[Row]], dict[str, list[Row]]]:
     """Return the rows of the sheet with that name, or of all that are visible, by the sheets' names.
+
+    Without a name, the first rows of the hidden sheets come second.
 
     :raises ConfigError: the file cannot be read, or has no such sheet.
     """
@@ -34,7 +36,13 @@ def read_sheets(raw: bytes, name: str | None) -> dict[str, list[Row]]:
     sheets = [each for each in values if (each.title == name if name else each.sheet_state == "visible")]
     if not sheets:
         raise ConfigError(f'has no sheet "{name}"; there are {", ".join(values.sheetnames)}')
-    return {sheet.title: _rows(sheet, formulas[sheet.title]) for sheet in sheets}
+    hidden = {each.title: _first_rows(each) for each in values if not name and each not in sheets}
+    return {sheet.title: _rows(sheet, formulas[sheet.title]) for sheet in sheets}, hidden
+
+
+def _first_rows(sheet: Any) -> list[Row]:
+    rows = enumerate(sheet.iter_rows(max_row=TITLE_ROWS, max_col=min(sheet.max_column, 256), values_only=True), 1)
+    return [Row(line, [trimmed(str(cell or "")) for cell in cells]) for line, cells in rows]
 
 
 def _load(raw: bytes) -> tuple[Any, Any]:

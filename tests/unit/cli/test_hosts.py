@@ -1,6 +1,7 @@
 """``fivespot hosts`` on inventories as spreadsheets save them, and ``timeline -f`` on the set that results."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -294,3 +295,45 @@ def test_a_preview_names_a_duplicate_host_and_a_missing_schedule():
         run("timeline", "-f", "-", given=EXAMPLE.read_text().replace("lab-3", "lab-2"))
     with pytest.raises(ConfigError, match="TimeBasedSpotSchedule/lab-nights"):
         run("timeline", "-f", "-", given=EXAMPLE.read_text().partition("---")[2])
+
+
+@pytest.mark.parametrize(
+    ("where", "names"), [("Tags!=Keep", "ac"), ("Tags=gpu", "ab"), ("Note!=broken", "bc"), ("Note=ok", "b")]
+)
+def test_a_filter_sees_the_entries_of_a_list(where, names):
+    given = 'name,Tags,Note\na,gpu,"ok; broken"\nb,"gpu,keep",ok\nc,keeper,\n'
+    assert [host["name"] for host in read(given, "--where", where)] == list(names)
+
+
+def test_a_filter_on_a_title_that_two_columns_have_is_refused():
+    with pytest.raises(ConfigError, match=r"line 1: .*State"):
+        read("name,State,State\na,on,off\n", "--where", "State=on")
+
+
+@pytest.mark.parametrize("address", ["192.0.2.300", "192.000.002.010", "192.0.2", "192.0.2.1-9", "N/A", "?"])
+def test_what_is_neither_an_address_nor_a_name_is_refused(address):
+    with pytest.raises(ConfigError, match="line 2"):
+        read(f"name,infrastructure.address\na,{address}\n")
+
+
+@pytest.mark.parametrize(
+    ("field", "usual", "odd"),
+    [
+        ("infrastructure.address", "192.0.2.1/24", "DHCP"),
+        ("hostID", "SN-1", "4.71123E+13"),
+        ("hostID", "SN-1", "Default string"),
+        ("labels.slot", "3-14-1", "14-Mar"),
+    ],
+)
+def test_a_value_that_is_probably_not_meant_is_named(field, usual, odd):
+    said = run("hosts", "-", given=f"name,{field}\na,{usual}\nb,{odd}\n").stderr
+    assert re.findall(r"warning: .*(lines? [-0-9]+)", said) == ["line 3"]
+
+
+def test_hosts_that_lose_a_field_or_get_another_server_are_named(tmp_path):
+    manifest = shutil.copy(EXAMPLE, tmp_path)
+    before = "name,hostID,infrastructure.address\nash,S1,192.0.2.1\nelm,S2,192.0.2.2\noak,S3,192.0.2.3\n"
+    run("hosts", "-", "--into", manifest, given=before)
+    assert "warning" not in run("hosts", "-", "--into", manifest, given=before).stderr
+    said = run("hosts", "-", "--into", manifest, given=before.replace("S1", "").replace("2.3", "2.9")).stderr
+    assert re.findall(r"warning: (\S+) .*(ash|elm|oak)", said) == [("hostID", "ash"), ("infrastructure.address", "oak")]

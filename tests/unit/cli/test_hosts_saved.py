@@ -138,3 +138,25 @@ def test_a_list_comes_back_as_it_was_written_and_every_other_row_is_accounted_fo
     assert hosts == expected
     spans = re.findall(r"(\d+)(?:-(\d+))?", " ".join(re.findall(r"left out lines? ([-\d, ]+):", said)))
     assert {line for start, end in spans for line in range(int(start), int(end or start) + 1)} == others
+
+
+@pytest.mark.parametrize("value", ["=Z9", "#N/A", date(2027, 3, 4)])
+@pytest.mark.parametrize("where", ["Use!=trading", "Use=batch"])
+def test_a_filter_does_not_judge_a_cell_whose_text_is_lost(value, where):
+    file = saved(book(["name", "Use", "Site"], ["a", "batch", "Bern"], ["b", value, "Genf"], ["c", None, "Genf"]))
+    with pytest.raises(ConfigError, match='line 3, column "Use"'):
+        read(file, "--where", where)
+    assert read(file, "--where", where, "--where", "Site=Bern")[0] == [{"name": "a"}]
+    assert read(file, "--where", "Use=")[0] == [{"name": "c"}]
+
+
+def test_a_hidden_sheet_with_hosts_is_named():
+    workbook = book(["name"], ["a"])
+    for title, first in (("Annex", "Hostname"), ("Lookups", "Racks")):
+        sheet = workbook.create_sheet(title)
+        sheet.append([first])
+        sheet.append(["b"])
+        sheet.sheet_state = "hidden"
+    hosts, said = read(saved(workbook))
+    assert (hosts, "Annex" in said, "Lookups" in said) == ([{"name": "a"}], True, False)
+    assert read(saved(workbook), "--sheet", "Annex")[0] == [{"name": "b"}]
