@@ -87,6 +87,7 @@ reasons:
   NotReadyInTime: The machine has been wanted for longer than `spec.readyTimeout`, and is not ready.
   AgentOutdated: The agent has confirmed the list, but it or its admission policy is too old to report scans.
   AgentSilent: No agent has confirmed the list for five minutes. Comes with a Warning event.
+  NodeNotFound: The Machine is ready, but its Node is not in the cluster that the kubeconfig leads to. Comes with a Warning event.
   AgentStopped: The agent has reported no scan for 100 seconds. Comes with a Warning event.
   ArmingFailed: The agent's ConfigMap or label could not be written or removed. Comes with a Warning event.
   AwaitingAgent: The agent has not confirmed the list yet.

@@ -179,7 +179,7 @@ Lending:
     type: gauge
     labels: [namespace, name, reason]
     leader: true
-    meaning: 1 for each ScheduledMachine that has a Machine and `ReclaimArmed=False`; the series exists only then.
+    meaning: 1 for each ScheduledMachine with a Machine and `killIfCommands` or `killIfArguments`, while it has `ReclaimArmed=False` or its namespace has no access (`UnsupportedFields`); the series exists only then.
     alerts:
       - name: FivespotMachineUnprotected
         expr: max by (job, namespace, name) (label_replace(max_over_time($metric[2m]), $own_namespace))

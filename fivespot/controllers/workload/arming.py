@@ -16,11 +16,13 @@ from fivespot.runtime import Condition, Head
 
 from .wishes import Wishes
 
-__all__ = ["Arming", "armed_condition", "is_left_over", "next_record", "plan_arming"]
+__all__ = ["Arming", "armed_condition", "is_left_over", "next_record", "plan_arming", "without_node"]
 
 _ARMED: Final = ConditionType.RECLAIM_ARMED
 _PATIENCE: Final = 300.0
 """Seconds in which a new Node is expected to get its network, pull the image and start the agent."""
+_CATCHING_UP: Final = 60.0
+"""Seconds for which a Machine and the cache of Nodes may disagree."""
 
 
 def is_left_over(node: Head, machine: Head) -> bool:
@@ -119,6 +121,14 @@ def armed_condition(
         return Condition(_ARMED, "Unknown", "AwaitingAgent", f"{agent_here} has not confirmed yet"), left
     message = f"no agent on {node.name} looks for the owner's programs; install or repair its DaemonSet"
     return Condition(_ARMED, "False", "AgentSilent", message), None
+
+
+def without_node(name: str, before: Mapping[str, Any], missing_for: float) -> tuple[Condition | None, float | None]:
+    """As :func:`armed_condition`, for a ready Machine whose Node is not in the cluster that the kubeconfig leads to."""
+    if missing_for < _CATCHING_UP and before.get("reason") != "NodeNotFound":
+        return None, _CATCHING_UP - missing_for
+    message = f"the Machine is ready, but no Node {name} has its provider id; check where the kubeconfig leads"
+    return Condition(_ARMED, "False", "NodeNotFound", message), None
 
 
 def _unmatchable(settings: AgentSettings) -> str:

@@ -40,7 +40,7 @@ from fivespot.runtime.errors import NotLeaderError
 from fivespot.runtime.telemetry import EventNote
 
 from .access import WorkloadAccess, WorkloadNode
-from .arming import Arming, armed_condition, is_left_over, next_record, plan_arming
+from .arming import Arming, armed_condition, is_left_over, next_record, plan_arming, without_node
 from .conditions import Reporter, describe
 from .contents import CONFIG_MAPS
 from .nodes import NODES
@@ -67,7 +67,7 @@ def build(access: WorkloadAccess) -> Controller:
 @dataclass(slots=True)
 class _Record:
     """:ivar draining: the Machine as last seen, from an emergency until the end of its drain.
-    :ivar unprotected: the reason of ReclaimArmed=False, while the host is lent.
+    :ivar missing_since: since when the Node of a ready Machine has not been found, on the monotonic clock.
     :ivar no_access: the reason of ChildClusterReachable=False.
     """
 
@@ -75,7 +75,7 @@ class _Record:
     draining: MachineView | None = None
     heartbeat: Heartbeat | None = None
     verdict: Verdict = field(default_factory=Verdict)
-    unprotected: str = ""
+    missing_since: float | None = None
     no_access: str = ""
 
 
@@ -90,13 +90,6 @@ class EmergencyReconciler:
         self._rapid = metrics.counter("fivespot_rapid_re_reclaims_total", "Emergency reclaims in a loop.", labels)
         self._drains = metrics.histogram(
             "fivespot_emergency_drain_duration_seconds", "Drains in emergencies.", ("outcome",), _DRAIN_BUCKETS
-        )
-        metrics.reading(
-            "fivespot_machine_unprotected",
-            "1 for each lent host whose emergency reclaim does not work.",
-            (*labels, "reason"),
-            lambda: [((*key, each.unprotected), 1.0) for key, each in self.records.items() if each.unprotected],
-            leader_only=True,
         )
         metrics.reading(
             "fivespot_machines_without_access",
@@ -133,14 +126,25 @@ class EmergencyReconciler:
         settings = None if in_force else wishes.spec.agent_settings
         reachable = find_condition(wishes.status.conditions, ConditionType.CHILD_CLUSTER_REACHABLE) or {}
         record.no_access = str(reachable.get("reason")) if reachable.get("status") == "False" else ""
+        missing_since, record.missing_since = record.missing_since, None
         if settings is not None and record.no_access:
             message = f"a request would not be seen; see condition {reachable['type']}"
             return await self._report(obj, wishes, Condition(_ARMED, "False", "NoAccess", message))
         if found is None:
             # Without a connection nothing is known of a Node that exists, as after a start.
             machine, record.heartbeat = self._access.machine_of(obj), None
-            known = machine is None or not machine.node or machine.deleting or settings is None
-            return await self._report(obj, wishes, None) if known or self._access.reaches(key) else DONE
+            if machine is None or not machine.node or machine.deleting or settings is None:
+                return await self._report(obj, wishes, None)
+            if not self._access.reaches(key):
+                return DONE
+            if not machine.ready:
+                return await self._report(obj, wishes, None)
+            monotonic = self._context.clock.monotonic()
+            record.missing_since = monotonic if missing_since is None else missing_since
+            before = find_condition(wishes.status.conditions, _ARMED) or {}
+            return await self._report(
+                obj, wishes, *without_node(machine.node, before, monotonic - record.missing_since)
+            )
         condition, again = None, None
         if settings is not None:
             before, monotonic = find_condition(wishes.status.conditions, _ARMED) or {}, self._context.clock.monotonic()
@@ -204,11 +208,6 @@ class EmergencyReconciler:
     async def _report(
         self, obj: Object, wishes: Wishes, condition: Condition | None, again: float | None = None
     ) -> Result:
-        machine = self._access.machine_of(obj)
-        at_stake = machine is not None and not machine.deleting and wishes.spec.agent_settings is not None
-        self.records.of(obj).unprotected = (
-            condition.reason if at_stake and condition and condition.status == "False" else ""
-        )
         await self._reporter.write(obj, wishes.status, [condition] if condition else [], [_ARMED])
         return Result(requeue_after=again)
 

@@ -72,6 +72,7 @@ class SpecView(msgspec.Struct, frozen=True):
     """The fields of the spec that ``decide`` needs, without any that could hold a credential.
 
     :param unsupported: the fields that need access to the workload cluster, unless there is ``access``.
+    :param protected: it asks for emergency reclaim.
     :param kata: the bootstrap object gets the copy of the Kata configuration.
     :param kata_pending: not None while there is no such copy yet: why, or "" if it is just being made.
     """
@@ -90,6 +91,7 @@ class SpecView(msgspec.Struct, frozen=True):
     template_hash: str = ""
     unsupported: tuple[str, ...] = ()
     access: bool = False
+    protected: bool = False
     kata: bool = False
     kata_pending: str | None = None
     problems: tuple[str, ...] = ()
@@ -207,6 +209,7 @@ def read_spec(body: Mapping[str, Any]) -> SpecView:
         version=_text(_mapping(spec.get("machineTemplate")).get("version")),
         template_hash="" if too_deep else template_hash(spec),
         unsupported=tuple(field for field in _NEED_ACCESS if spec.get(field)),
+        protected=bool(spec.get("killIfCommands") or spec.get("killIfArguments")),
         problems=problems,
         handback=read_handback(spec),
         ready_timeout=_duration(spec.get("readyTimeout")) or None,

@@ -25,7 +25,7 @@ _SECONDS: Final = (0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.
 class MachineMetrics:
     """Counts what the controller does; the gauges of state are computed at scrape, by the leader only.
 
-    Names of objects are not labels, since their number is unbounded; a machine is named only while it is late.
+    Names of objects are not labels, since their number is unbounded; a machine is named only while it is in trouble.
     """
 
     def __init__(self, metrics: Metrics, records: Records[Record], phases: Callable[[], Iterable[str]]) -> None:
@@ -77,6 +77,13 @@ class MachineMetrics:
             leader_only=True,
         )
         metrics.reading(
+            "fivespot_machine_unprotected",
+            "1 for each lent host whose emergency reclaim does not work.",
+            ("namespace", "name", "reason"),
+            lambda: [((key.namespace, key.name, r.unprotected), 1.0) for key, r in records.items() if r.unprotected],
+            leader_only=True,
+        )
+        metrics.reading(
             "fivespot_machines_by_phase",
             "ScheduledMachines by phase.",
             ("phase",),
@@ -115,11 +122,13 @@ class MachineMetrics:
         record.unresolved = (kind, resolution.reason)
 
     def judged(self, record: Record, plan: Plan, status: Mapping[str, Any]) -> None:
-        """Note condition Late, and condition Launchable of a machine that follows its schedule."""
+        """Note whether a machine is late, lent without protection, or not launchable while it follows its schedule."""
         record.late = late_reason(status)
         launch = find_condition(status["conditions"], ConditionType.LAUNCHABLE) or {}
         unlaunchable = launch.get("status") == "False" and plan.want.by_schedule
         record.unlaunchable = str(launch.get("reason")) if unlaunchable else ""
+        at_stake = record.spec is not None and record.spec.protected and plan.machine and not plan.machine.deleting
+        record.unprotected = _why_unprotected(status) if at_stake else ""
 
     def status_written(self, s: Snapshot, plan: Plan) -> None:
         """Count the changes of a status that was written."""
@@ -172,6 +181,14 @@ class MachineMetrics:
 
     def _unresolved(self) -> Iterable[tuple[str, ...]]:
         return ((key.namespace, *record.unresolved) for key, record in self._records.items() if record.unresolved)
+
+
+def _why_unprotected(status: Mapping[str, Any]) -> str:
+    """F12.2: return why the emergency reclaim that a spec asks for does not work, or ""."""
+    if find_condition(status["conditions"], ConditionType.UNSUPPORTED_FIELDS) is not None:
+        return ConditionType.UNSUPPORTED_FIELDS.value
+    armed = find_condition(status["conditions"], ConditionType.RECLAIM_ARMED) or {}
+    return str(armed.get("reason")) if armed.get("status") == "False" else ""
 
 
 def _counted(labels: Iterable[tuple[str, ...]]) -> list[tuple[tuple[str, ...], float]]:

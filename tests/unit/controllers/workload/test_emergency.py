@@ -499,3 +499,45 @@ async def test_settings_that_were_lost_while_the_agent_was_away_come_back(rig, c
         async with agent_on(rig) as programs:
             programs.add("java")
             assert await state(rig, 30) == ("Inactive", None)
+
+
+def unprotected(running):
+    return [line.partition("{")[2] for line in alarms(running) if "unprotected" in line]
+
+
+@pytest.mark.contract("F12.2")
+@pytest.mark.parametrize(("namespaces", "reason"), [((), "UnsupportedFields"), (("default",), "NoAccess")])
+async def test_a_host_without_access_raises_the_alarm_while_it_is_lent(fivespot_cluster, namespaces, reason):
+    async with workload_rig(fivespot_cluster, rule=False) as rig:
+        await rig.add("desk", killIfArguments=["risk.py"])
+        await rig.add("plain", kubeconfigSecretRef={"name": "prod-kubeconfig"})
+        await rig.add(killIfCommands=["java"])
+        await rig.install_rule()
+        async with rig.manager(namespaces=namespaces) as running:
+            await asyncio.sleep(60)
+            assert await rig.condition("ChildClusterReachable") == (("False", "NotAdmitted") if namespaces else None)
+            series = [f'name="{name}",namespace="default",reason="{reason}"}} 1.0' for name in ("desk", "web")]
+            assert sorted(unprotected(running)) == series
+            await rig.edit(killIfCommands=None)
+            await asyncio.sleep(1)
+            assert unprotected(running) == series[:1]
+            await rig.turn(on=False)
+            await asyncio.sleep(400)
+            assert unprotected(running) == []
+
+
+@pytest.mark.contract("F12.1", "F12.2")
+async def test_a_ready_machine_whose_node_is_not_found_raises_the_alarm_after_a_minute(rig):
+    await rig.add(killIfCommands=["java"])
+    async with rig.manager() as running:
+        await asyncio.sleep(60)
+        await rig.system.cluster_api.stop()
+        node = (await rig.node())["metadata"]
+        await rig.client.delete(NODES, Key("", node["name"]), uid=node["uid"])
+        await asyncio.sleep(55)
+        assert (await rig.condition(ARMED), unprotected(running)) == (None, [])
+        await asyncio.sleep(10)
+        assert unprotected(running) == ['name="web",namespace="default",reason="NodeNotFound"} 1.0']
+    async with rig.manager():
+        await asyncio.sleep(10)
+        assert await rig.condition(ARMED) == ("False", "NodeNotFound")
