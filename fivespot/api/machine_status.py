@@ -148,3 +148,5 @@ class ScheduledMachineStatus(ApiModel):
     kubeconfig: KubeconfigReference | None = None
     """The kubeconfig by which the workload cluster is reached. It stays in use until the Machine is gone, also when
     the spec no longer asks for access."""
+    last_node: str | None = None
+    """With that access, the name of the last machine's Node, which has to stay away once the Machine is gone."""

@@ -168,6 +168,7 @@ class ConditionType(StrEnum):
     NODE_TAINTED = "NodeTainted"
     KATA_CONFIGURED = "KataConfigured"
     RECLAIM_ARMED = "ReclaimArmed"
+    NODE_RETURNED = "NodeReturned"
 
 
 class Reason(StrEnum):

@@ -12,6 +12,7 @@ import math
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+from functools import reduce
 from itertools import repeat
 from operator import add, sub
 from typing import Annotated, Any, Final, NamedTuple, TypeAlias
@@ -50,6 +51,7 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     :param leaving: what exists is being removed, and cannot be kept any more.
     :param draining: its removal waits for workloads, which is no part of the teardown.
     :param missed: what exists has outlasted a deadline that nobody saw pass.
+    :param returned: what was recorded as gone is in use again, so its hand-back was late after all.
     :param requested: since when nothing has kept it down on purpose.
     :param watched_for: seconds for which nothing unusual has happened. A longer teardown is no basis for advice.
     """
@@ -65,6 +67,7 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     leaving: bool = False
     draining: bool = False
     missed: bool = False
+    returned: bool = False
     requested: datetime | None = None
     watched_for: float = math.inf
 
@@ -172,6 +175,8 @@ def advance(stored: object, facts: Facts) -> dict[str, Any]:
             period.unwanted, period.late_handback = period.unwanted or at, True
             _count(history, at, Totals(handbacks=1, late_handbacks=1))
         _end_if_over(history, period, facts, at, wanted=wanted)
+    if facts.returned:
+        _late_after_all(history, at)
     if history.current is None and (wanted or facts.exists):
         history.current = Period(at)
         if wanted:
@@ -223,13 +228,29 @@ def _end_if_over(history: History, period: Period, facts: Facts, at: datetime, *
     elif stayed and not period.late_handback:
         # The next period sees the removal end, and does not count it.
         _count(history, at, Totals(handbacks=1))
+    period.unwanted = period.unwanted or at
+    history.periods, history.current, history.updated = _with(history.periods, period), None, at
+
+
+def _with(periods: str, period: Period) -> str:
+    """Return the lines of past periods with one more, and without the oldest if there is no room."""
     line = msgspec.to_builtins(period.wanted)
-    for instant in (period.ready, period.unwanted or at, period.gone):
+    for instant in (period.ready, period.unwanted, period.gone):
         line += " -" if instant is None else f" {max(instant - period.wanted, timedelta()) // _SECOND}"
-    text = f"{history.periods}{line}{' late-start' * period.late_start}{' late-handback' * period.late_handback}\n"
+    text = f"{periods}{line}{' late-start' * period.late_start}{' late-handback' * period.late_handback}\n"
     while len(text) > _PERIODS_BYTES or text.count("\n") > PERIODS:
         text = text.partition("\n")[2]
-    history.periods, history.current, history.updated = text, None, at
+    return text
+
+
+def _late_after_all(history: History, at: datetime) -> None:
+    """Count the last hand-back as late, once and in its own month. A period in which nothing existed had none."""
+    past = history.past()
+    last = next((each for each in reversed(past) if each.ready or each.unwanted != each.gone), None)
+    if last is not None and last.gone is not None and not last.late_handback:
+        last.late_handback = True
+        history.periods = reduce(_with, past, "")
+        _add(history, f"{last.gone:%Y-%m}", Totals(late_handbacks=1), at)
 
 
 def _follow(history: History, period: Period, facts: Facts, at: datetime, *, wanted: bool) -> None:

@@ -883,6 +883,10 @@ spec:
                   key:
                     description: Key of the kubeconfig in the Secret.
                     type: string
+              lastNode:
+                description: With that access, the name of the last machine's Node, which has to stay away once
+                  the Machine is gone.
+                type: string
         required:
         - spec
         x-kubernetes-validations:

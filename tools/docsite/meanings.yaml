@@ -14,6 +14,7 @@ conditions:
   UnsupportedFields: The spec has fields that need access to the workload cluster, which is off in its namespace.
   ReclaimArmed: The agent on the Node scans for `spec.killIfCommands` and `spec.killIfArguments`. Absent without a Node, and during an emergency.
   ChildClusterReachable: The manager can read the Nodes of the workload cluster. Comes with a Warning event when it cannot.
+  NodeReturned: The last machine's Node is Ready although its Machine is gone. Absent otherwise. A machine that is not wanted is then `Late`.
   NodeTainted: The running Node has `spec.nodeTaints`.
   KataConfigured: The source of `spec.kata` is copied, and new machines get it.
   CloseCertain: The schedule gives no verdict, but is inactive at `nextTransitionTime` in any case. Machines with a deadline go for that close.
@@ -83,6 +84,7 @@ reasons:
   NameTaken: Somebody else's object has the name of one of the three.
   NamespaceLimitReached: The namespace has as many machines as an administrator allows. For a member of a set, also as many activations an hour.
   NoMachine: There is no Machine.
+  KubeletRunning: The host's kubelet has kept its Node Ready for 90 seconds after the clean-up.
   NodeLost: The machine's node was ready, and is not any more.
   NotReadyInTime: The machine has been wanted for longer than `spec.readyTimeout`, and is not ready.
   AgentOutdated: The agent has confirmed the list, but it or its admission policy is too old to report scans.

@@ -113,6 +113,9 @@ class WorkloadAccess:
         self._clusters: Informer | None = None
         self._links: dict[LinkId, Link] = {}
         self._link_of: dict[Key, Link] = {}
+        self._watched: dict[Key, Key] = {}
+        """For a ScheduledMachine without a Machine, its namespace and the name of its last Node."""
+        self._watchers: dict[Key, set[Key]] = {}
 
     async def run(self) -> None:
         """Follow the admission rules for a term of leadership, and close all connections at its end."""
@@ -138,7 +141,9 @@ class WorkloadAccess:
         )
         controller.watches(self.scheduled_machines, self._by_name, predicate=not_written_by(name))
         version = partial(machine_version, wanted=self.settings.capi_version)
-        controller.watches_kind(context.cache.kinds, MACHINE_KIND, self._open_machines, self._by_name, version=version)
+        controller.watches_kind(
+            context.cache.kinds, MACHINE_KIND, self._open_machines, self._by_machine, version=version
+        )
         self._controllers.append(controller)
         return controller
 
@@ -165,6 +170,23 @@ class WorkloadAccess:
         if node is None or node_spec(node).provider_id not in ("", machine.provider_id):
             return None
         return WorkloadNode(machine, node, link)
+
+    def machines_on(self, namespace: str, cluster_name: str, node: str) -> list[Key]:
+        """Return the Machines of a Cluster, whoever made them, that name a Node."""
+        if self._machines is None:
+            return []
+        found = map(self._machines.get, self._machines.keys_by_index(_BY_NODE, f"{namespace}/{node}"))
+        return [each.key for each in found if each is not None and read_machine(each).cluster == cluster_name]
+
+    def watch_node(self, key: Key, name: str | None) -> None:
+        """Wake a ScheduledMachine when a Node that is not its Machine's changes or gets a Machine; None ends that."""
+        if (before := self._watched.pop(key, None)) is not None:
+            self._watchers[before].discard(key)
+            if not self._watchers[before]:
+                del self._watchers[before]
+        if name is not None:
+            node = self._watched[key] = Key(key.namespace, name)
+            self._watchers.setdefault(node, set()).add(key)
 
     def reaches(self, key: Key) -> bool:
         """Whether the Nodes of a ScheduledMachine's cluster can be read, so that one that is not found is not there."""
@@ -200,6 +222,7 @@ class WorkloadAccess:
 
     def disconnect(self, key: Key) -> None:
         """End the access of a ScheduledMachine, and the connection if it was the last to use it."""
+        self.watch_node(key, None)
         link = self._link_of.pop(key, None)
         if link is not None:
             link.drop_source(key)
@@ -240,6 +263,11 @@ class WorkloadAccess:
     def _by_name(self, change: Change) -> Iterable[Key]:
         return (change.key,) if change.key.namespace in self.secrets else ()
 
+    def _by_machine(self, change: Change) -> Iterable[Key]:
+        if change.key.namespace not in self.secrets:
+            return ()
+        return change.key, *self._watchers.get(Key(change.key.namespace, read_machine(change.object).node), ())
+
     def _by_cluster(self, change: Change) -> Iterable[Key]:
         namespace = change.key.namespace
         return [obj.key for obj in self.scheduled_machines.list(namespace)] if namespace in self.secrets else ()
@@ -261,6 +289,8 @@ class WorkloadAccess:
             self._wake(obj.key)
 
     def _wake_node(self, namespace: str, name: str) -> None:
+        for key in self._watchers.get(Key(namespace, name), ()):
+            self._wake(key)
         if self._machines is not None:
             for key in self._machines.keys_by_index(_BY_NODE, f"{namespace}/{name}"):
                 self._wake(key)

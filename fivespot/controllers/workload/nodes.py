@@ -10,7 +10,7 @@ from fivespot.api import names
 from fivespot.contract import agent
 from fivespot.runtime import Object, Projection, Resource
 
-__all__ = ["NODE", "NODES", "TAINTS_FROM_MACHINE", "NodeSpec", "node_spec"]
+__all__ = ["NODE", "NODES", "TAINTS_FROM_MACHINE", "NodeSpec", "is_ready", "node_spec"]
 
 NODES: Final = Resource("", "v1", "nodes", "Node", namespaced=False)
 TAINTS_FROM_MACHINE: Final = "cluster.x-k8s.io/taints-from-machine"
@@ -22,8 +22,20 @@ class NodeSpec(msgspec.Struct, gc=False, omit_defaults=True):
     taints: list[dict[str, Any]] = []
 
 
+class _Condition(msgspec.Struct, frozen=True, gc=False):
+    """Without its times, so that a heartbeat changes nothing that is kept."""
+
+    type: str = ""
+    status: str = ""
+
+
+class _Status(msgspec.Struct, frozen=True, gc=False):
+    conditions: tuple[_Condition, ...] = ()
+
+
 class _Node(msgspec.Struct, gc=False):
     spec: NodeSpec = msgspec.field(default_factory=NodeSpec)
+    status: _Status = _Status()
 
 
 _decoder = msgspec.json.Decoder(_Node)
@@ -44,3 +56,8 @@ NODE: Final = Projection.fields("node", _Node, annotations=_KEPT)
 def node_spec(node: Object) -> NodeSpec:
     """:raises ProtocolError: the server has sent something other than a Node."""
     return node.decode_as(_decoder).spec
+
+
+def is_ready(node: Object) -> bool:
+    """:raises ProtocolError: the server has sent something other than a Node."""
+    return _Condition("Ready", "True") in node.decode_as(_decoder).status.conditions

@@ -1,6 +1,7 @@
 """The ``workload`` controller: connects, keeps taints and the Kata configuration, and reports on all three.
 
-It writes three conditions, ``status.kataHash`` and ``status.kubeconfig``; the rest is the machine controller's.
+It also reports a Node that outlives its machine. It writes four conditions, ``status.kataHash`` and
+``status.kubeconfig``, and may clear ``status.lastNode``; the rest is the machine controller's.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ from .conditions import Problem, Reporter, describe
 from .kata import KataCopies
 from .links import Link, NoTurn
 from .nodes import NODES, node_spec
+from .returns import LastNodes
 from .taints import plan_taints
 from .wishes import Kata, SecretRef, Spec, Wishes, read_wishes
 
@@ -48,7 +50,8 @@ _WRITERS: Final = 8
 
 
 def build(access: WorkloadAccess) -> Controller:
-    controller = access.controller("workload", WorkloadReconciler(access))
+    reconciler = WorkloadReconciler(access)
+    controller = access.controller("workload", reconciler, records=reconciler.last_nodes.records)
     access.watch_inputs(controller)
     return controller
 
@@ -62,6 +65,7 @@ class _Report:
     again: float | None = None
     no_access: Problem | None = None
     kubeconfig: SecretRef | None = None
+    last_node: str | None = None
 
     def fail(self, type_: str, problem: Problem) -> None:
         self.conditions.append(Condition(type_, "False", problem.reason, problem.message))
@@ -71,6 +75,7 @@ class WorkloadReconciler:
     def __init__(self, access: WorkloadAccess) -> None:
         self._access = access
         self._context = access.context
+        self.last_nodes = LastNodes(access)
         self._copies = KataCopies(access)
         self._reporter = Reporter(access.context)
         self._writers = asyncio.Semaphore(_WRITERS)
@@ -94,6 +99,7 @@ class WorkloadReconciler:
             self._access.disconnect(key)
             report.absent.append(_REACHABLE)
         report.absent += [type_ for type_, wish in ((_TAINTED, spec.node_taints), (_KATA, spec.kata)) if not wish]
+        look_again = self._last_node(obj, wishes, link, report)
         try:
             if self._may_act(obj, spec, report):
                 if spec.kata is not None:
@@ -108,7 +114,19 @@ class WorkloadReconciler:
             await self._write(obj, wishes, report)
             raise
         await self._write(obj, wishes, report)
-        return Result(requeue_after=report.again)
+        return Result(
+            requeue_after=min((each for each in (report.again, look_again) if each is not None), default=None)
+        )
+
+    def _last_node(self, obj: Object, wishes: Wishes, link: Link | None, report: _Report) -> float | None:
+        """Report whether the last Node is back; return the seconds after which to look again."""
+        seen = self.last_nodes.look(obj, wishes, link)
+        report.last_node = None if seen.passed_on else wishes.status.last_node
+        if seen.condition is not None:
+            report.conditions.append(seen.condition)
+        elif seen.known or (report.no_access is not None and report.no_access.reason == Reason.CLUSTER_NOT_FOUND):
+            report.absent.append(ConditionType.NODE_RETURNED)
+        return seen.again
 
     def _may_act(self, obj: Object, spec: Spec, report: _Report) -> bool:
         """B6.2: nothing is changed during a pause."""
@@ -204,6 +222,5 @@ class WorkloadReconciler:
             kata_hash = None
         elif self._access.secrets[obj.head.namespace].synced:
             kata_hash = self._copies.hash_of(obj)
-        await self._reporter.write(
-            obj, wishes.status, report.conditions, report.absent, kata_hash=kata_hash, kubeconfig=report.kubeconfig
-        )
+        fields = {"kata_hash": kata_hash, "kubeconfig": report.kubeconfig, "last_node": report.last_node}
+        await self._reporter.write(obj, wishes.status, report.conditions, report.absent, **fields)

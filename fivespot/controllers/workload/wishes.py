@@ -72,6 +72,9 @@ class Status(msgspec.Struct, frozen=True, rename="camel"):
     kata_hash: str | None = None
     kubeconfig: SecretRef | None = None
     spot_schedule: _Verdict = _Verdict()
+    last_node: str | None = None
+    machine_ref: _Template | None = None
+    infrastructure_ref: _Template | None = None
 
 
 class Wishes(msgspec.Struct, frozen=True):

@@ -104,7 +104,7 @@ def test_the_machine_status_holds_the_memory_of_a_reconcile() -> None:
     assert set(members) == {
         *("phase", "message", "conditions", "inSchedule", "ready", "providerID", "nodeRef", "machineRef"),
         *("blocksServer", "stoppedOn"),
-        *("launchCheckHash", "kataHash", "kubeconfig"),
+        *("launchCheckHash", "kataHash", "kubeconfig", "lastNode"),
         *("bootstrapRef", "infrastructureRef", "observedGeneration", "lastScheduledTime", "nextCleanup"),
         *("shutdownRequestedTime", "spotSchedule", "replacements", "shortestGraceSeconds"),
         *("startRequestedTime", "handbackClose", "handbackStart", "handbackDeadline", "history"),

@@ -185,3 +185,14 @@ def test_totals_and_what_was_added_equal_an_independent_count(seed) -> None:
     assert +Counter({int(month[5:]): each.ready_seconds // 60 for month, each in found.items()}) == expected
     assert summed == Totals(expected.total() * 60, 40, 0, 40, 0)
     assert len(read_history(stored).past()) == PERIODS
+
+
+@pytest.mark.contract("B12.6")
+def test_what_returns_makes_the_last_hand_back_late_in_its_own_month() -> None:
+    never_lent = facts(1440, "down", wanted=True), facts(1500, "down")
+    back = facts(60 * 24 * 30, "down", late="HandbackOverdue", returned=True)
+    stored = lived(*NIGHT, facts(549, "down"), *never_lent, back)
+    history = read_history(stored)
+    assert ([each.late_handback for each in history.past()], history.current) == ([True, False], None)
+    counted = {month: (each.handbacks, each.late_handbacks) for month, each in totals(stored).items()}
+    assert counted == {"2027-01": (0, 0), "2027-02": (1, 1)}

@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from fivespot.api import ConditionType, Reason
-from fivespot.contract import Resolved, Unreadable, Unresolved
+from fivespot.contract import Resolved, Unreadable, Unresolved, clean
 from fivespot.contract.handback import Handback
 from fivespot.contract.late import (
     HANDBACK_AT_RISK,
@@ -42,6 +42,7 @@ class Timeliness(msgspec.Struct, frozen=True):
     :param close: the close of the schedule that ``deadline`` counts from.
     :param drain_start: when the Machine is, or was, deleted for that close.
     :param missed: an earlier deadline that passed while no manager ran.
+    :param returned: the last hand-back had seemed complete, and its Node is back.
     """
 
     condition: Condition | None = None
@@ -51,6 +52,7 @@ class Timeliness(msgspec.Struct, frozen=True):
     drain_start: datetime | None = None
     deadline: datetime | None = None
     missed: datetime | None = None
+    returned: bool = False
 
 
 _ON_TIME: Final = Timeliness()
@@ -74,7 +76,18 @@ def timeliness(s: Snapshot, plan: Plan) -> Timeliness:
     elif close is not None and plan.verdict.active and (no_verdict(s) or not plan.want.by_schedule):
         # B11.7: the machine must not come back after this close, should the schedule fail in the meantime.
         found = replace(found, close=close)
+    if not left and "lastNode" in s.stored.raw and s.spec.access:
+        return _returned(s, found)
     return _going(s, plan, found) if left and not wanted else found
+
+
+def _returned(s: Snapshot, found: Timeliness) -> Timeliness:
+    """B12.6: add that the server is not back although nothing is left, if the workload controller has seen its Node."""
+    seen = find_condition(s.stored.raw.get("conditions"), ConditionType.NODE_RETURNED) or {}
+    if seen.get("status") != "True":
+        return found
+    message = clean(str(seen.get("message", "")), 768)
+    return replace(found, condition=Condition(LATE, "True", HANDBACK_OVERDUE, message), returned=True)
 
 
 def _missed(s: Snapshot, close: datetime | None) -> datetime | None:

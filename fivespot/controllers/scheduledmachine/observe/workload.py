@@ -20,6 +20,7 @@ WORKLOAD_CONDITIONS: Final = (
     ConditionType.NODE_TAINTED,
     ConditionType.KATA_CONFIGURED,
     ConditionType.RECLAIM_ARMED,
+    ConditionType.NODE_RETURNED,
 )
 """The controllers of workload clusters write them. Where access is off, the machine controller removes them."""
 

@@ -15,7 +15,7 @@ __all__ = ["machine_progress_only", "provider_text_only", "schedule_edited", "te
 _SHOWING: Final = (PROVIDER_NOT_READY, PROVIDER_UNREADABLE)
 _DISPLAY_FIELDS: Final = ("message", "providerGeneration", "lastTransitionTime")
 _MIRRORING: Final = (Phase.ACTIVE.value, Phase.SHUTTING_DOWN.value, Phase.EMERGENCY_REMOVE.value)
-_MIRRORED: Final = ("message", "nodeRef", "providerID", "ready")
+_MIRRORED: Final = ("message", "nodeRef", "lastNode", "providerID", "ready")
 _AWAITED: Final = ("ready", "nodeRef", "providerID")
 _TELLING: Final = (ConditionType.READY, ConditionType.RECONCILING)
 

@@ -44,6 +44,7 @@ def with_history(s: Snapshot, plan: Plan, times: Timeliness, status: dict[str, A
         leaving=exists and (machine is None or machine.deleting or DeleteMachine in map(type, plan.steps)),
         draining=machine is not None and machine.deleting_reason in _DRAINING,
         missed=times.missed is not None,
+        returned=times.returned,
         requested=stored.start_requested,
         watched_for=0.0 if stored.problem_reason == Reason.DELETION_STALLED else s.leading_for,
     )

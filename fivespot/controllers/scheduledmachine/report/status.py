@@ -53,6 +53,9 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness | None = None) -> di
         "kataHash": s.stored.raw.get("kataHash") if s.spec.access else None,
         "kubeconfig": s.stored.raw.get("kubeconfig") if s.spec.access else None,
     }
+    if status["kubeconfig"] is not None:
+        # F8: noted in a write that is sent anyway.
+        status["lastNode"] = (machine is not None and machine.node) or s.stored.raw.get("lastNode")
     if s.stored.blocks_server(CAUSES[plan.want]):
         status |= {"blocksServer": True, "stoppedOn": _stopped_on(s)}
     if machine is not None:

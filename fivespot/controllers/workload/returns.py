@@ -1,0 +1,80 @@
+"""Notices the Node of a machine that is gone: the clean-up of its host has failed (contract F8).
+
+The name comes from status, which tenants may be able to write. So that Node is only looked at, and never changed.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final, NamedTuple
+
+from fivespot.api import ConditionType
+from fivespot.contract import clean
+from fivespot.runtime import Condition, Key, Object, Records, find_condition
+
+from .access import WorkloadAccess
+from .links import Link
+from .nodes import is_ready
+from .wishes import Wishes
+
+_LINGERING: Final = 90.0
+"""Seconds for which a Node may be Ready without a Machine. Kubernetes notices a stopped kubelet within 50."""
+
+
+class Sighting(NamedTuple):
+    """What is known of the last Node.
+
+    :param condition: NodeReturned, while it is back.
+    :param known: False if the stored condition stands.
+    :param passed_on: another Machine has the Node, and answers for it from now on.
+    :param again: seconds after which it counts as back if nothing happens.
+    """
+
+    condition: Condition | None = None
+    known: bool = True
+    passed_on: bool = False
+    again: float | None = None
+
+
+@dataclass(slots=True)
+class _Record:
+    """:ivar ready_since: since when the Node has been seen Ready without a Machine, on the monotonic clock."""
+
+    ready_since: float | None = None
+
+
+class LastNodes:
+    """:ivar records: for the controller to keep."""
+
+    def __init__(self, access: WorkloadAccess) -> None:
+        self._access = access
+        self.records = Records(_Record)
+
+    def look(self, obj: Object, wishes: Wishes, link: Link | None) -> Sighting:
+        """:param link: None if the cluster cannot be read."""
+        status, record, cluster = wishes.status, self.records.of(obj), wishes.spec.cluster_name
+        since, record.ready_since = record.ready_since, None
+        # While the infrastructure object exists, the clean-up is still to come.
+        left = status.machine_ref or status.infrastructure_ref or self._access.machine_of(obj)
+        name = status.last_node if wishes.spec.needs_access and not left else None
+        self._access.watch_node(obj.key, name)
+        if name is None:
+            return Sighting()
+        if machines := self._access.machines_on(obj.head.namespace, cluster, name):
+            # A Machine under our own name may be about to be adopted.
+            return Sighting(passed_on=obj.key not in machines)
+        if link is None or link.nodes is None:
+            return Sighting(known=False)
+        node = link.nodes.get(Key("", name))
+        if node is None or not is_ready(node):
+            return Sighting()
+        now = self._access.context.clock.monotonic()
+        record.ready_since = now if since is None else since
+        wait = record.ready_since + _LINGERING - now
+        if wait > 0 and find_condition(status.conditions, ConditionType.NODE_RETURNED) is None:
+            return Sighting(again=wait)
+        message = (
+            f"Node {clean(name, 253)} is Ready although its Machine is gone, so the host still works for Cluster "
+            f"{cluster}; drain that Node, stop the kubelet on the host, and only then delete the Node"
+        )
+        return Sighting(Condition(ConditionType.NODE_RETURNED, "True", "KubeletRunning", message))
