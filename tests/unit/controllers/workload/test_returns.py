@@ -136,7 +136,7 @@ async def test_a_flip_costs_no_more_writes_than_without_access(rig):
         await lend_once(rig)
         writes = {name: Requests() for name in ("web", "bare")}
         for name, seen in writes.items():
-            rig.system.cluster.faults.add(Rule(seen, resource="scheduledmachines", verb="patch", name=name))
+            rig.system.cluster.faults.add(Rule(seen, resource="scheduledmachines/status", verb="patch", name=name))
         asked = rig.requests()
         await rig.turn(on=True)
         name = await lend_once(rig)
