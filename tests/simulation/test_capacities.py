@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import re
 from datetime import timedelta
 from functools import partial
 
@@ -12,6 +13,8 @@ import pytest
 from fivespot.api import names, scheduledmachine
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.contract.history import read_history
+from fivespot.contract.replica_time import read_replica_time
+from fivespot.controllers.scheduledcapacity import build
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Holds
 from fivespot.runtime import Key, NotFoundError, Resource
 from fivespot.runtime.manager import ControllerSettings
@@ -77,6 +80,101 @@ async def test_a_late_start_and_a_late_handback_are_reported_and_recorded():
         events = await w.client.list(Resource("events.k8s.io", "v1", "events", "Event"))
         warnings = sorted(event["reason"] for each in events if (event := each.decode())["type"] == "Warning")
         assert warnings == ["HandbackOverdue", "HandbackTimedOut", "NotReadyInTime"]
+
+
+async def counted(w):
+    """Activations, hand-backs and late hand-backs; and the seconds ready and of replicas."""
+    stored, now = (await w.status())["history"], w.cluster.clock.now()
+    [totals] = read_history(stored).totals(now).values()
+    counts = totals.activations, totals.handbacks, totals.late_handbacks
+    return counts, totals.ready_seconds, sum(read_replica_time(stored).seconds(now).values())
+
+
+@pytest.mark.contract("E11")
+async def test_replica_hours_count_what_is_ready_within_a_period_across_restarts():
+    async with world(scaling(capacity={"activeValue": 100, "inactiveValue": 3})) as w:
+        for ready, seconds in ((99, 3600), (100, 1800)):
+            await w.change(POOLS, status={"replicas": 100, "readyReplicas": ready})
+            async with w.manager():
+                await asyncio.sleep(seconds)
+        await w.says(active=False)
+        await w.change(POOLS, status={"replicas": 3, "readyReplicas": 3})
+        async with w.manager():
+            await asyncio.sleep(7200)
+        _, ready, replicas = await counted(w)
+        assert (ready, replicas) == (pytest.approx(1800, abs=5), pytest.approx(99 * 3600 + 100 * 1800, abs=600))
+
+
+@pytest.mark.contract("E9")
+@pytest.mark.parametrize(("declared", "ready"), [(True, 0), (False, 5)])
+async def test_a_missing_count_of_ready_replicas_is_0_if_the_kind_has_the_field(declared, ready):
+    racks = Resource("example.com", "v1", "racks", "Rack")
+    definition = pool_crd(racks)
+    fields = {name: {"type": "integer"} for name in ("replicas", "readyReplicas")[: 1 + declared]}
+    schema = definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
+    schema["properties"]["status"] = {"type": "object", "properties": fields}
+    async with world(scaling(of=racks)) as w:
+        await w.cluster.install(definition)
+        await w.create(racks, pool(of=racks))
+        await w.change(racks, status={"replicas": 5})
+        async with w.manager():
+            await asyncio.sleep(5)
+        assert (await w.status())["readyReplicas"] == ready
+
+
+@pytest.mark.contract("E11", "E12")
+async def test_a_mistyped_schedule_raises_the_alarm_and_ends_neither_a_period_nor_its_handback():
+    def alarms():
+        lines = run.manager.context.metrics.render().decode().splitlines()
+        return [line for line in lines if line.startswith("fivespot_scheduled_capacities_unresolved")]
+
+    async with world() as w, w.manager() as run:
+        await w.change(POOLS, status={"replicas": 5, "readyReplicas": 5})
+        await asyncio.sleep(POLL)
+        assert alarms() == []
+        await w.change(SCHEDULED_CAPACITIES, spec={"schedule": {"name": "tyde"}})
+        await asyncio.sleep(3600)
+        assert ["ProviderNotFound" in line for line in alarms()] == [True]
+        assert (await counted(w))[:2] == ((1, 0, 0), pytest.approx(3660, abs=POLL))
+        await w.says(active=False)
+        await w.change(SCHEDULED_CAPACITIES, spec={"schedule": {"name": "tide"}})
+        assert alarms() == []
+        await w.change(SCHEDULED_CAPACITIES, spec={"schedule": {"name": "tyde"}})
+        await asyncio.sleep(700)
+        assert ((await counted(w))[0], (await w.state(condition="Late"))[1]) == ((1, 1, 1), "HandbackOverdue")
+
+
+@pytest.mark.contract("E11")
+async def test_only_an_activation_opens_a_period():
+    async with running(scaling(capacity={"activeValue": 6, "inactiveValue": 3})) as w:
+        await w.change(POOLS, status={"replicas": 6, "readyReplicas": 6})
+        await w.says(active=False)
+        for replicas, seconds in ((3, POLL), (4, 3600)):
+            await w.change(POOLS, status={"replicas": replicas})
+            await asyncio.sleep(seconds)
+            assert await w.state(condition="Late") == ("Inactive", None)
+        await w.change(POOLS, spec={"replicas": 4})
+        await asyncio.sleep(700)
+        assert await w.state(condition="Late") == ("HandbackTimedOut", "HandbackOverdue")
+        assert (await counted(w))[0] == (1, 1, 0)
+
+
+@pytest.mark.contract("E4")
+async def test_changes_that_are_hours_apart_are_all_corrected_and_a_rival_stays_left_alone():
+    async with running(scaling(killSwitch=True)) as w:
+        for pause, expected in (*[(4000, 0)] * 4, (POLL, 0), (POLL, 0), (9000, 2)):
+            await w.change(POOLS, spec={"replicas": 2})
+            await asyncio.sleep(pause)
+            assert await w.replicas() == expected
+
+
+@pytest.mark.contract("E1")
+async def test_a_target_without_replicas_is_reported_until_it_has_some():
+    async with running(scaling(), pool() | {"spec": {}}) as w:
+        assert await w.state() == ("Pending", "TargetNotWritable")
+        await w.change(POOLS, spec={"replicas": 1})
+        await asyncio.sleep(POLL)
+        assert await w.replicas() == 5
 
 
 @pytest.mark.contract("E1")
@@ -177,6 +275,30 @@ async def test_a_number_that_another_declares_is_left_alone(manager, applies, an
                 assert named in (await w.status())["message"]
 
 
+@pytest.mark.contract("E10")
+@pytest.mark.parametrize("manager", ["capi-topology", "helm"])
+async def test_replicas_that_another_applies_are_said_to_be_kept_only_once_they_are(manager):
+    holds = Holds()
+    holds.stopped = "stopped"
+    async with world(scaling(target="theirs")) as w:
+        apply = partial(w.client.apply, POOLS, Key("default", "theirs"), field_manager=manager, force=True)
+        await apply({"spec": {"image": "a", "replicas": 7}})
+        w.cluster.faults.add(Rule(Fail(403), verb="patch", resource="machinepools/scale"))
+        async with w.manager(holds):
+            for _ in ("stopped", "refused"):
+                await asyncio.sleep(POLL)
+                assert (await w.state(condition="SizeKept"))[1] == "ReplicasNotShared"
+                holds.stopped = ""
+            w.cluster.faults.clear()
+            for replicas in (7, 8):
+                await apply({"spec": {"image": "a", "replicas": replicas}})
+                await asyncio.sleep(POLL)
+                assert await w.state(condition="SizeKept") == ("Error", "ReplicasShared")
+            assert (await apply({"spec": {"image": "a"}})).decode()["spec"] == {"image": "a", "replicas": 8}
+            await asyncio.sleep(POLL)
+            assert (await w.replicas("theirs"), await w.state(condition="SizeKept")) == (5, ("Active", None))
+
+
 @pytest.mark.contract("E4")
 async def test_a_topology_without_replicas_is_no_conflict_unless_it_sets_the_range():
     async with world(scaling(target="theirs", capacity=RANGES)) as w, w.manager():
@@ -219,6 +341,57 @@ async def test_of_two_capacities_for_one_target_the_older_decides_until_it_is_de
         assert (await w.replicas(), await w.state("another")) == (5, ("Error", "ScaledByAnother"))
         await w.delete(SCHEDULED_CAPACITIES)
         assert await w.replicas() == 9
+
+
+@pytest.mark.contract("E11")
+async def test_the_hours_of_a_target_with_two_capacities_count_once():
+    async with running(target=pool(replicas=5)) as w:
+        await w.change(POOLS, status={"replicas": 5, "readyReplicas": 5})
+        await w.create(SCHEDULED_CAPACITIES, scaling("spare", target="pool"))
+        await asyncio.sleep(1800)
+        assert (await counted(w))[2] == pytest.approx(5 * 1800, abs=5 * POLL)
+        stored, now = (await w.status("spare"))["history"], w.cluster.clock.now()
+        assert (read_history(stored).totals(now), read_replica_time(stored).seconds(now)) == ({}, {})
+
+
+@pytest.mark.contract("E4")
+async def test_of_two_capacities_the_one_to_delete_is_not_the_owner_of_the_target():
+    own = owning("farm", of=POOLS, capacity={"field": "replicas", "activeValue": 4})
+    async with world(own) as w, w.cluster.manager(partial(build, groups=[POOLS.group])):
+        await asyncio.sleep(5)
+        await w.create(SCHEDULED_CAPACITIES, scaling("spare", target="farm"))
+        [named] = re.findall(r"delete ScheduledCapacity (\w+)", (await w.status("spare"))["message"])
+        await w.delete(SCHEDULED_CAPACITIES, named)
+        await asyncio.sleep(POLL)
+        assert await w.replicas("farm") == 4
+
+
+@pytest.mark.contract("E4")
+@pytest.mark.parametrize("switch", [{"killSwitch": True}, {"enabled": False}])
+async def test_a_correction_is_announced_and_the_remedy_under_a_switch_works(switch):
+    async with running(scaling(**switch)) as w:
+        for left in (0, 0, 6):
+            await w.change(POOLS, spec={"replicas": 6})
+            await asyncio.sleep(POLL)
+            assert await w.replicas() == left
+            events = await w.client.list(Resource("events.k8s.io", "v1", "events", "Event"))
+            assert ("Warning", "ScaledByAnother") in [(e["type"], e["reason"]) for e in (e.decode() for e in events)]
+        [number] = re.findall(r"scale it to (\d+)", (await w.status())["message"])
+        await w.change(POOLS, spec={"replicas": int(number)})
+        await asyncio.sleep(POLL)
+        assert (await w.status())["phase"] in ("Terminated", "Disabled")
+
+
+@pytest.mark.contract("E11")
+async def test_a_period_that_an_earlier_release_has_opened_counts_its_replicas_from_the_upgrade():
+    async with world(target=pool(replicas=5)) as w:
+        await w.change(POOLS, status={"replicas": 5, "readyReplicas": 5})
+        async with w.manager():
+            await asyncio.sleep(POLL)
+        await w.change(SCHEDULED_CAPACITIES, status={"history": {"replicas": None}})
+        async with w.manager():
+            await asyncio.sleep(1200)
+        assert (await counted(w))[2] == pytest.approx(5 * 1200, abs=50)
 
 
 @pytest.mark.contract("E2", "E6")

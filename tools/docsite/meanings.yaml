@@ -12,8 +12,9 @@ conditions:
   Stalled: Nothing will change until a person acts.
   Paused: A pause, a hold or an administrator's stop keeps the machine as it is.
   UnsupportedFields: The spec has fields that need access to the workload cluster, which is off in its namespace.
-  ReclaimArmed: The agent on the Node has confirmed `spec.killIfCommands`. Absent without a Node, and during an emergency.
+  ReclaimArmed: The agent on the Node scans for `spec.killIfCommands` and `spec.killIfArguments`. Absent without a Node, and during an emergency.
   ChildClusterReachable: The manager can read the Nodes of the workload cluster. Comes with a Warning event when it cannot.
+  NodeReturned: The last machine's Node is Ready although its Machine is gone. Absent otherwise. A machine that is not wanted is then `Late`.
   NodeTainted: The running Node has `spec.nodeTaints`.
   KataConfigured: The source of `spec.kata` is copied, and new machines get it.
   CloseCertain: The schedule gives no verdict, but is inactive at `nextTransitionTime` in any case. Machines with a deadline go for that close.
@@ -28,6 +29,7 @@ conditions:
   CapacityWritten: The target has the wanted number.
   HandbackComplete: Nothing above the inactive capacity is in use.
   HostGovernanceConflict: A ScheduledMachine has the Node that `spec.nodeName` names.
+  SizeKept: Another field manager sets the replicas. While it is True, they can be removed from its manifest without the loss of a replica.
 
 reasons:
   # ScheduledCapacity
@@ -35,6 +37,9 @@ reasons:
   Drained: The target reports no more in use than the inactive capacity.
   HandbackTimedOut: More than the inactive capacity is in use after `handback.timeout`. Nothing is forced.
   NoDrainSignalConfigured: The handback counts as complete, because there is no `handback.drainedPath`.
+  NoReplicas: The target is at 0, so removing `replicas` from the other writer's manifest deletes nothing.
+  ReplicasNotShared: Removing `replicas` from the other writer's manifest would reset the number. The message of Ready says what comes first.
+  ReplicasShared: The controller has applied the present number too.
   ScaledByAnother: Something else sets the number, so the target is left alone. The message names it.
   SoleGovernor: No ScheduledMachine of the namespace has the Node.
   TargetCRDNotInstalled: The API server does not serve the target's kind.
@@ -79,11 +84,16 @@ reasons:
   NameTaken: Somebody else's object has the name of one of the three.
   NamespaceLimitReached: The namespace has as many machines as an administrator allows. For a member of a set, also as many activations an hour.
   NoMachine: There is no Machine.
+  KubeletRunning: The host's kubelet has kept its Node Ready for 90 seconds after the clean-up.
   NodeLost: The machine's node was ready, and is not any more.
   NotReadyInTime: The machine has been wanted for longer than `spec.readyTimeout`, and is not ready.
+  AgentOutdated: The agent has confirmed the list, but it or its admission policy is too old to report scans.
   AgentSilent: No agent has confirmed the list for five minutes. Comes with a Warning event.
+  NodeNotFound: The Machine is ready, but its Node is not in the cluster that the kubeconfig leads to. Comes with a Warning event.
+  AgentStopped: The agent has reported no scan for 100 seconds. Comes with a Warning event.
   ArmingFailed: The agent's ConfigMap or label could not be written or removed. Comes with a Warning event.
   AwaitingAgent: The agent has not confirmed the list yet.
+  UnmatchableEntry: An entry of `killIfCommands` or `killIfArguments` cannot match; the others are in force. Comes with a Warning event.
   Watching: The agent looks for the listed programs.
   EmergencyReclaim: The Node has asked for an emergency reclaim, and the machine is being removed.
   EmergencyReclaimDisabledSchedule: The machine stays down after an emergency reclaim. Its spec is unchanged.
@@ -146,7 +156,8 @@ reasons:
   EditsReplaced: The set changed a host whose ScheduledMachine somebody had edited.
   HostsAdopted: Existing ScheduledMachines became members.
   HostsChanging: Hosts are starting, stopping or being written.
-  HostsInTrouble: Hosts need attention; `status.trouble` names them.
+  HostsInTrouble: Hosts are late, stalled or not launchable, or cannot be written; `status.trouble` names them.
+  HostsPaused: A pause, a hold or the stop keeps hosts as they are, and no other host is changing.
   HostsReleased: Members were let go, because `whenRemoved` is `Keep`.
   HostsRemoved: Members that are off the list were disabled.
   HostsSettled: Every host is as wanted.

@@ -175,6 +175,31 @@ Lending:
     labels: [outcome]
     meaning: "Time from the deletion of a Machine in an emergency to the end of its drain: `success`, `timeout`, `error`."
 
+  - name: fivespot_machine_unprotected
+    type: gauge
+    labels: [namespace, name, reason]
+    leader: true
+    meaning: 1 for each ScheduledMachine with a Machine and `killIfCommands` or `killIfArguments`, while it has `ReclaimArmed=False` or its namespace has no access (`UnsupportedFields`); the series exists only then.
+    alerts:
+      - name: FivespotMachineUnprotected
+        expr: max by (job, namespace, name) (label_replace(max_over_time($metric[2m]), $own_namespace))
+        severity: warning
+        summary: A host is lent without emergency reclaim.
+        description: The owner's programs would not take back the host of ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }}.
+
+  - name: fivespot_machines_without_access
+    type: gauge
+    labels: [namespace, reason]
+    leader: true
+    meaning: ScheduledMachines with `ChildClusterReachable=False`.
+    alerts:
+      - name: FivespotWorkloadAccessFailing
+        expr: max by (job, namespace, reason) (label_replace($metric, $own_namespace)) > 0
+        for: 5m
+        severity: warning
+        summary: A workload cluster cannot be reached.
+        description: "{{ $value }} ScheduledMachines in {{ $labels.namespace }} have no access to their workload cluster: {{ $labels.reason }}."
+
   - name: fivespot_machine_late
     type: gauge
     labels: [namespace, name, reason]
@@ -294,6 +319,21 @@ Schedules:
         summary: Machines do not follow their schedule.
         description: >-
           {{ $value }} ScheduledMachines in {{ $labels.namespace }} get no verdict from their {{ $labels.kind }}
+          ({{ $labels.reason }}) and stay as they are.
+
+  - name: fivespot_scheduled_capacities_unresolved
+    type: gauge
+    labels: [namespace, kind, reason]
+    leader: true
+    meaning: ScheduledCapacities whose schedule gives no verdict.
+    alerts:
+      - name: FivespotCapacityUnresolved
+        expr: max by (job, namespace, kind, reason) ($metric) > 0
+        for: 10m
+        severity: warning
+        summary: Capacities do not follow their schedule.
+        description: >-
+          {{ $value }} ScheduledCapacities in {{ $labels.namespace }} get no verdict from their {{ $labels.kind }}
           ({{ $labels.reason }}) and stay as they are.
 
   - name: fivespot_spot_schedule_resolutions_total

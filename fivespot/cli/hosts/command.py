@@ -2,28 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final
 
 import click
 
 from fivespot.api import names
-from fivespot.cli.console import count, echo_json, unusable, warn
+from fivespot.cli.console import count, echo_json, printable, unusable, warn
 from fivespot.cli.migrate.command import read_utf8, write_atomically
 from fivespot.cli.migrate.yaml_text import flow_line, replace_list
 from fivespot.cli.timeline.documents import STDIN, objects_of, read_file
 from fivespot.runtime import ConfigError
 
-from .inventory import FIELDS, read_inventory
+from .blocks import Account, Filter, lines_text
+from .columns import FIELDS, Titles
+from .inventory import Reading, read_inventory
+from .values import value_at
 
 __all__ = ["hosts"]
 
 _NAMED: Final = 10
+_IDENTITY: Final = ("hostID", "infrastructure.address", "infrastructure.port")
+_PARTS: Final = ("bootstrap", "infrastructure")
 
 
 @click.command()
-@click.argument("file", metavar="FILE.csv", type=click.Path(allow_dash=True))
+@click.argument("file", metavar="FILE", type=click.Path(allow_dash=True))
 @click.option(
     "-c",
     "--column",
@@ -32,61 +37,110 @@ _NAMED: Final = 10
     metavar="TITLE=FIELD",
     help=f"The field for a column with another title: {FIELDS}; nothing leaves the column out. Repeatable.",
 )
+@click.option(
+    "--where",
+    multiple=True,
+    metavar="TITLE=VALUE",
+    help="Only rows with this value in a column, in any case; with != only those without it. Repeatable: several "
+    "values of one column are alternatives.",
+)
+@click.option("--sheet", metavar="NAME", help="The sheet of a workbook; default the only one with a header.")
 @click.option("--into", metavar="SET.yaml", help="Replace spec.hosts in this manifest, and keep the rest of its text.")
 @click.option("-o", "--output", type=click.Choice(["yaml", "json"]), default="yaml", show_default=True)
-def hosts(file: str, columns: tuple[str, ...], into: str | None, output: str) -> None:
+def hosts(
+    file: str, columns: tuple[str, ...], into: str | None, output: str, where: tuple[str, ...], sheet: str | None
+) -> None:
     """Write the hosts of a ScheduledMachineSet from an inventory.
 
-    Reads CSV as spreadsheets save it, with any usual delimiter and encoding and with rows above the header; - is
-    standard input. A column's title is its field: name (or host, hostname, server), priority, labels.KEY,
-    bootstrap.FIELD or infrastructure.FIELD, such as infrastructure.sshKeyRef.name. An empty cell leaves the template's
-    value. A column of whole numbers, or of true and false, gets that type; a field may end in :text, :int, :bool or
-    :json instead. Rows that begin with # are left out.
+    Reads CSV as spreadsheets and NetBox save it, with any usual delimiter and encoding, and with the extra xlsx Excel
+    workbooks; - is standard input. A column's title is its field: name (or host, hostname, server), hostID, priority,
+    labels.KEY, bootstrap.FIELD or infrastructure.FIELD, such as infrastructure.sshKeyRef.name or
+    infrastructure.disks[0].path. An empty cell leaves the template's value. Rows that begin with # are left out.
 
-    Prints spec.hosts, which is also a merge patch. No cluster is contacted.
+    A field gets the type that it has in the template of --into; otherwise a column of whole numbers, or of true and
+    false, gets that type. It may end in :text, :int, :bool, :json or :address instead. An address loses its prefix
+    length, as infrastructure.address does by default.
+
+    Prints spec.hosts, which is also a merge patch. Standard error tells the number of hosts, the rows that were left
+    out and why, and rows that mean the same server. No cluster is contacted.
 
     \b
     Examples:
-      fivespot hosts servers.csv -c "IP address=infrastructure.address" --into set.yaml
+      fivespot hosts servers.xlsx -c Rack=labels.rack --into set.yaml
+      fivespot hosts netbox_devices.csv -c "IP Address=infrastructure.address" --where Status=Active
       fivespot hosts servers.csv > hosts.yaml && kubectl patch sms lab --type merge --patch-file hosts.yaml
     """
     if bad := [each for each in columns if "=" not in each]:
         raise ConfigError(f'--column {bad[0]}: write TITLE=FIELD, such as "IP address=infrastructure.address"')
-    mapping = {title: field.strip() for title, _, field in (each.rpartition("=") for each in columns)}
-    raw, shown = read_file(file), "standard input" if file == STDIN else file
+    titles = Titles({title: field.strip() for title, _, field in (each.rpartition("=") for each in columns)})
+    filters = [Filter.parse(each) for each in where]
+    target = _read_set(into) if into is not None else {}
+    given = {part: value_at(target, ("spec", "template", "spec", f"{part}Spec", "spec")) for part in _PARTS}
+    specs = {part: spec for part, spec in given.items() if isinstance(spec, dict)}
+    listed = value_at(target, ("spec", "hosts"))
+    listed = [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
+    raw, shown, account = read_file(file), "standard input" if file == STDIN else file, Account()
     try:
-        entries = read_inventory(raw, mapping, lambda text: warn(f"{shown}: {text}"))
+        entries = read_inventory(raw, Reading(titles, filters, sheet, specs, listed), account)
+        click.echo(f"{shown}: {count(len(entries), 'host')}", err=True)
     except ConfigError as error:
-        raise ConfigError(f"{shown}: {error}") from None
+        raise ConfigError(f"{shown}: {printable(str(error))}") from None
+    finally:
+        _tell(shown, account)
     if into is not None:
-        _write(Path(into), entries)
+        _write(Path(into), target, listed, entries)
     if output == "json":
         echo_json({"spec": {"hosts": entries}})
     elif into is None:
         click.echo("\n".join(["spec:", "  hosts:", *(f"    - {flow_line(entry)}" for entry in entries)]))
 
 
-def _write(path: Path, entries: Sequence[dict[str, Any]]) -> None:
-    raw = read_file(str(path))
-    sets = [each for each in objects_of(raw, str(path), None) if each["kind"] == names.SET_KIND]
+def _tell(shown: str, account: Account) -> None:
+    left_out = (f"left out {lines_text(lines)}: {why}" for why, lines in account.left_out.items())
+    for text in (*left_out, *account.notes):
+        click.echo(printable(f"{shown}: {text}"), err=True)
+    for text in account.warnings:
+        warn(f"{shown}: {text}")
+
+
+def _read_set(path: str) -> dict[str, Any]:
+    sets = [each for each in objects_of(read_file(path), path, None) if each["kind"] == names.SET_KIND]
     if len(sets) != 1:
         raise ConfigError(f"--into {path}: holds {count(len(sets), names.SET_KIND)}; give the set a file of its own")
+    return sets[0]
+
+
+def _write(
+    path: Path, target: dict[str, Any], listed: Sequence[dict[str, Any]], entries: Sequence[dict[str, Any]]
+) -> None:
     with unusable(f"--into {path}"):
-        write_atomically(path.resolve(), replace_list(read_utf8(str(path)), str(path), sets[0], "hosts", entries))
-    listed = [each for each in sets[0]["spec"]["hosts"] or () if isinstance(each, dict)]
-    before = [str(each.get("name")) for each in listed]
-    now = {entry["name"] for entry in entries}
-    click.echo(f"{path}: {count(len(now), 'host')}, {len(now.difference(before))} new", err=True)
+        write_atomically(path.resolve(), replace_list(read_utf8(str(path)), str(path), target, "hosts", entries))
+    before = {str(each.get("name")): dict(_fields(each)) for each in listed}
+    now = {entry["name"]: dict(_fields(entry)) for entry in entries}
+    kept = [name for name in before if name in now]
+    changed = sum(before[name] != now[name] for name in kept)
+    click.echo(f"{path}: {count(len(now), 'host')}, {len(now) - len(kept)} new, {changed} changed", err=True)
     if gone := [name for name in before if name not in now]:
-        more = f" and {len(gone) - _NAMED} more" if len(gone) > _NAMED else ""
-        warn(f"{count(len(gone), 'host')} left the list: {', '.join(gone[:_NAMED])}{more}")
-    kept = [each for each in listed if str(each.get("name")) in now]
-    if lost := sorted({*_fields(kept)} - {*_fields(entries)}):
-        warn(f'no host sets {", ".join(lost[:_NAMED])} any more; if a column has it: --column "TITLE={lost[0]}"')
+        warn(f"{count(len(gone), 'host')} left the list: {_some(gone)}")
+    for field in sorted({field for name in kept for field in before[name]}):
+        had = [name for name in kept if field in before[name]]
+        if lost := [name for name in had if field not in now[name]]:
+            unread = all(field not in each for each in now.values())
+            remedy = f'; if a column has it: --column "TITLE={field}"' * unread
+            warn(f"{field} is no longer set for {_some(lost)}{remedy}")
+        moved = [name for name in had if name not in lost and before[name][field] != now[name][field]]
+        if moved and field in _IDENTITY:
+            warn(f"{field} has changed for {_some(moved)}, which may now mean another server")
 
 
-def _fields(entries: Iterable[dict[str, Any]]) -> Iterator[str]:
-    """Yield the fields that entries set, two levels deep, such as ``infrastructure.address``."""
-    for entry in entries:
-        for field, value in entry.items():
-            yield from (f"{field}.{inner}" for inner in value) if isinstance(value, dict) else (str(field),)
+def _some(hosts: Sequence[str]) -> str:
+    return ", ".join(hosts[:_NAMED]) + (f" and {len(hosts) - _NAMED} more" if len(hosts) > _NAMED else "")
+
+
+def _fields(entry: dict[str, Any]) -> Iterator[tuple[str, Any]]:
+    """Yield the fields of an entry with their values, two levels deep, such as ``infrastructure.address``."""
+    for field, value in entry.items():
+        if isinstance(value, dict):
+            yield from ((f"{field}.{inner}", each) for inner, each in value.items())
+        else:
+            yield str(field), value

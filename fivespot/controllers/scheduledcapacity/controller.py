@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -13,6 +14,7 @@ from fivespot.api import InvalidObject, Reason, names, validate
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, CapacityPhase, CapacityReason, ScheduledCapacitySpec
 from fivespot.contract import UNREADABLE_PATIENCE, Reference, Unreadable, due_wait
 from fivespot.contract.late import READY_TIMEOUT, late_reason
+from fivespot.contract.verdict_status import resolved_condition
 from fivespot.controllers.scheduledmachine import Holds
 from fivespot.runtime import (
     DONE,
@@ -87,12 +89,14 @@ class _Record:
 
     :ivar unsure_since: since when an input has been unreadable, or requests have failed.
     :ivar due_since: since when the schedule's announced change has been awaited.
+    :ivar unresolved: the kind of a schedule that gives no verdict, and the reason.
     """
 
     status: StatusRecord = field(default_factory=StatusRecord)
     unsure_since: float | None = None
     due_since: float | None = None
     late: str = ""
+    unresolved: tuple[str, str] | None = None
 
 
 class _Reconciler:
@@ -120,6 +124,17 @@ class _Reconciler:
             lambda: [((*key, record.late), 1.0) for key, record in self.records.items() if record.late],
             leader_only=True,
         )
+        context.metrics.reading(
+            "fivespot_scheduled_capacities_unresolved",
+            "ScheduledCapacities whose schedule gives no verdict.",
+            ("namespace", "kind", "reason"),
+            self._unresolved,
+            leader_only=True,
+        )
+
+    def _unresolved(self) -> list[tuple[tuple[str, ...], float]]:
+        found = Counter((key.namespace, *each.unresolved) for key, each in self.records.items() if each.unresolved)
+        return [(labels, float(count)) for labels, count in found.items()]
 
     def begin_term(self) -> None:
         self._leading_since = self._clock.monotonic()
@@ -174,6 +189,8 @@ class _Reconciler:
     ) -> Snapshot:
         namespace, now, monotonic = obj.head.namespace, self._clock.now(), self._clock.monotonic()
         resolution = self._inputs.resolve(namespace, Reference(spec.schedule.kind, spec.schedule.name))
+        resolved = resolved_condition(resolution)
+        record.unresolved = None if resolved.status == "True" else (spec.schedule.kind, resolved.reason)
         running, since = monotonic - self._leading_since, monotonic if record.due_since is None else record.due_since
         record.due_since = since if due_wait(resolution, now, running=running) else None
         return Snapshot(
@@ -193,10 +210,13 @@ class _Reconciler:
 
     async def _act(self, key: Key, s: Snapshot, plan: Plan) -> tuple[Plan, str]:
         """Return the plan as it stands after its write, and the uid of what was written."""
-        if not plan.write:
+        if not plan.write and not plan.share:
             self._context.plans.forget(_CONTROLLER, key)
             return plan, ""
+        change: dict[str, object]
         change = {"target": s.target_name, "value": plan.value, "min": plan.low, "max": plan.high, "reason": plan.want}
+        if plan.share:
+            change = {"target": s.target_name, "reason": CapacityReason.REPLICAS_SHARED}
         if self._context.settings.dry_run:
             self._context.plans.note(_CONTROLLER, key, change)
             _log.info("would write the capacity", **change)
@@ -204,7 +224,7 @@ class _Reconciler:
         written = await self._access.write(s, plan)
         if isinstance(written, Unusable):
             return refused(plan, written), ""
-        if plan.changes:
+        if plan.changes and plan.write:
             _log.info("capacity written", **change)
         return plan, written
 

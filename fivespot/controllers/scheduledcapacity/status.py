@@ -10,6 +10,7 @@ from fivespot.api import ConditionType, Reason
 from fivespot.api.scheduledcapacity import CapacityCondition, CapacityPhase, CapacityReason
 from fivespot.contract import RESOLVED, clean
 from fivespot.contract.history import Facts, advance
+from fivespot.contract.replica_time import advance_replica_time, read_replica_time
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.lending.controls import Want
 from fivespot.runtime import Condition, Head, find_condition, set_conditions
@@ -29,6 +30,7 @@ _OPTIONAL: Final = (
     ConditionType.LATE,
     CapacityCondition.HANDBACK_COMPLETE,
     CapacityCondition.HOST_GOVERNANCE_CONFLICT,
+    CapacityCondition.SIZE_KEPT,
 )
 _AT_REST: Final = {Want.INACTIVE: CapacityPhase.INACTIVE, Want.DISABLED: CapacityPhase.DISABLED}
 _SETTLED: Final = (CapacityPhase.ACTIVE, CapacityPhase.TERMINATED, *_AT_REST.values())
@@ -45,7 +47,7 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness, created_uid: str = 
     type_, name = target_of(s.spec, s.head.name)
     uid = target.head.uid if target.head else created_uid or s.stored.get("targetRef", {}).get("uid")
     conditions = [
-        *_summary(s, phase, reason, message),
+        *_summary(s, phase, reason, message, starting=times.requested is not None),
         *_about_schedule(s, plan),
         *_about_target(s, plan),
         *_about_time(s, plan, times),
@@ -75,7 +77,10 @@ def build_status(s: Snapshot, plan: Plan, times: Timeliness, created_uid: str = 
         if plan.changes:
             status["lastWriteTime"] = rfc3339(s.now)
     status = {field: value for field, value in status.items() if value is not None}
-    return status if status == s.stored else {**status, "history": _history(s, plan, times)}
+    # A period that an earlier release has opened does not count its replicas yet.
+    history = s.stored.get("history") or {}
+    steady = status == s.stored and ("current" not in history or "replicas" in history)
+    return status if steady else {**status, "history": _history(s, plan, times)}
 
 
 def invalid_status(head: Head, stored: Mapping[str, Any], problem: str, now: datetime) -> dict[str, Any]:
@@ -91,7 +96,10 @@ def invalid_status(head: Head, stored: Mapping[str, Any], problem: str, now: dat
 
 
 def status_events(stored: Mapping[str, Any], status: Mapping[str, Any]) -> Iterator[EventNote]:
-    """Yield an event for a new reason of Ready, and a Warning for a new reason of Late."""
+    """Yield an event for a new reason of Ready, and a Warning for a new reason of Late and for a correction."""
+    if status.get("corrections", 0) > stored.get("corrections", 0):
+        message = f"another writer's change was undone: {status['message']}; to change that, edit spec.capacity"
+        yield EventNote(reason=CapacityReason.SCALED_BY_ANOTHER, message=message, warning=True)
     for type_ in (ConditionType.READY, ConditionType.LATE):
         old, new = (find_condition(each.get("conditions"), type_) or {} for each in (stored, status))
         if new and new["reason"] != old.get("reason"):
@@ -102,18 +110,33 @@ def status_events(stored: Mapping[str, Any], status: Mapping[str, Any]) -> Itera
 
 
 def _history(s: Snapshot, plan: Plan, times: Timeliness) -> dict[str, Any]:
-    leaving = not plan.up and times.deadline is not None
+    stored = dict(s.stored.get("history") or {})
+    replicas = read_replica_time(stored)
+    stored.pop("replicas", None)
+    # Only an activation opens a period: what the capacity takes down without having lent it is no hand-back.
+    leaving = not plan.up and times.deadline is not None and "current" in stored
     facts = Facts(
         now=s.now,
-        wanted=plan.up,
+        wanted=plan.up or times.lent,
         ready=times.ready,
-        exists=leaving or (plan.up and (plan.obstacle is None or times.ready is not False)),
+        exists=leaving or times.lent or (plan.up and (plan.obstacle is None or times.ready is not False)),
         late=times.late,
         # A target is polled, so that a handback which is first seen complete after its deadline may have kept it.
         deadline=None,
         leaving=leaving and plan.obstacle is None,
     )
-    return advance(s.stored.get("history"), facts)
+    if s.rival:
+        # The older capacity counts the target's hours.
+        facts = Facts(now=s.now, wanted=False, ready=False, exists=False, late="", deadline=None, leaving=False)
+    history = advance(stored, facts)
+    ready = _ready_replicas(s, plan) if "current" in history else 0
+    return history | {"replicas": advance_replica_time(replicas, ready, s.now)}
+
+
+def _ready_replicas(s: Snapshot, plan: Plan) -> int | None:
+    if not isinstance(s.target, Target):
+        return None if s.target.reason is CapacityReason.TARGET_UNREACHABLE else 0
+    return plan.value if s.target.ready is None and plan.obstacle is None else s.target.ready_or_written
 
 
 def _phase(s: Snapshot, plan: Plan, times: Timeliness) -> tuple[CapacityPhase, str, str]:
@@ -138,7 +161,7 @@ def _phase(s: Snapshot, plan: Plan, times: Timeliness) -> tuple[CapacityPhase, s
     return phase, handback.reason, f"{size}; {handback.message}"
 
 
-def _summary(s: Snapshot, phase: CapacityPhase, reason: str, message: str) -> Iterator[Condition]:
+def _summary(s: Snapshot, phase: CapacityPhase, reason: str, message: str, *, starting: bool) -> Iterator[Condition]:
     """The conditions by which Helm, Flux and Argo CD judge an object (B4.1)."""
     resolved = resolved_condition(s.resolution)
     if resolved.status != "True" and (phase in _SETTLED or reason == Reason.AWAITING_SCHEDULE):
@@ -147,7 +170,7 @@ def _summary(s: Snapshot, phase: CapacityPhase, reason: str, message: str) -> It
         yield Condition(ConditionType.READY, "True" if phase in _SETTLED else "False", reason, message)
     if phase in (CapacityPhase.ERROR, CapacityPhase.HANDBACK_TIMED_OUT):
         yield Condition(ConditionType.STALLED, "True", reason, message)
-    elif phase not in _SETTLED:
+    elif phase not in _SETTLED or starting:
         yield Condition(ConditionType.RECONCILING, "True", reason, message)
 
 
@@ -171,6 +194,13 @@ def _about_target(s: Snapshot, plan: Plan) -> Iterator[Condition]:
             resolved = Condition(resolved.type, "False", written.reason, written.message)
     yield resolved
     yield written
+    if isinstance(s.target, Target) and (declarer := s.target.declarer) is not None:
+        if not s.target.value:
+            yield Condition(CapacityCondition.SIZE_KEPT, "True", CapacityReason.NO_REPLICAS)
+        elif declarer.server_side and (s.target.shared or plan.share):
+            yield Condition(CapacityCondition.SIZE_KEPT, "True", CapacityReason.REPLICAS_SHARED)
+        else:
+            yield Condition(CapacityCondition.SIZE_KEPT, "False", CapacityReason.REPLICAS_NOT_SHARED)
 
 
 def _about_time(s: Snapshot, plan: Plan, times: Timeliness) -> Iterator[Condition]:

@@ -86,7 +86,7 @@ def test_the_machine_spec_has_the_existing_fields_and_defaults() -> None:
         *("schedule", "enabled", "clusterName", "bootstrapSpec", "infrastructureSpec", "machineTemplate", "priority"),
         *("gracefulShutdownTimeout", "nodeDrainTimeout", "killSwitch", "nodeTaints", "handback", "readyTimeout"),
         "hostID",
-        *("killIfCommands", "emergencyReclaim", "kubeconfigSecretRef", "kata"),
+        *("killIfCommands", "killIfArguments", "emergencyReclaim", "kubeconfigSecretRef", "kata"),
     }
     assert set(spec["properties"]["schedule"]["properties"]) == {"apiVersion", "kind", "name"}, "A2: no namespace"
     assert spec["properties"]["kubeconfigSecretRef"]["properties"]["key"]["default"] == "value"
@@ -104,7 +104,7 @@ def test_the_machine_status_holds_the_memory_of_a_reconcile() -> None:
     assert set(members) == {
         *("phase", "message", "conditions", "inSchedule", "ready", "providerID", "nodeRef", "machineRef"),
         *("blocksServer", "stoppedOn"),
-        *("launchCheckHash", "kataHash", "kubeconfig"),
+        *("launchCheckHash", "kataHash", "kubeconfig", "lastNode"),
         *("bootstrapRef", "infrastructureRef", "observedGeneration", "lastScheduledTime", "nextCleanup"),
         *("shutdownRequestedTime", "spotSchedule", "replacements", "shortestGraceSeconds"),
         *("startRequestedTime", "handbackClose", "handbackStart", "handbackDeadline", "history"),
