@@ -15,7 +15,8 @@ from fivespot._deprecated import renamed
 from fivespot.runtime.clock import Clock, Random, SystemClock, system_random
 from fivespot.runtime.errors import NotFoundError
 from fivespot.runtime.objects import Head, Key, Object, Patch, Resource, Write, current_writer, merge_diff, merge_patch
-from fivespot.runtime.objects.models import Body, encode_json, fields_of
+from fivespot.runtime.objects.models import Body, encode_json, encode_merge, fields_of, with_metadata
+from fivespot.runtime.objects.readings import Purpose
 from fivespot.runtime.telemetry import NULL_TRACER, Tracer
 
 from .changes import apply_mutation, has_values
@@ -33,6 +34,7 @@ __all__ = ["Client", "Getter", "RunWrites", "WriteResult", "run_writes"]
 
 _APPLY: Final = "application/apply-patch+yaml"
 _JSON: Final = "application/json"
+_SCALE: Final = {"apiVersion": "autoscaling/v1", "kind": "Scale"}
 
 
 class RunWrites:
@@ -247,7 +249,7 @@ class Client(Reader):
         :raises ValueError: the body has no name or namespace.
         """
         # Other subresources have kinds of their own, such as Scale.
-        raw, key = encode_body(resource if subresource in {"", "status"} else None, body)
+        raw, key = encode_body(resource if subresource in {"", "status"} else None, body, Purpose.WHOLE)
         request = update_request(
             "replace",
             resource,
@@ -300,7 +302,7 @@ class Client(Reader):
         :raises ConflictError: the object has changed since it was read, or another object has its name.
         :raises NotFoundError: the object does not exist.
         """
-        wanted = msgspec.json.decode(encode_json(status))
+        wanted = msgspec.json.decode(encode_merge(status))
         if isinstance(obj, Object) and has_values(obj.decode(truncate=True).get("status"), wanted):
             return obj
         head = obj.head if isinstance(obj, Object) else obj
@@ -333,9 +335,9 @@ class Client(Reader):
         if isinstance(body, bytes):
             raw = body
         else:
-            head = {"apiVersion": resource.api_version, "kind": resource.kind}
-            fields = fields_of(body)
-            metadata = {"name": key.name, **fields_of(fields.get("metadata", {}))}
+            head = _SCALE if subresource == "scale" else {"apiVersion": resource.api_version, "kind": resource.kind}
+            fields = with_metadata(fields_of(body))
+            metadata = {"name": key.name, **fields["metadata"]}
             # An object that was read has them, and the server refuses them in an apply.
             metadata.pop("managedFields", None)
             raw = encode_json({**head, **fields, "metadata": metadata})

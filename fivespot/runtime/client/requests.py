@@ -11,6 +11,7 @@ import msgspec
 
 from fivespot.runtime.objects import UNDECODABLE, Key, Resource, Selector
 from fivespot.runtime.objects.models import Body, encode_json, fields_of
+from fivespot.runtime.objects.readings import Purpose
 
 from .responses import Propagation
 from .transport import Limits, Request
@@ -63,7 +64,7 @@ def json_headers(accept: str = "", *, content_type: str = "") -> dict[str, str]:
     return headers
 
 
-def encode_body(resource: Resource | None, body: Body | bytes) -> tuple[bytes, Key]:
+def encode_body(resource: Resource | None, body: Body | bytes, purpose: Purpose = Purpose.PART) -> tuple[bytes, Key]:
     """Encode a body as JSON and read the key from its metadata (missing parts are "").
 
     :param resource: gives ``apiVersion`` and ``kind`` to a body that is not encoded yet and lacks them.
@@ -72,12 +73,13 @@ def encode_body(resource: Resource | None, body: Body | bytes) -> tuple[bytes, K
     if isinstance(body, bytes):
         raw = body
     else:
-        fields = fields_of(body)
+        fields = fields_of(body, purpose)
         if "api_version" in fields:
             advice = "to_dict() writes names that the server ignores, such as owner_references; pass the model itself"
             warnings.warn(advice, stacklevel=3)
-        if resource is not None and not ("apiVersion" in fields and "kind" in fields):
-            fields = {"apiVersion": resource.api_version, "kind": resource.kind, **fields}
+        if resource is not None and not (fields.get("apiVersion") and fields.get("kind")):
+            head = {"apiVersion": resource.api_version, "kind": resource.kind}
+            fields = {**head, **fields, **{name: value for name, value in head.items() if not fields.get(name)}}
         raw = encode_json(fields)
     try:
         metadata = _body_decoder.decode(raw).metadata

@@ -5,13 +5,15 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from datetime import datetime
-from functools import cache
+from functools import cache, partial
 from typing import Any, Final, Protocol, TypeAlias
 
 import msgspec
 
 from fivespot.runtime.errors import ProtocolError
 
+from .model_members import dump_pydantic, is_generated, is_secret, revealed
+from .readings import Purpose, Reading, reading_of, rewrite
 from .timestamps import parse_rfc3339, rfc3339_micro
 
 __all__ = ["CONTAINER", "Body", "encode_json", "fields_of", "generated_library", "is_generated", "read_generated"]
@@ -33,11 +35,6 @@ CONTAINER: Final = re.compile(r"(list)\[(.+)\]|(dict)[(\[]str, (.+)[)\]]")
 _PLAIN: Final = frozenset({"str", "int", "float", "bool", "object"})
 
 
-def is_generated(model: Any) -> bool:
-    """Whether a class or an instance is a model of kubernetes_asyncio."""
-    return hasattr(model, "openapi_types") and hasattr(model, "attribute_map")
-
-
 def encode_json(value: Any) -> bytes:
     """Encode a value with the models in it.
 
@@ -46,23 +43,63 @@ def encode_json(value: Any) -> bytes:
     return _encoder.encode(value)
 
 
-def fields_of(body: Any) -> Mapping[str, Any]:
-    """Return the fields of a body under their names in the API. Those of a model that are None are left out.
+def encode_merge(value: Any) -> bytes:
+    """Encode a merge patch with the models in it; see :func:`encode_json`."""
+    return _merge_encoder.encode(value)
+
+
+def fields_of(body: Any, purpose: Purpose = Purpose.PART) -> Mapping[str, Any]:
+    """Return the fields of a body under their names in the API.
+
+    Secrets have their values. A field of a model that is None is left out, unless a null means something else. In a
+    model from ``Object.read``, what was not touched is as it was stored.
 
     :raises TypeError: it is neither a mapping nor a model.
     :raises ValueError: a time of a kubernetes_asyncio model has no zone.
     """
     if isinstance(body, Mapping):
         return body
+    if (reading := reading_of(body)) is not None and reading.raw:
+        return written(body, reading, purpose)
+    fields: Mapping[str, Any] = _dump(body, purpose)
+    return fields
+
+
+def written(model: Any, reading: Reading, purpose: Purpose = Purpose.WHOLE) -> dict[str, Any]:
+    """Return, as plain JSON, the object that was read with what was assigned to its model since."""
+    fields: dict[str, Any] = rewrite(model, msgspec.json.decode(_plain_encoder.encode(model)), reading, purpose)
+    return fields
+
+
+def with_metadata(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """Copy fields without the nulls that ``to_dict`` gives apiVersion, kind and metadata; the last is a dictionary."""
+    metadata = {name: value for name, value in fields_of(fields.get("metadata") or {}).items() if value is not None}
+    stated = {name: value for name, value in fields.items() if value is not None or name not in {"apiVersion", "kind"}}
+    return {**stated, "metadata": metadata}
+
+
+def _dump(body: Any, purpose: Purpose) -> Any:
+    merging = purpose is Purpose.MERGE
     if is_generated(body):
         values = ((name, getattr(body, attribute)) for attribute, name in body.attribute_map.items())
-        declared = {name: _timestamp(body, name, value) for name, value in values if value is not None}
+        read = reading.members if merging and (reading := reading_of(body)) is not None else {}
+        declared = {
+            name: _timestamp(body, name, value)
+            for name, value in values
+            if value is not None or read.get(name) is not None
+        }
         return declared | getattr(body, "_undeclared", {})
     if hasattr(body, "model_dump"):
-        fields: Mapping[str, Any] = body.model_dump(mode="json", by_alias=True, exclude_none=True)
-    else:
-        fields = msgspec.to_builtins(body)
-    return fields
+        return dump_pydantic(body, merging=merging)
+    if is_secret(body):
+        return revealed(body)
+
+    def inner(value: Any) -> Any:
+        if value is body:
+            raise TypeError(f"a {type(body).__name__} is neither JSON nor a model")
+        return _encodable(value, purpose)
+
+    return dict(body) if isinstance(body, Mapping) else msgspec.to_builtins(body, enc_hook=inner)
 
 
 def _timestamp(model: object, name: str, value: Any) -> Any:
@@ -74,7 +111,13 @@ def _timestamp(model: object, name: str, value: Any) -> Any:
     return rfc3339_micro(value)
 
 
-_encoder: Final = msgspec.json.Encoder(enc_hook=fields_of)
+def _encodable(value: Any, purpose: Purpose) -> Any:
+    return dict(value) if isinstance(value, Mapping) else fields_of(value, purpose)
+
+
+_encoder: Final = msgspec.json.Encoder(enc_hook=partial(_encodable, purpose=Purpose.PART))
+_plain_encoder: Final = msgspec.json.Encoder(enc_hook=partial(_dump, purpose=Purpose.PART))
+_merge_encoder: Final = msgspec.json.Encoder(enc_hook=partial(_encodable, purpose=Purpose.MERGE))
 
 
 def read_generated(model: Any, value: Any, path: str = "$") -> Any:

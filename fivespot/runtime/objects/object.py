@@ -12,6 +12,7 @@ import msgspec
 from fivespot.runtime.errors import ProtocolError, UndecodableObjectError
 
 from .models import is_generated, read_generated
+from .readings import remember
 from .resource import Key, Resource
 from .shared_values import share, share_map
 from .wire import Json, OwnerReference, WireMeta, decode, decode_meta, parse_version, reason_of
@@ -180,26 +181,39 @@ class Object(msgspec.Struct, gc=False, eq=False):
 
             size = obj.read(Fleet).spec.size
 
+        When a model of pydantic or kubernetes_asyncio is written back, what was not touched is as it was stored.
+
         :raises ProtocolError: a field is missing or has another type; the text holds its path.
         """
-        if is_generated(model):
-            fields = self.decode()
+        found = read_view(self, model)
+        if is_generated(model) or hasattr(model, "model_validate_json"):
             try:
-                return cast("T", read_generated(model, fields))
-            except (ProtocolError, RecursionError) as error:
+                remember(found, self.raw)
+            except RecursionError as error:
                 raise ProtocolError(f"{self.key}: {reason_of(error)}") from error
-        validate = getattr(model, "model_validate_json", None)
-        if validate is None:
-            decoder: msgspec.json.Decoder[T] = _decoder_of(cast("Any", model))
-            return self.decode_as(decoder)
-        try:
-            found: T = validate(self.raw)
-        except (ValueError, RecursionError) as error:
-            raise ProtocolError(f"{self.key}: {reason_of(error)}") from error
         return found
 
     def __repr__(self) -> str:
         return f"Object({self.key!s}@{self.head.version})"
+
+
+def read_view(obj: Object, model: type[T]) -> T:
+    """Read as :meth:`Object.read` does, without the note of what was read, which only a write needs."""
+    if is_generated(model):
+        fields = obj.decode()
+        try:
+            return cast("T", read_generated(model, fields))
+        except (ProtocolError, RecursionError) as error:
+            raise ProtocolError(f"{obj.key}: {reason_of(error)}") from error
+    validate = getattr(model, "model_validate_json", None)
+    if validate is None:
+        decoder: msgspec.json.Decoder[T] = _decoder_of(cast("Any", model))
+        return obj.decode_as(decoder)
+    try:
+        found: T = validate(obj.raw)
+    except (ValueError, RecursionError) as error:
+        raise ProtocolError(f"{obj.key}: {reason_of(error)}") from error
+    return found
 
 
 _any_decoder = msgspec.json.Decoder(dict[str, Any])

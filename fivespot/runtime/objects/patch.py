@@ -9,8 +9,9 @@ import msgspec
 
 from fivespot._deprecated import was_dataclass
 
-from .models import Body, encode_json, fields_of
+from .models import Body, encode_json, encode_merge, fields_of
 from .object import Head
+from .readings import Purpose
 
 __all__ = ["Patch", "finalizer_patch", "json_patch", "merge_diff", "merge_patch"]
 
@@ -37,13 +38,13 @@ def merge_patch(change: Body, head: Head | None = None) -> Patch:
     :param head: when given, uid and resourceVersion are put in, so that the server answers 409 instead of
         changing another object of the name or overwriting a later state.
     """
-    body: dict[str, Any] = dict(fields_of(change))
+    body: dict[str, Any] = dict(fields_of(change, Purpose.MERGE))
     if head is not None:
-        metadata = dict(fields_of(body.get("metadata") or {}))
+        metadata = dict(fields_of(body.get("metadata") or {}, Purpose.MERGE))
         metadata["uid"] = head.uid
         metadata["resourceVersion"] = str(head.version)
         body["metadata"] = metadata
-    return Patch(MERGE_PATCH, encode_json(body))
+    return Patch(MERGE_PATCH, encode_merge(body))
 
 
 def merge_diff(old: Mapping[str, Any], new: Mapping[str, Any]) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from fivespot.runtime.cache import Informer
 from fivespot.runtime.errors import AlreadyExistsError
 from fivespot.runtime.manager import ManagerContext
 from fivespot.runtime.objects import Change, Key, Object, Resource, owner_reference
-from fivespot.runtime.objects.models import Body, encode_json, fields_of
+from fivespot.runtime.objects.models import Body, encode_json, fields_of, with_metadata
 from fivespot.runtime.telemetry import ObjectRef
 
 from .inputs import Inputs
@@ -120,8 +120,8 @@ class ReconcileContext:
         return informer
 
     def _child(self, resource: Resource, body: Body) -> tuple[Key, dict[str, Any]]:
-        fields = fields_of(body)
-        metadata = dict(fields_of(fields.get("metadata") or {}))
+        fields = with_metadata(fields_of(body))
+        metadata = fields["metadata"]
         if "generateName" not in metadata:
             metadata.setdefault("name", self.key.name)
         namespace = metadata.setdefault("namespace", self.key.namespace) if resource.namespaced else ""
@@ -132,4 +132,4 @@ class ReconcileContext:
         owner = owner_reference(self._shared.resource, self.object)
         others = [each for each in metadata.get("ownerReferences", ()) if fields_of(each).get("uid") != owner["uid"]]
         metadata["ownerReferences"] = [*others, owner]
-        return Key(namespace, metadata.get("name", "")), {**fields, "metadata": metadata}
+        return Key(namespace, metadata.get("name", "")), fields

@@ -1,0 +1,264 @@
+"""What a model was read from, so that a write sends what its author assigned and leaves the rest as it was.
+
+A model is a view of an object: it may lack fields, add defaults, and spell values in its own way. :func:`remember`
+notes what it held when it was read. :func:`rewrite` compares, and takes all that is untouched from the stored JSON.
+"""
+
+from __future__ import annotations
+
+import copy
+import enum
+from collections import defaultdict, deque
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Final, Self
+
+import msgspec
+
+from .model_members import SCALARS, is_generated, members_of, names_of, undeclared_of, unwrapped
+
+_ABSENT: Final[Any] = object()
+_NOTHING: Final[frozenset[str]] = frozenset()
+
+
+class Purpose(enum.Enum):
+    """What becomes of the members that a model does not show."""
+
+    PART = enum.auto()
+    """A creation or an apply: they are left out."""
+    MERGE = enum.auto()
+    """A merge patch: they are left out but in lists, which it replaces. What the author removed is null."""
+    WHOLE = enum.auto()
+    """A replacement or a mutation: they are kept."""
+    CONVERSION = enum.auto()
+    """Another model of the same object: they are kept wherever their parent still is."""
+
+
+class Reading:
+    """One model or dictionary as it was read. Those inside it are readings too; ``raw`` is set on the outermost."""
+
+    __slots__ = ("given", "holder", "members", "raw", "undeclared")
+
+    def __init__(self, members: dict[str, Any], undeclared: frozenset[str]) -> None:
+        self.members = members
+        self.undeclared = undeclared
+        self.given = _NOTHING
+        self.holder: object = None
+        self.raw = b""
+
+    def __deepcopy__(self, memo: object) -> Self:
+        return self
+
+
+class _FieldsSet(set[str]):
+    """The ``model_fields_set`` of a model that was read: the one place that follows copies and is never compared."""
+
+    reading: Reading
+    assigned = _NOTHING
+
+    def add(self, name: str) -> None:
+        self.assigned |= {name}
+        super().add(name)
+
+
+def remember(model: Any, raw: bytes) -> Reading:
+    """Note what a model holds that was just made of ``raw``. Those of pydantic and kubernetes_asyncio keep the note."""
+    seen = _see(model)
+    reading = seen if isinstance(seen, Reading) else Reading({}, _NOTHING)
+    reading.raw = raw
+    return reading
+
+
+def reading_of(model: Any) -> Reading | None:
+    """Return the note that a model or a copy of it keeps."""
+    if hasattr(type(model), "__pydantic_fields__"):
+        return getattr(getattr(model, "__pydantic_fields_set__", None), "reading", None)
+    return getattr(model, "_reading", None) if is_generated(model) else None
+
+
+def is_untouched(value: Any, seen: Any) -> bool:
+    """Whether nothing in a value was changed or assigned since it was read."""
+    if type(value) not in SCALARS:
+        value = unwrapped(value)
+    if isinstance(seen, list):
+        return isinstance(value, (list, tuple)) and len(value) == len(seen) and all(map(is_untouched, value, seen))
+    if not isinstance(seen, Reading):
+        return value is seen or (type(value) is type(seen) and bool(value == seen))
+    if (seen.holder is None and reading_of(value) is not seen) or _assigned(value, seen):
+        return False
+    members = members_of(value)
+    if members is None or members.keys() != seen.members.keys():
+        return False
+    return all(is_untouched(member, seen.members[name]) for name, member in members.items())
+
+
+def rewrite(model: Any, dumped: Any, reading: Reading, purpose: Purpose) -> Any:
+    """Return the JSON to send for a model, of which ``dumped`` is the JSON by itself."""
+    source = msgspec.json.decode(reading.raw)
+    return _Rewrite(reading, source).value(model, dumped, reading, source, purpose)
+
+
+def _see(value: Any) -> Any:
+    if type(value) in SCALARS:
+        return value
+    value = unwrapped(value)
+    if isinstance(value, (list, tuple)):
+        return [_see(each) for each in value]
+    if (members := members_of(value)) is None:
+        return copy.copy(value) if isinstance(value, (set, deque, bytearray)) else value
+    if (shared := reading_of(value)) is not None:
+        return shared  # a default that all instances have in common
+    inner = {name: each if type(each) in SCALARS else _see(each) for name, each in members.items()}
+    reading = Reading(inner, frozenset(undeclared_of(value)))
+    if hasattr(type(value), "model_fields_set"):
+        marked = _FieldsSet(value.__pydantic_fields_set__)
+        marked.reading, reading.given = reading, frozenset(marked)
+        object.__setattr__(value, "__pydantic_fields_set__", marked)
+    elif is_generated(value):
+        value._reading = reading
+    else:
+        reading.holder = value
+    return reading
+
+
+def _assigned(model: Any, reading: Reading) -> set[str]:
+    """Return the members that were assigned, even the value that they had. Only pydantic tells."""
+    marked = getattr(model, "__pydantic_fields_set__", None)
+    return _in_api(model, (marked - reading.given) | marked.assigned) if isinstance(marked, _FieldsSet) else set()
+
+
+def _in_api(model: Any, attributes: set[str] | frozenset[str]) -> set[str]:
+    kind: Any = type(model)
+    return {(names_of(kind) or {}).get(each, each) for each in attributes}
+
+
+class _Rewrite:
+    def __init__(self, reading: Reading, source: Any) -> None:
+        self._origins: dict[int, tuple[Reading, Any]] = {}
+        self._locate(reading, source)
+
+    def _locate(self, seen: Any, source: Any) -> None:
+        """Find the JSON of each part, so that it follows the part wherever the author moves that."""
+        if isinstance(seen, Reading):
+            self._origins[id(seen if seen.holder is None else seen.holder)] = (seen, source)
+            for name, member in seen.members.items():
+                self._locate(member, source.get(name, _ABSENT) if isinstance(source, dict) else _ABSENT)
+        elif isinstance(seen, list):
+            for pair in _paired(seen, source):
+                self._locate(*pair)
+
+    def _origin(self, value: Any) -> tuple[Reading, Any] | None:
+        return None if type(value) in SCALARS else self._origins.get(id(reading_of(value) or value))
+
+    def value(self, value: Any, dumped: Any, seen: Any, source: Any, purpose: Purpose) -> Any:
+        value = unwrapped(value)
+        if isinstance(value, (list, tuple)) and isinstance(dumped, list) and len(value) == len(dumped):
+            purpose = Purpose.WHOLE if purpose is Purpose.MERGE else purpose
+            if purpose is not Purpose.PART and isinstance(source, list) and is_untouched(value, seen):
+                return source
+            origins = self._match(value, dumped, _paired(seen, source), purpose)
+            return [self.value(*each, *at, purpose) for *each, at in zip(value, dumped, origins, strict=True)]
+        origin = self._origin(value)
+        # An empty default may be one object in many places.
+        if origin is not None and origin[0] is not seen:
+            seen, source = origin
+        if isinstance(dumped, dict) and (members := members_of(value)) is not None:
+            seen = seen if isinstance(seen, Reading) else Reading({}, _NOTHING)
+            return self._object(value, members, dumped, seen, source, purpose, read=origin is not None)
+        return source if source is not _ABSENT and is_untouched(value, seen) else dumped
+
+    def _object(
+        self,
+        value: Any,
+        members: Mapping[str, Any],
+        dumped: dict[str, Any],
+        seen: Reading,
+        source: Any,
+        purpose: Purpose,
+        *,
+        read: bool,
+    ) -> dict[str, Any]:
+        stored = source if isinstance(source, dict) else {}
+        whole = purpose in {Purpose.WHOLE, Purpose.CONVERSION}
+        carried = seen.undeclared if purpose is Purpose.CONVERSION and not read else _NOTHING
+        assigned = _assigned(value, seen) if read else set()
+        # A default that is sent at all is sent with the values that its author gave it.
+        stated = assigned if stored is source else assigned | _in_api(value, seen.given)
+        result = {}
+        for name in stored | dumped:
+            member, before = members.get(name, _ABSENT), seen.members.get(name, _ABSENT)
+            if name not in dumped:
+                hidden = before is _ABSENT or name in carried
+                if hidden or (name not in assigned and is_untouched(member, before)):
+                    if whole or (purpose is Purpose.PART and stored[name] is None and not hidden):
+                        result[name] = stored[name]
+                elif purpose is Purpose.MERGE:
+                    result[name] = None
+            elif name in assigned and type(member) in SCALARS:
+                result[name] = dumped[name]
+            elif read and name not in stored and name not in stated and _is_default(value, seen, member, before):
+                continue
+            else:
+                sent = self.value(member, dumped[name], before, stored.get(name, _ABSENT), purpose)
+                # A merge patch would remove a null that is stored.
+                if sent is not None or purpose is not Purpose.MERGE or stored.get(name, _ABSENT) is not None:
+                    result[name] = sent
+        return result
+
+    def _match(
+        self, items: Sequence[Any], dumped: list[Any], old: list[tuple[Any, Any]], purpose: Purpose
+    ) -> list[tuple[Any, Any]]:
+        """Find the item that each was: itself, one of its name, or, if a copy cannot be told, one of its content."""
+        places = {id(seen): at for at, (seen, _) in enumerate(old) if isinstance(seen, Reading)}
+        origins = [self._origin(unwrapped(item)) for item in items]
+        found = [None if origin is None else places.get(id(origin[0])) for origin in origins]
+        converted = purpose is Purpose.CONVERSION
+        identities: tuple[Callable[[Any], bytes | None], ...] = (_content, _name)
+        # By hashing, because the length of a list is the user's to choose, and no time limit interrupts this.
+        for identify in identities:
+            taken, free = set(found), defaultdict[bytes | None, deque[int]](deque)
+            for at, (seen, source) in enumerate(old):
+                if at not in taken and isinstance(seen, Reading) and isinstance(source, dict):
+                    shown = seen.members.keys() - seen.undeclared
+                    if identify is _name or converted or seen.holder is not None:
+                        free[identify({name: source[name] for name in source.keys() & shown})].append(at)
+            free.pop(None, None)
+            for at, item in enumerate(dumped if free else ()):
+                if origins[at] is None and found[at] is None and (alike := free.get(identify(item))):
+                    found[at] = alike.popleft()
+        in_place = converted and len(old) == len(items) and all(was in {None, at} for at, was in enumerate(found))
+        for at, (seen, _) in enumerate(old[: len(items)]):
+            if found[at] is None and (not isinstance(seen, Reading) or (in_place and _name(dumped[at]) is None)):
+                found[at] = at
+        return [(_ABSENT, _ABSENT) if at is None else old[at] for at in found]
+
+
+def _is_default(model: Any, reading: Reading, member: Any, before: Any) -> bool:
+    """Whether a member that is not stored is the model's own addition: a default, or a computed field."""
+    return is_untouched(model, reading) if member is _ABSENT else is_untouched(member, before)
+
+
+def _paired(seen: Any, source: Any) -> list[tuple[Any, Any]]:
+    """Pair the items that were read with their JSON. A validator may have sorted or filtered them."""
+    if not isinstance(seen, list):
+        return []
+    stored = source if isinstance(source, list) else []
+    shown = [each.members if isinstance(each, Reading) else {} for each in seen]
+    if shown and all(isinstance(each, dict) for each in stored):
+        names = [name for name in shown[0] if all(type(each.get(name)) in {str, int} for each in (*shown, *stored))]
+        free = defaultdict[tuple[Any, ...], deque[Any]](deque)
+        for each in stored:
+            free[tuple(each[name] for name in names)].append(each)
+        alike = (free[tuple(each[name] for name in names)] for each in shown)
+        found = [each.popleft() for each in alike if each]
+        if names and len(found) == len(seen):
+            stored = found
+    return list(zip(seen, stored if len(stored) == len(seen) else [_ABSENT] * len(seen), strict=True))
+
+
+def _content(item: Any) -> bytes | None:
+    return msgspec.json.encode(item, order="sorted")
+
+
+def _name(item: Any) -> bytes | None:
+    name = item.get("name") if isinstance(item, dict) else None
+    return None if name is None else _content(name)
