@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -39,6 +39,9 @@ from .status import StatusError
 
 __all__ = ["apply_configuration"]
 
+Convert = Callable[[Object, str, str], Object]
+"""Converts an object without its type from one API version to another."""
+
 
 def apply_configuration(
     live: Object,
@@ -49,11 +52,13 @@ def apply_configuration(
     *,
     force: bool,
     ignored: Collection[str] = (),
+    convert: Convert = lambda value, source, target: value,
 ) -> Object:
     """Apply a configuration to an object and update its managedFields.
 
     :param live: the current object; for a new one only its type and metadata.
     :param ignored: parts of the object that the caller puts back as they were.
+    :param convert: for a kind whose versions differ in more than their schemas.
     :raises StatusError: 409, another manager owns a field and ``force`` is not set.
     """
     node = schemas[owner.api_version]
@@ -73,10 +78,15 @@ def apply_configuration(
     before = managers.pop(former, None)
     managers[owner] = before if before is not None and before.fields == mine else FieldManager(mine, now)
     if before is not None:
-        owned: defaultdict[Node, set[Path]] = defaultdict(set)
+
+        def served(version: str) -> str:
+            return version if version in schemas else owner.api_version
+
+        owned: defaultdict[str, set[Path]] = defaultdict(set)
         for other in sorted(managers, key=lambda each: each.api_version != former.api_version):
-            owned[schemas.get(other.api_version, node)].update(managers[other].fields)
-        merged = _without_abandoned(merged, before.fields, schemas.get(former.api_version, node), owned)
+            owned[served(other.api_version)].update(managers[other].fields)
+        last = (served(former.api_version), before.fields)
+        merged = _without_abandoned(merged, owner.api_version, last, owned, schemas, convert)
     _settle(managers, owner, compare_versions(current, merged, schemas, owner, managers), ignored, force=force)
     merged = decode_json(encode_json(merged))
     write_managers(merged["metadata"], managers)
@@ -122,27 +132,40 @@ def _merge_lists(current: Mapping[str, Any], stated: Mapping[str, Any], node: No
     return list(merged.values())
 
 
-def _without_abandoned(merged: Object, last: FieldSet, node: Node, owned: Mapping[Node, FieldSet]) -> Object:
+def _without_abandoned(
+    merged: Object,
+    version: str,
+    last: tuple[str, FieldSet],
+    owned: Mapping[str, FieldSet],
+    schemas: Schemas,
+    convert: Convert,
+) -> Object:
     """Remove what the last configuration had and nobody owns now.
 
     The result is kube-apiserver's, oddities included: a named field goes with its defaults once nothing in it has an
     owner, and a container that loses its last part becomes null.
+    On the way it converts objects that lack fields, required ones too.
 
-    :param node: the schema of the version in which ``last`` was applied.
-    :param owned: the fields with an owner, by the schema of the version that it used.
+    :param version: the API version of ``merged`` and of the result.
+    :param last: the API version and the fields of the last configuration.
+    :param owned: the fields with an owner, by the API version that it used.
     """
 
     def fields(value: Any, schema: Node) -> FieldSet:
         return _with_named_parents(applied_set(value, schema), schema)
 
+    former, node = last[0], schemas[last[0]]
+    whole = start = convert(merged, version, former)
     # The name has no owner, and must not go with the last label.
-    present = {schema: strip(fields(merged, schema)) for schema in {node, *owned}}
-    last = strip(_with_named_parents(last, node))
-    kept = _without(merged, last, node)
-    for schema, each in owned.items():
-        kept = _without(merged, present[schema] - fields(kept, schema) - _with_named_parents(each, schema), schema)
-    result: Object = _without(merged, (present[node] - fields(kept, node)) & last, node)
-    return result
+    applied = strip(_with_named_parents(last[1], node))
+    kept, at = _without(whole, applied, node), former
+    for name, each in owned.items():
+        schema = schemas[name]
+        whole, kept, at = convert(whole, at, name), convert(kept, at, name), name
+        unowned = strip(fields(whole, schema)) - fields(kept, schema) - _with_named_parents(each, schema)
+        kept = _without(whole, unowned, schema)
+    abandoned = (strip(fields(start, node)) - fields(convert(kept, at, former), node)) & applied
+    return convert(_without(start, abandoned, node), former, version)
 
 
 def _with_named_parents(paths: FieldSet, root: Node) -> FieldSet:
