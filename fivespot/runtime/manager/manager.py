@@ -30,7 +30,7 @@ from .runnable_group import RunnableGroup
 
 if TYPE_CHECKING:
     from fivespot.runtime.client import Connection
-    from fivespot.runtime.objects import Object
+    from fivespot.runtime.objects import GroupKind, Object
     from fivespot.runtime.reconcile import Controller
 
 __all__ = ["Manager", "ManagerSettings"]
@@ -123,6 +123,8 @@ class Manager:
         self._runnables: list[_Runnable] = []
         self._connectivity = connectivity or Connectivity("")
         self._lifetime = RunnableGroup(clock=context.clock, grace=self.settings.grace)
+        # Kinds whose conversion webhook this process serves. Their lists need a replica that is ready.
+        self._converted: set[GroupKind] = set()
         self._begun = False
         self._running = False
         self._stopped = False
@@ -359,9 +361,7 @@ class Manager:
         return f"ended: {dead}" if dead else ""
 
     def _not_ready_reason(self, controller: Controller) -> str:
-        if not controller.ready:
-            return controller.not_ready_reason or "not ready"
-        return controller.stale_reason(self.settings.stale_after)
+        return controller._readiness(self.settings.stale_after, self._converted)
 
     def _lease_observed(self, lease: Object) -> None:
         for observer in self._lease_observers:

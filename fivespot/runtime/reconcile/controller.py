@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import AsyncIterable, Awaitable, Callable, Coroutine, Iterable
+from collections.abc import AsyncIterable, Awaitable, Callable, Container, Coroutine, Iterable
 from contextvars import copy_context
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -286,7 +286,11 @@ class Controller:
     @property
     def not_ready_reason(self) -> str:
         """The sources that are waited for, and why; "" when ready."""
-        reasons = [reason for source in self._sources if source.gate and (reason := source.not_ready_reason)]
+        return self._not_ready_reason(self._sources)
+
+    @staticmethod
+    def _not_ready_reason(sources: Iterable[Source]) -> str:
+        reasons = [reason for source in sources if source.gate and (reason := source.not_ready_reason)]
         more = len(reasons) - _REASONS_SHOWN
         return "; ".join(reasons[:_REASONS_SHOWN]) + (f"; and {more} more" if more > 0 else "")
 
@@ -301,10 +305,18 @@ class Controller:
 
     def stale_reason(self, limit: float) -> str:
         """Gating sources that have been unreadable for more than ``limit`` seconds, and why; "" when none."""
+        return self._stale_reason(self._sources, limit)
+
+    def _readiness(self, limit: float, excused: Container[GroupKind]) -> str:
+        """For the manager: why it is not ready or is stale, apart from informers of some kinds."""
+        sources = [each for each in self._sources if not each.status or each.status.resource.group_kind not in excused]
+        return self._not_ready_reason(sources) or self._stale_reason(sources, limit)
+
+    def _stale_reason(self, sources: Iterable[Source], limit: float) -> str:
         now = self._clock.monotonic()
         stale = [
             f"{status.resource} has been unreadable for {now - status.error_since:.0f} s: {status.last_error}"
-            for source in self._sources
+            for source in sources
             if source.gate and (status := source.status) is not None
             if status.error_since is not None and now - status.error_since > limit
         ]
