@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import ssl
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
@@ -279,6 +280,136 @@ async def test_a_cluster_scoped_kind_is_converted_for_every_verb(client, namespa
         with pytest.raises(ApiError, match=r"conversion webhook for .* failed: a: no plank is that short"):
             await client.get(v2, key)
         await client.delete(v1, key, uid=made.head.uid)
+
+
+class Joined(Model):
+    address: str
+    note: str | None = None
+
+
+class Split(Model):
+    host: str
+    port: int
+    remark: str | None = None
+
+
+class LinkV1(CustomResource):
+    spec: Split
+
+
+class LinkV2(CustomResource):
+    spec: Joined
+
+
+async def test_an_apply_in_another_version_converts_objects_that_lack_required_fields(
+    client, namespace, installed
+) -> None:
+    v1, v2 = (Resource("net.example.com", version, "links", "Link") for version in ("v1", "v2"))
+    webhooks, key, asked = Webhooks("links.example.com"), Key(namespace, "a"), []
+
+    @webhooks.convert(v1, LinkV1, to="v2")
+    def up(link):
+        return LinkV2(spec=Joined(address=f"{link.spec.host}:{link.spec.port}", note=link.spec.remark))
+
+    @webhooks.convert(v2, LinkV2, to="v1")
+    def down(link):
+        host, port = link.spec.address.split(":")
+        return LinkV1(spec=Split(host=host, port=int(port), remark=link.spec.note))
+
+    async def review(path, body, answer=webhooks.review):
+        asked.extend(json.loads(body)["request"]["objects"])
+        return await answer(path, body)
+
+    async def applied(resource, spec, **options):
+        return (await client.apply(resource, key, {"spec": spec}, **options)).decode()["spec"]
+
+    webhooks.review = review
+    versions = [CrdVersion("v1", LinkV1), CrdVersion("v2", LinkV2, storage=False)]
+    async with installed(webhooks, partial(crd, group=v1.group, kind="Link", plural="links", versions=versions)):
+        await until(partial(applied, v1, {"host": "db", "port": 1, "remark": "old"}))
+        assert await applied(v2, {"address": "db:2"}) == {"address": "db:2"}
+        pruned = [each for each in asked if "spec" not in each]
+        assert pruned
+        assert not any("managedFields" in each.get("metadata", {}) for each in pruned)
+
+        # Two managers in two versions, of which one has only a part of the required fields.
+        assert await applied(v1, {"host": "db", "port": 3}) == {"host": "db", "port": 3}
+        await applied(v2, {"note": "theirs"}, field_manager="other")
+        await applied(v1, {"port": 3}, field_manager="third")
+        assert await applied(v1, {"host": "web"}) == {"host": "web", "port": 3, "remark": "theirs"}
+        assert await applied(v2, {"address": "web:3"}, field_manager="other") == {"address": "web:3"}
+        await client.delete(v1, key, uid=(await client.get(v1, key)).head.uid)
+
+
+async def test_a_function_is_called_for_the_subresource_that_it_names(client, namespace, here, installed) -> None:
+    webhooks, seen, key = Webhooks("status.example.com"), [], Key(namespace, "a")
+
+    @webhooks.validate(SERVICES, V1Service, configuration=here)
+    @webhooks.validate(SERVICES, V1Service, subresource="status", configuration=here)
+    def check(service, request) -> None:
+        seen.append((request.operation, request.name, request.subresource))
+
+    async def called():
+        await client.apply(SERVICES, key, body, dry_run=True)
+        return seen
+
+    body = {"spec": {"clusterIP": "None"}}
+    async with installed(webhooks):
+        await until(called)
+        seen.clear()
+        await client.apply(SERVICES, key, body)
+        await client.patch(SERVICES, key, merge_patch({"status": {"loadBalancer": {}}}), subresource="status")
+    assert seen == [("CREATE", "a", ""), ("UPDATE", "a", "status")]
+
+
+async def test_a_failing_function_does_not_stop_a_write_under_the_policy_ignore(
+    client, namespace, here, installed
+) -> None:
+    webhooks, seen = Webhooks("optional.example.com"), []
+
+    @webhooks.mutate(CONFIG_MAPS, V1ConfigMap, configuration={**here, "failurePolicy": "Ignore"})
+    def fails(config, request) -> None:
+        seen.append(request.name)
+        raise OSError("the registry is down")
+
+    async def called():
+        await client.create(CONFIG_MAPS, {"metadata": {"name": "a"}}, namespace=namespace, dry_run=True)
+        return seen
+
+    async with installed(webhooks):
+        await until(called)
+        await client.create(CONFIG_MAPS, {"metadata": {"name": "b"}}, namespace=namespace)
+    assert seen[-1] == "b"
+
+
+async def test_reviews_beyond_the_limit_of_connections_wait_and_are_answered(
+    control_plane, tmp_path, monkeypatch
+) -> None:
+    monkeypatch.setattr(server, "_CONNECTIONS", 4)
+    webhooks, release, waiting = Webhooks("maps.example.com", timeout=30), asyncio.Event(), []
+
+    @webhooks.validate(CONFIG_MAPS, dict)
+    async def look_up(config, request) -> None:
+        waiting.append(config)
+        await release.wait()
+
+    async def full():
+        return len(waiting) >= 4
+
+    async with serving(control_plane.admin_kubeconfig, webhooks, tmp_path) as (url, authority):
+        tls = ssl.create_default_context(cadata=authority.decode())
+        review = {"request": {"uid": "1", "operation": "CREATE", "object": {}}}
+        async with aiohttp.ClientSession() as session:
+
+            async def ask():
+                async with session.post(f"{url}/validate--v1-configmap", json=review, ssl=tls) as response:
+                    return (await response.json())["response"]["allowed"]
+
+            answers = asyncio.gather(*(ask() for _ in range(15)))
+            await until(full)
+            assert len(waiting) == 4
+            release.set()
+            assert await answers == [True] * 15
 
 
 async def test_the_port_refuses_what_is_no_review_and_follows_its_certificate(

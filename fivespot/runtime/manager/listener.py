@@ -32,6 +32,10 @@ HEADER_BYTES: Final = 16 * 1024
 """The size limit of one header. A token with many groups is larger than aiohttp's default."""
 REQUEST_BYTES: Final = 64 * 1024
 """The most that a peer may send before it has read a response. The default allows no large body."""
+_PATIENCE: Final = 3.0
+"""Seconds without a request after which a connection gives way to one that is queued."""
+_QUEUED: Final = 4096
+"""Connections that may wait in the kernel; Linux allows no more by default."""
 _HEADERS: Final = {"Server": "fivespot", "X-Content-Type-Options": "nosniff", "Cache-Control": "no-store"}
 _LOG_INTERVAL: Final = 60.0
 
@@ -53,6 +57,8 @@ class Listener:
     :param metrics: gets the duration of each request.
     :param request_bytes: the size limit of a request, with its body. Those above the default may together have twice
         as much, until their responses are sent; the one that exceeds it is dropped.
+    :param queue_after: for a port whose peer opens a connection for each request in flight, and does not retry: the
+        most connections. Further ones wait until one has been answered, or has been without a request for 3 seconds.
     """
 
     def __init__(
@@ -64,7 +70,10 @@ class Listener:
         speed: float = 1.0,
         metrics: Metrics | None = None,
         request_bytes: int = REQUEST_BYTES,
+        queue_after: int | None = None,
     ) -> None:
+        self._queue_after = queue_after
+        self._queued = False
         self._request_bytes = request_bytes
         self._what = what
         self._tls = tls
@@ -72,7 +81,7 @@ class Listener:
         self._metrics = RequestMetrics(metrics) if metrics is not None else None
         self._log_limiter = LogLimiter(_LOG_INTERVAL)
         self._connections: set[_Connection] = set()
-        self._evictable: dict[_Connection, None] = {}
+        self._evictable: dict[_Connection, float] = {}
         self._tasks = asyncio.TaskGroup()
         self._accepting: asyncio.Task[None] | None = None
         self._sockets = contextlib.ExitStack()
@@ -87,7 +96,7 @@ class Listener:
         :param address: an IP address of this machine; "" for all of them, IPv6 and IPv4.
         :raises OSError: the address or the port cannot be used.
         """
-        listening = self._sockets.enter_context(_bind(address, port))
+        listening = self._sockets.enter_context(_bind(address, port, _QUEUED if self._queue_after else MAX_CONNECTIONS))
         listening.setblocking(False)
         self._accepting = self._tasks.create_task(self._accept(listening), name=f"{self._what} port")
         return int(listening.getsockname()[1])
@@ -118,17 +127,34 @@ class Listener:
                 self._warn("a connection cannot be accepted", error=str(error))
                 await asyncio.sleep(0.1 * self._speed)
                 continue
+            try:
+                await self._await_room()
+            except asyncio.CancelledError:
+                accepted.close()
+                raise
             connection = _Connection(self._runner.server, accepted, self._speed, self._warn, self._has_room)
             self._connections.add(connection)
-            self._evictable[connection] = None
+            self._evictable[connection] = asyncio.get_running_loop().time()
             self._tasks.create_task(self._serve(connection))
-            if len(self._connections) > MAX_CONNECTIONS:
+            if self._queue_after is None and len(self._connections) > MAX_CONNECTIONS:
                 oldest = next(iter(self._evictable))
                 self._forget(oldest)
                 oldest.drop()
                 self._warn("too many connections", connections=MAX_CONNECTIONS)
             # Accepting does not yield while peers are waiting.
             await asyncio.sleep(0)
+
+    async def _await_room(self) -> None:
+        while self._queue_after is not None and len(self._connections) >= self._queue_after:
+            self._queued = True
+            self._warn("too many connections; further ones wait", connections=self._queue_after)
+            oldest, since = next(iter(self._evictable.items()), (None, 0.0))
+            if oldest is not None and asyncio.get_running_loop().time() - since >= _PATIENCE * self._speed:
+                self._forget(oldest)
+                oldest.drop()
+            else:
+                await asyncio.sleep(0.01 * self._speed)
+        self._queued = False
 
     async def _serve(self, connection: _Connection) -> None:
         try:
@@ -166,7 +192,10 @@ class Listener:
             # From here on only the peer can delay the connection, so it has to make room for others.
             connection.leave_handler()
             if connection in self._connections:
-                self._evictable[connection] = None
+                self._evictable[connection] = asyncio.get_running_loop().time()
+        if self._queued:
+            # Announced, so that the peer does not send its next request into a connection that is being closed.
+            response.force_close()
         with contextlib.suppress(ConnectionError):
             await response.prepare(request)
             await response.write_eof()
@@ -304,12 +333,10 @@ async def _add_headers(_: web.Request, response: web.StreamResponse) -> None:
     response.headers.update(_HEADERS)
 
 
-def _bind(address: str, port: int) -> socket.socket:
+def _bind(address: str, port: int, backlog: int) -> socket.socket:
     """Without an address, one socket serves both families, so that a free port is the same in both."""
     if not address and socket.has_dualstack_ipv6():
         with contextlib.suppress(OSError):
-            return socket.create_server(
-                ("", port), family=socket.AF_INET6, dualstack_ipv6=True, backlog=MAX_CONNECTIONS
-            )
+            return socket.create_server(("", port), family=socket.AF_INET6, dualstack_ipv6=True, backlog=backlog)
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    return socket.create_server((address, port), family=family, backlog=MAX_CONNECTIONS)
+    return socket.create_server((address, port), family=family, backlog=backlog)

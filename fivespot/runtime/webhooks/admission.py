@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import base64
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -11,11 +10,13 @@ from typing import Any, Final, Generic, TypeVar
 
 import msgspec
 
+from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import Resource
-from fivespot.runtime.objects.models import encode_json
+from fivespot.runtime.objects.models import encode_json, written
+from fivespot.runtime.objects.readings import is_untouched, remember
 
-from .calls import call, read, refusal
-from .patches import operations, rebase
+from .calls import REFUSALS, call, read, refusal
+from .patches import operations
 
 __all__ = ["AdmissionHook", "AdmissionRequest"]
 
@@ -34,6 +35,7 @@ class _Request(msgspec.Struct, rename="camel"):
     operation: str
     name: str = ""
     namespace: str = ""
+    sub_resource: str = ""
     user_info: _User = _User()
     dry_run: bool | None = None
     object: msgspec.Raw = _NULL
@@ -50,7 +52,9 @@ _decoder: Final = msgspec.json.Decoder(_Review)
 class AdmissionRequest(Generic[T]):
     """The circumstances of a write.
 
-    :ivar operation: ``CREATE``, ``UPDATE`` or ``DELETE``.
+    :ivar operation: ``CREATE``, ``UPDATE``, ``DELETE`` or ``CONNECT``.
+    :ivar name: of the object; empty for a creation with ``generateName``.
+    :ivar subresource: such as ``status``; empty for the object itself.
     :ivar namespace: of the request; a new object may not name it yet.
     :ivar user: the name of whoever asks, and ``groups`` their groups.
     :ivar dry_run: nothing will be stored.
@@ -59,6 +63,8 @@ class AdmissionRequest(Generic[T]):
 
     def __init__(self, request: _Request, model: type[T]) -> None:
         self.operation = request.operation
+        self.name = request.name
+        self.subresource = request.sub_resource
         self.namespace = request.namespace
         self.user = request.user_info.username
         self.groups = request.user_info.groups or ()
@@ -69,9 +75,33 @@ class AdmissionRequest(Generic[T]):
 
     @cached_property
     def old(self) -> T | None:
-        """The stored object; None for a creation. If it does not fit the model, asking for it refuses the write."""
+        """The stored object; None for a creation. It may be older than a rule of the model, and break it."""
         raw = self._request.old_object
-        return None if raw == _NULL else read(bytes(raw), self._model, self._request.name)
+        return None if raw == _NULL else _read_stored(bytes(raw), self._model, self.name)
+
+
+def _read_stored(raw: bytes, model: type[T], name: str) -> T:
+    """Read an object without the rules of a pydantic model that it breaks, so that it can be repaired or deleted."""
+    try:
+        return read(raw, model, name)
+    except ProtocolError:
+        if not hasattr(model, "model_construct"):
+            raise
+    from .lenient import read_leniently  # noqa: PLC0415 - other models need no pydantic
+
+    found: T = read_leniently(msgspec.json.decode(raw), model)
+    return found
+
+
+def _breaks_nothing_new(asked: _Request, model: Any) -> bool:
+    """Whether an update changes only metadata and status, and breaks no rule that the stored object keeps."""
+    if asked.operation != "UPDATE" or not hasattr(model, "model_construct"):
+        return False
+    from .lenient import broken_rules  # noqa: PLC0415 - other models need no pydantic
+
+    new, old = bytes(asked.object), bytes(asked.old_object)
+    contents = [msgspec.json.decode(raw) | {"metadata": None, "status": None} for raw in (new, old)]
+    return bool(contents[0] == contents[1]) and broken_rules(new, model) <= broken_rules(old, model)
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +115,7 @@ class AdmissionHook:
     function: Callable[..., Any]
     operations: Sequence[str]
     configuration: Mapping[str, Any]
+    subresource: str = ""
 
     async def answer(self, body: bytes, seconds: float) -> bytes:
         """Answer a review.
@@ -95,27 +126,44 @@ class AdmissionHook:
         request = AdmissionRequest(asked, self.model)
         response: dict[str, Any] = {"uid": asked.uid, "allowed": True}
         try:
-            async with asyncio.timeout(seconds):
-                patch = await self._admit(asked, request)
-            if patch:
+            if patch := await self._admit(asked, request, seconds):
                 response |= {"patchType": "JSONPatch", "patch": base64.b64encode(encode_json(patch)).decode()}
         except Exception as error:
-            response |= {"allowed": False, "status": refusal(error, self.path)}
+            status = refusal(error, self.path)
+            if self._is_ignored(error):
+                request.warnings.append(f"webhook {self.path[1:]} was skipped: {status['message']}")
+            else:
+                response |= {"allowed": False, "status": status}
         if request.warnings:
             # The API server drops a warning that has a line break.
             response["warnings"] = [" ".join(str(text).split()) for text in request.warnings]
         return encode_json({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": response})
 
-    async def _admit(self, asked: _Request, request: AdmissionRequest[Any]) -> list[dict[str, Any]]:
+    def _is_ignored(self, error: Exception) -> bool:
+        """Apply the failure policy, which the API server does only to calls that get no answer."""
+        # The model of a validating function is one of its rules; that of a mutating one is only its view.
+        failed = not isinstance(error, REFUSALS) or (self.mutating and isinstance(error, ProtocolError))
+        return failed and self.configuration.get("failurePolicy") == "Ignore"
+
+    async def _admit(self, asked: _Request, request: AdmissionRequest[Any], seconds: float) -> list[dict[str, Any]]:
         raw = bytes(asked.old_object if asked.operation == "DELETE" else asked.object)
-        obj = read(raw, self.model, asked.name)
-        before = encode_json(obj) if self.mutating else b""
-        if (result := await call(self.function, obj, request)) is not None:
-            # A function that returns False to refuse, or a changed copy, must not admit the object as it came.
-            raise TypeError(
-                f"a webhook returns None, not {type(result).__name__}: raise, or change the object in place"
-            )
-        if not self.mutating or (after := encode_json(obj)) == before:
+        try:
+            obj = read(raw, self.model, asked.name)
+        except ProtocolError:
+            if asked.operation != "DELETE" and not _breaks_nothing_new(asked, self.model):
+                raise
+            if self.mutating:
+                return []
+            obj = _read_stored(raw, self.model, asked.name)
+        if not self.mutating:
+            _expect_none(await call(self.function, obj, request, seconds=seconds))
             return []
-        original = msgspec.json.decode(raw)
-        return list(operations(original, rebase(original, msgspec.json.decode(before), msgspec.json.decode(after))))
+        reading = remember(obj, raw)
+        _expect_none(await call(self.function, obj, request, seconds=seconds))
+        return [] if is_untouched(obj, reading) else list(operations(msgspec.json.decode(raw), written(obj, reading)))
+
+
+def _expect_none(result: object) -> None:
+    # A function that returns False to refuse, or a changed copy, must not admit the object as it came.
+    if result is not None:
+        raise TypeError(f"a webhook returns None, not {type(result).__name__}: raise, or change the object in place")

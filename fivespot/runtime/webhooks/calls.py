@@ -2,20 +2,25 @@
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 import structlog
 
 from fivespot.runtime._explain import explain
 from fivespot.runtime.errors import ApiError, ProtocolError, TerminalError
 from fivespot.runtime.objects import Head, Object
+from fivespot.runtime.objects.object import read_view
 from fivespot.runtime.telemetry.logs import traceback_text
 
-__all__ = ["call", "read", "refusal"]
+__all__ = ["REFUSALS", "call", "read", "refusal"]
 
 T = TypeVar("T")
+
+REFUSALS: Final = (ValueError, TerminalError, ProtocolError)
+"""The errors by which a function or its model says no; any other is a failure of the webhook."""
 
 _log = structlog.get_logger(__name__)
 
@@ -25,18 +30,21 @@ def read(raw: bytes, model: type[T], name: str) -> T:
 
     :raises ProtocolError: it does not fit the model.
     """
-    return Object(raw, Head("", name, "", 0)).read(model)
+    return read_view(Object(raw, Head("", name, "", 0)), model)
 
 
-async def call(function: Callable[..., Any], *arguments: object) -> Any:
-    """Call a function or a coroutine function."""
+async def call(function: Callable[..., Any], *arguments: object, seconds: float | None = None) -> Any:
+    """Call a function, or a coroutine function with a time limit."""
     result = function(*arguments)
-    return await result if inspect.isawaitable(result) else result
+    if result is None or not inspect.isawaitable(result):
+        return result
+    async with asyncio.timeout(seconds):
+        return await result
 
 
 def refusal(error: BaseException, path: str) -> dict[str, Any]:
     """Build the Status for an error. One that is not meant as a refusal is logged, and named by its type only."""
-    if isinstance(error, (ValueError, TerminalError, ProtocolError)):
+    if isinstance(error, REFUSALS):
         return {"status": "Failure", "code": 403, "reason": "Forbidden", "message": explain(error, ValueError)}
     _log.error("a webhook failed", path=path, exception=traceback_text(error))
     if isinstance(error, TimeoutError):

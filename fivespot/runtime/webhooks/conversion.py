@@ -9,11 +9,13 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from fivespot.runtime.objects import Resource
-from fivespot.runtime.objects.models import encode_json, fields_of
+from fivespot.runtime.errors import ProtocolError
+from fivespot.runtime.objects import GroupKind, Resource
+from fivespot.runtime.objects.models import encode_json, written
+from fivespot.runtime.objects.readings import Purpose, remember
 
 from .calls import call, read, refusal
-from .patches import carry_over
+from .samples import common, completed, without_added
 
 __all__ = ["Conversions"]
 
@@ -49,6 +51,7 @@ class Conversions:
 
     def __init__(self) -> None:
         self._steps: dict[tuple[str, str], list[_Step]] = {}
+        self.kinds: set[GroupKind] = set()
 
     def add(self, source: Resource, model: type[Any], version: str, function: Callable[..., Any]) -> None:
         """Register a function. :raises ValueError: that pair of versions has one."""
@@ -56,6 +59,7 @@ class Conversions:
         if any(step.target == target for step in steps):
             raise ValueError(f"{source} has a conversion to {version} already")
         steps.append(_Step(model, function, target))
+        self.kinds.add(source.group_kind)
 
     async def answer(self, body: bytes, seconds: float) -> bytes:
         """Answer a review.
@@ -81,21 +85,10 @@ class Conversions:
 
     async def _convert(self, obj: dict[str, Any], desired: str) -> dict[str, Any]:
         for step in self._route(obj["kind"], obj["apiVersion"], desired):
-            raw = encode_json(obj)
-            typed = read(raw, step.model, _name(obj))
-            # Before the call, which may change the object.
-            validate = getattr(step.model, "model_validate_json", None)
-            known = _json(typed if validate is None else validate(raw, extra="ignore"))
-            made = _json(await call(step.function, typed))
-            metadata, given = obj.get("metadata") or {}, made.get("metadata") or {}
-            if "name" in given:
-                # It is a copy of the metadata, so what it lacks was removed on purpose.
-                metadata = {name: value for name, value in metadata.items() if name not in _EDITABLE}
-            metadata = metadata | {name: metadata.get(name, {}) | given[name] for name in _EDITABLE if name in given}
-            if "status" not in obj:
-                # The model's default must not pass for a controller's report.
-                made.pop("status", None)
-            obj = {**carry_over(obj, known, made), "apiVersion": step.target, "kind": obj["kind"], "metadata": metadata}
+            # Server-side apply takes managedFields off the objects that it prunes; stored objects have them.
+            pruned = "managedFields" not in (obj.get("metadata") or {})
+            made = await (_convert_pruned if pruned else _convert_whole)(obj, step)
+            obj = {"metadata": {}, **made, "apiVersion": step.target, "kind": obj["kind"]}
         return obj
 
     def _route(self, kind: str, source: str, target: str) -> list[_Step]:
@@ -112,9 +105,38 @@ class Conversions:
         return routes[target]
 
 
-def _json(body: object) -> dict[str, Any]:
-    found: dict[str, Any] = msgspec.json.decode(encode_json(dict(fields_of(body))))
-    return found
+async def _convert_whole(obj: dict[str, Any], step: _Step) -> dict[str, Any]:
+    raw = encode_json(obj)
+    typed = read(raw, step.model, _name(obj))
+    reading = remember(typed, raw)
+    made = written(await call(step.function, typed), reading, Purpose.CONVERSION)
+    metadata, given = obj.get("metadata") or {}, made.get("metadata") or {}
+    if "name" in given:
+        # It is a copy of the metadata, so what it lacks was removed on purpose.
+        metadata = {name: value for name, value in metadata.items() if name not in _EDITABLE}
+    metadata = metadata | {name: metadata.get(name, {}) | given[name] for name in _EDITABLE if name in given}
+    if "status" not in obj:
+        # The model's default must not pass for a controller's report.
+        made.pop("status", None)
+    return {**made, "metadata": metadata}
+
+
+async def _convert_pruned(obj: dict[str, Any], step: _Step) -> dict[str, Any]:
+    """Convert an object that may lack required fields. The result lacks what would follow from them."""
+    try:
+        try:
+            read(encode_json(obj), step.model, _name(obj))
+        except ProtocolError:
+            wholes = [completed(obj, step.model, variant) for variant in (0, 1)]
+            first, second = [await _convert_whole(whole, step) for whole in wholes]
+            made: dict[str, Any] = without_added(common(first, second), obj, wholes[0])
+            return made
+        return await _convert_whole(obj, step)
+    except Exception:
+        if obj.keys() - {"apiVersion", "kind", "metadata", "status"}:
+            raise
+        # All that the function works on was pruned.
+        return {"metadata": obj.get("metadata") or {}}
 
 
 def _name(obj: dict[str, Any]) -> str:

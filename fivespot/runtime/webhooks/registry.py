@@ -41,7 +41,8 @@ class Webhooks:
                 raise ValueError("spec.author cannot be changed")
 
     A function may be a coroutine function. A ValueError refuses the request with its text. Any other error, and the
-    end of the time limit, refuses it too and is logged. Admission functions must have no side effects.
+    end of the time limit, is logged and refuses it too, unless ``failurePolicy`` is ``Ignore``. Admission
+    functions must have no side effects.
 
     :param name: of the configurations; a domain.
     :param timeout: seconds for which the API server waits, from 1 to 30.
@@ -64,25 +65,29 @@ class Webhooks:
         model: type[T],
         *,
         operations: Sequence[Literal["CREATE", "UPDATE"]] = ("CREATE", "UPDATE"),
+        subresource: str = "",
         configuration: Mapping[str, Any] | None = None,
     ) -> Callable[[Admit[T]], Admit[T]]:
         """Register a function that changes the object in place. Fields that the model lacks are kept.
 
+        :param subresource: call it for writes of that one, such as ``ephemeralcontainers``, and not of the object. For
+            both, decorate the function twice.
         :param configuration: further fields of the webhook's entry, such as ``namespaceSelector``.
         :raises ValueError: the resource has such a function already.
         """
-        return partial(self._add, "mutate", resource, model, operations, configuration or {})
+        return partial(self._add, "mutate", resource, subresource, model, operations, configuration or {})
 
     def validate(
         self,
         resource: Resource,
         model: type[T],
         *,
-        operations: Sequence[Literal["CREATE", "UPDATE", "DELETE"]] = ("CREATE", "UPDATE"),
+        operations: Sequence[Literal["CREATE", "UPDATE", "DELETE", "CONNECT"]] = ("CREATE", "UPDATE"),
+        subresource: str = "",
         configuration: Mapping[str, Any] | None = None,
     ) -> Callable[[Admit[T]], Admit[T]]:
         """As :meth:`mutate`, for a function that only refuses. For a deletion it gets the stored object."""
-        return partial(self._add, "validate", resource, model, operations, configuration or {})
+        return partial(self._add, "validate", resource, subresource, model, operations, configuration or {})
 
     def convert(self, resource: Resource, model: type[T], *, to: str) -> Callable[[Convert[T]], Convert[T]]:
         """Register a function that returns the object in the version ``to``.
@@ -98,6 +103,8 @@ class Webhooks:
 
     def serve(self, manager: Manager, *, address: str = "", port: int = 9443, cert_dir: str = _CERT_DIR) -> None:
         """Have every replica of a manager serve the functions over TLS. It is not ready until it does.
+
+        Readiness does not wait for informers of the kinds that are converted: their lists need a ready replica.
 
         :param cert_dir: holds ``tls.crt`` and ``tls.key``, which are read again within seconds of a change.
         """
@@ -118,6 +125,13 @@ class Webhooks:
             finally:
                 self.port = 0
 
+        def unsynced() -> str:
+            statuses = manager.context.cache.informers()
+            waiting = (each for each in statuses if each.resource.group_kind in self._conversions.kinds)
+            return "; ".join(f"{each.resource}: {each.last_error}" for each in waiting if each.error_since is not None)
+
+        manager._converted |= self._conversions.kinds
+        manager.health.add_note(f"webhooks {self.name}", unsynced)
         manager.add_runnable(f"webhooks {self.name}", run)
         manager.health.add_readiness(f"webhooks {self.name}", lambda: "" if self.port else "not listening")
 
@@ -154,6 +168,7 @@ class Webhooks:
         self,
         verb: str,
         resource: Resource,
+        subresource: str,
         model: type[T],
         operations: Sequence[str],
         configuration: Mapping[str, Any],
@@ -161,16 +176,21 @@ class Webhooks:
     ) -> Admit[T]:
         # As kubebuilder names it, so that its manifests go on working.
         path = f"/{verb}-{resource.group.replace('.', '-')}-{resource.version}-{resource.kind.lower()}"
+        if subresource:
+            if not re.fullmatch("[a-z]+", subresource):
+                raise ValueError(f"{resource} has no subresource {subresource!r}; name one, such as status")
+            path += f"-{subresource}"
         if path in self._admission:
             raise ValueError(f"{resource} has a function to {verb} it already; call the second from the first")
         self._admission[path] = AdmissionHook(
-            path, verb == "mutate", resource, model, function, operations, configuration
+            path, verb == "mutate", resource, model, function, operations, configuration, subresource
         )
         return function
 
     def _entry(self, hook: AdmissionHook, at: Key | str, ca_bundle: bytes) -> dict[str, Any]:
         resource = hook.resource
-        rule = {"apiGroups": [resource.group], "apiVersions": [resource.version], "resources": [resource.plural]}
+        written = f"{resource.plural}/{hook.subresource}".rstrip("/")
+        rule = {"apiGroups": [resource.group], "apiVersions": [resource.version], "resources": [written]}
         return {
             "name": f"{hook.path[1:]}.{self.name}",
             "admissionReviewVersions": ["v1"],

@@ -10,6 +10,7 @@ import structlog
 from aiohttp import web
 
 from fivespot.runtime.errors import ConfigError
+from fivespot.runtime.manager.endpoints import raise_descriptor_limit
 from fivespot.runtime.manager.listener import REQUEST_BYTES, Listener
 from fivespot.runtime.manager.serving_certificate import ServingCertificate
 from fivespot.runtime.telemetry import Metrics
@@ -22,6 +23,8 @@ _ADMISSION_BYTES: Final = 7 * 1024 * 1024
 """An object and its old state, each at the API server's limit of 3 MiB, and the rest of the review."""
 _CONVERSION_BYTES: Final = 32 * 1024 * 1024
 """A review holds a whole page of a list."""
+_CONNECTIONS: Final = 512
+"""The API server opens one for each review in flight. Each takes 0.3 MiB, for the buffers of TLS."""
 _RELOAD: Final = 5.0
 """Seconds between two looks at the files of the certificate."""
 
@@ -61,12 +64,14 @@ async def serve(
 
     certificate = ServingCertificate(cert_dir, flags=("webhooks", "cert_dir of the webhooks"), name="fivespot-webhooks")
     certificate.load()
+    raise_descriptor_limit()
     async with Listener(
         [web.post(path, handle) for path in paths],
         what="webhook",
         tls=lambda: certificate.context,
         metrics=metrics,
         request_bytes=_CONVERSION_BYTES + REQUEST_BYTES,
+        queue_after=_CONNECTIONS,
     ) as listener:
         try:
             port = listener.listen(address, port)

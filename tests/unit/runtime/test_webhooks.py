@@ -3,21 +3,31 @@
 from __future__ import annotations
 
 import asyncio
+import cProfile
 import json
+from datetime import datetime
+from typing import Literal
 
 import pytest
 from kubernetes_asyncio.client import V1Pod
-from pydantic import Field
+from pydantic import Field, SecretStr
 
 from fivespot.runtime import ForbiddenError, Key, Object, Resource, merge_patch
+from fivespot.runtime.crd import CrdVersion, crd
 from fivespot.runtime.errors import ServerError
-from fivespot.runtime.models import Model
+from fivespot.runtime.models import CustomResource, Model
 from fivespot.runtime.objects.models import encode_json
+from fivespot.runtime.operator import controller_for
 from fivespot.runtime.resources import CONFIG_MAPS, DAEMON_SETS
 from fivespot.runtime.webhooks import Webhooks
-from fivespot.runtime.webhooks.patches import operations, rebase
+from fivespot.runtime.webhooks.patches import operations
+from support.operators import issue_certificate
 
 A = Key("default", "a")
+
+
+def review_of(operation, obj, **more):
+    return encode_json({"request": {"uid": "1", "operation": operation, "object": obj, **more}})
 
 
 class Config(Model):
@@ -68,29 +78,28 @@ async def test_a_model_of_a_few_fields_loses_none_of_the_others(fivespot_cluster
     }
 
 
-def test_a_patch_creates_the_parents_that_only_the_model_had_and_escapes_names() -> None:
-    changed = rebase({"a": {"x/~": 1}}, {"a": {"x/~": 1}, "b": {"c": 0}}, {"a": {}, "b": {"c": 0, "d": 1}})
-    assert list(operations({"a": {"x/~": 1}}, changed)) == [
+def test_a_patch_escapes_names_and_tells_true_from_one() -> None:
+    assert list(operations({"a": {"x/~": 1}, "b": [1]}, {"a": {}, "b": [True]})) == [
         {"op": "remove", "path": "/a/x~1~0"},
-        {"op": "add", "path": "/b", "value": {"c": 0, "d": 1}},
+        {"op": "add", "path": "/b", "value": [True]},
     ]
 
 
-def test_the_work_for_a_patch_grows_with_the_length_of_a_list_and_not_with_its_square() -> None:
-    compared = []
+async def test_the_work_for_a_patch_grows_with_the_length_of_a_list_and_not_with_its_square() -> None:
+    webhooks = Webhooks("sidecars.example.com")
 
-    class Item(dict):
-        __hash__ = None
+    @webhooks.mutate(CONFIG_MAPS, Containers)
+    def rebuild(pod, request) -> None:
+        pod.containers = [Container(name=each.name, image="set") for each in reversed(pod.containers)]
 
-        def __eq__(self, other):
-            compared.append(other)
-            return super().__eq__(other)
+    async def calls(length):
+        obj, counter = {"containers": [{"name": str(n)} for n in range(length)]}, cProfile.Profile()
+        with counter:
+            answer = await webhooks.review("/mutate--v1-configmap", review_of("CREATE", obj))
+        assert "patch" in json.loads(answer)["response"]
+        return sum(each.callcount for each in counter.getstats())
 
-    before = [Item(name=str(n)) for n in range(300)]
-    after = [Item(item, image="set") for item in reversed(before)]
-    changed = rebase([{**item, "args": item["name"]} for item in before], before, after)
-    assert len(compared) < 10 * len(before)
-    assert changed == [{**item, "args": item["name"]} for item in after]
+    assert await calls(400) < 5 * await calls(100)
 
 
 def test_a_generated_model_keeps_the_fields_of_a_newer_server() -> None:
@@ -169,3 +178,153 @@ async def test_versions_without_a_function_between_them_are_converted_by_way_of_
     [made] = (await converted("v1", "v3"))["convertedObjects"]
     assert (list(made["data"]), made["metadata"]["labels"]) == (["v2", "v3"], {"a": "b"})
     assert "no function converts" in (await converted("v3", "v1"))["result"]["message"]
+
+
+def refuses(config, request) -> None:
+    raise ValueError("not today")
+
+
+@pytest.mark.parametrize(
+    ("verb", "function", "model", "allowed"),
+    [
+        ("validate", hangs, Config, True),
+        ("validate", lambda config, request: 1 / 0, Config, True),
+        ("mutate", lambda config, request: config.data.update(half="done") or 1 / 0, Config, True),
+        ("mutate", hangs, DaemonSet, True),
+        ("validate", hangs, DaemonSet, False),
+        ("validate", refuses, Config, False),
+        ("mutate", refuses, Config, False),
+    ],
+)
+@pytest.mark.virtual_time
+async def test_the_policy_ignore_admits_failures_unchanged_and_keeps_refusals(verb, function, model, allowed) -> None:
+    webhooks = Webhooks("maps.example.com")
+    getattr(webhooks, verb)(CONFIG_MAPS, model, configuration={"failurePolicy": "Ignore"})(function)
+    response = json.loads(await webhooks.review(f"/{verb}--v1-configmap", review_of("CREATE", {})))["response"]
+    assert (response["allowed"], "warnings" in response, "patch" in response) == (allowed, allowed, False)
+
+
+class Disk(Model):
+    size_gb: int = Field(ge=8)
+    made: datetime | None = None
+
+
+class Server(Model):
+    owner: str
+    disks: list[Disk] | None = None
+
+
+class Strict(CustomResource):
+    spec: Server
+
+
+async def test_an_object_that_is_older_than_a_rule_is_judged_labelled_repaired_and_deleted(fivespot_cluster) -> None:
+    client, webhooks, seen = fivespot_cluster.client, Webhooks("maps.example.com"), []
+    servers = Resource("example.com", "v1", "servers", "Server")
+
+    class Loose(CustomResource):
+        spec: Model = Model()
+
+    definition = crd(group="example.com", kind="Server", plural="servers", versions=[CrdVersion("v1", Loose)])
+    definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"] = {
+        "type": "object",
+        "x-kubernetes-preserve-unknown-fields": True,
+    }
+    webhooks.mutate(servers, Strict)(lambda server, request: None)
+
+    @webhooks.validate(servers, Strict, operations=["UPDATE", "DELETE"])
+    def check(server, request) -> None:
+        old = request.old.spec
+        seen.append((old.owner, old.disks[0].size_gb, old.disks[0].made.year, server.spec.disks[0].size_gb))
+        if "forbidden" in server.metadata.labels:
+            raise ValueError("not that label")
+
+    await fivespot_cluster.install(definition)
+    older = {"spec": {"disks": [{"sizeGb": 2, "made": "2020-01-01T00:00:00Z"}]}}
+    _, other = [await client.apply(servers, key, older) for key in (A, Key("default", "b"))]
+    await fivespot_cluster.install(webhooks=webhooks)
+    await client.patch(servers, A, merge_patch({"metadata": {"labels": {"team": "x"}}}))
+    with pytest.raises(ForbiddenError, match="not that label"):
+        await client.patch(servers, A, merge_patch({"metadata": {"labels": {"forbidden": "x"}}}))
+    with pytest.raises(ForbiddenError, match=r"spec\.disks\.0\.sizeGb"):
+        await client.patch(servers, A, merge_patch({"spec": {"disks": [{"sizeGb": 3}]}}))
+    await client.patch(servers, A, merge_patch({"spec": {"owner": "ann", "disks": [{"sizeGb": 9}]}}))
+    await client.delete(servers, other.key, uid=other.head.uid)
+    assert seen == [(None, 2, 2020, size) for size in (2, 2, 9, 2)]
+
+
+class Login(Model):
+    user: str = Field(pattern="^[a-z]+$", min_length=3)
+    password: SecretStr
+    port: int = Field(gt=1023)
+    tls: bool
+    mode: Literal["ro", "rw"]
+    since: datetime
+    note: str = ""
+
+
+class Account(CustomResource):
+    spec: Login
+
+
+WHOLE = {"user": "ann", "password": "x", "port": 5432, "tls": True, "mode": "ro", "since": "2026-01-01T00:00:00Z"}
+
+
+async def convert_account(function, **obj):
+    webhooks = Webhooks("accounts.example.com")
+    webhooks.convert(Resource("example.com", "v1", "accounts", "Account"), Account, to="v2")(function)
+    obj = {"apiVersion": "example.com/v1", "kind": "Account", **obj}
+    review = {"request": {"uid": "1", "desiredAPIVersion": "example.com/v2", "objects": [obj]}}
+    response = json.loads(await webhooks.review("/convert", encode_json(review)))["response"]
+    return response["convertedObjects"][0].get("spec") if "convertedObjects" in response else response["result"]
+
+
+def nest(account):
+    spec = account.spec
+    fields = {name: getattr(spec, name) for name in WHOLE}
+    return {"spec": {"login": fields, "address": f"{spec.user}:{spec.port}"}}
+
+
+@pytest.mark.parametrize("missing", WHOLE)
+async def test_a_pruned_object_is_converted_without_invented_values(missing) -> None:
+    rest = {name: value for name, value in WHOLE.items() if name != missing}
+    address = {} if missing in {"user", "port"} else {"address": "ann:5432"}
+    assert await convert_account(nest, spec=rest) == {"login": rest, **address}
+
+
+async def test_an_object_without_a_spec_is_converted_whatever_the_function_makes_of_stand_ins() -> None:
+    assert await convert_account(nest) is None
+    assert await convert_account(lambda account: 1 / 0) is None
+    assert (await convert_account(lambda account: 1 / 0, spec={"user": "ann"}))["status"] == "Failure"
+
+
+async def test_a_stored_object_gets_no_stand_ins() -> None:
+    result = await convert_account(nest, metadata={"managedFields": [{}]}, spec={"user": "ann"})
+    assert "spec.password: Field required" in result["message"]
+
+
+@pytest.mark.parametrize("other_kind_missing", [False, True])
+async def test_readiness_waits_for_every_kind_but_those_that_the_replica_converts(
+    fivespot_cluster, tmp_path, other_kind_missing
+) -> None:
+    cluster, webhooks = fivespot_cluster, Webhooks("maps.example.com")
+    v1, v2 = (Resource("example.com", version, "maps", "Map") for version in ("v1", "v2"))
+    webhooks.convert(v1, Config, to="v2")(lambda config: config)
+    versions = [CrdVersion("v1", Config), CrdVersion("v2", Config, storage=False)]
+    conversion = webhooks.conversion(Key("default", "without-endpoints"))
+    await cluster.install(crd(group=v1.group, kind="Map", plural="maps", versions=versions, conversion=conversion))
+    await cluster.client.apply(v1, A, {})
+    issue_certificate(tmp_path)
+    reads = [Resource("example.com", "v1", "others", "Other")] if other_kind_missing else []
+
+    async def reconcile(config, context) -> None:
+        raise AssertionError("nothing can be read")
+
+    def serve(manager) -> None:
+        webhooks.serve(manager, address="127.0.0.1", port=0, cert_dir=str(tmp_path))
+
+    async with cluster.manager(controller_for(v2, Config, reconcile, reads=reads), setup=serve, strict=True) as running:
+        await asyncio.sleep(300)
+        report = running.manager.health.ready()
+    assert report.ok is not other_kind_missing
+    assert "no endpoints available" in report.text()
