@@ -29,6 +29,7 @@ from fivespot.runtime.objects.models import Body, fields_of
 from fivespot.runtime.reconcile import DONE, Controller, Result, ensure_finalizer, not_written_by, remove_finalizer
 
 from .context import ReconcileContext, Shared
+from .rights import with_rules
 
 __all__ = ["controller_for"]
 
@@ -103,7 +104,7 @@ def controller_for(
             controller.watches(informer, partial(shared.inputs.readers, each))
         return controller
 
-    return build
+    return with_rules(build, resource, owns=owns, reads=reads, finalizes=bool(finalizer), prunes=False)
 
 
 def _has_status(model: type) -> bool:
