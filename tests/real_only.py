@@ -19,6 +19,11 @@ def _of(file: str, reason: str, *tests: str) -> dict[str, str]:
 
 
 REAL_ONLY: dict[str, str] = {
+    **_of(
+        "test_new_operator.py",
+        "RBAC, Pod Security, and a change of the storage version",
+        "test_it_runs_under_its_own_role_and_survives_a_change_of_its_storage_version",
+    ),
     **_of("test_ui.py", "RBAC, and reviews of tokens and rights"),
     **_of(
         "test_admission.py",

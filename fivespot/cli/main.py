@@ -45,6 +45,8 @@ _COMMANDS = {
     "migrate": ("fivespot.cli.migrate.command:migrate", "Convert schedules of 5-Spot, kube-green or kube-downscaler."),
     "conformance": ("fivespot.cli.conformance:conformance", "Check a schedule provider against the contract."),
     "new-provider": ("fivespot.cli.new_provider.command:new_provider", "Create a project for a new schedule provider."),
+    "new-operator": ("fivespot.cli.new_operator.command:new_operator", "Create a project for an operator of your own."),
+    "manifests": ("fivespot.cli.manifests:manifests", "Write all that an operator of your own needs in a cluster."),
     "demo": ("fivespot.cli.demo.command:demo", "Watch machines come and go, on this computer alone."),
     "apiserver": (
         "fivespot.cli.apiserver:apiserver",

@@ -19,7 +19,7 @@ from fivespot.runtime import ConfigError
 Providers: TypeAlias = tuple[Provider[Any], ...]
 
 
-__all__ = ["load_providers", "provider_option", "refuse_duplicates"]
+__all__ = ["import_for", "load_providers", "provider_option", "refuse_duplicates"]
 
 _FORM = "write it as package.module:Object, or package.module:One,Another"
 
@@ -32,12 +32,6 @@ def load_providers(texts: Sequence[str]) -> Providers:
 
     :raises ConfigError: a name is malformed, a module cannot be imported, or an object is not a provider.
     """
-    if not texts:
-        return ()
-    here = str(Path.cwd())
-    if here not in sys.path and "" not in sys.path:
-        # Python puts the folder of the script on the path, not the working directory.
-        sys.path.insert(0, here)
     # The same object named twice is not a conflict.
     found = {id(provider): provider for text in texts for provider in _load(text)}
     refuse_duplicates(found.values())
@@ -67,21 +61,30 @@ def _load(text: str) -> list[Provider[Any]]:
     parts = [name.strip() for name in names.split(",") if name.strip()]
     if not colon or not parts or not all(step.isidentifier() for step in [*module_name.split("."), *parts]):
         raise ConfigError(f"--provider {text!r}: {_FORM}")
-    module = _module(text, module_name)
+    module = import_for(f"--provider {text}", module_name)
     return [provider for name in parts for provider in _providers(text, module, name)]
 
 
-def _module(text: str, name: str) -> ModuleType:
+def import_for(argument: str, name: str) -> ModuleType:
+    """Import a user's module, from the working directory too.
+
+    :param argument: the part of the command line that names it, for messages.
+    :raises ConfigError: it cannot be imported.
+    """
+    here = str(Path.cwd())
+    if here not in sys.path and "" not in sys.path:
+        # Python puts the folder of the script on the path, not the working directory.
+        sys.path.insert(0, here)
     try:
         return import_module(name)
     except ModuleNotFoundError as error:
         if error.name is not None and (name == error.name or name.startswith(f"{error.name}.")):
             remedy = "install the package, or start in its folder"
-            raise ConfigError(f"--provider {text}: there is no module {error.name}; {remedy}") from error
-        raise ConfigError(f"--provider {text}: importing {name} failed: {error}") from error
+            raise ConfigError(f"{argument}: there is no module {error.name}; {remedy}") from error
+        raise ConfigError(f"{argument}: importing {name} failed: {error}") from error
     except Exception as error:
         # Importing runs the module's code, which may raise anything.
-        raise ConfigError(f"--provider {text}: importing {name} failed: {type(error).__name__}: {error}") from error
+        raise ConfigError(f"{argument}: importing {name} failed: {type(error).__name__}: {error}") from error
 
 
 def _providers(text: str, module: ModuleType, name: str) -> list[Provider[Any]]:

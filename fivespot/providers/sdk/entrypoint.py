@@ -3,17 +3,13 @@
 from __future__ import annotations
 
 import os
-import socket
-import sys
 from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
-from fivespot.runtime import ConfigError, Manager, ManagerSettings
-from fivespot.runtime import run as run_manager
-from fivespot.runtime.clock import system_random
+from fivespot._program import run_program
+from fivespot.runtime import Manager, ManagerSettings
 from fivespot.runtime.telemetry import LogFormat
-from fivespot.settings import EVENT_LOOP, in_pod, program_settings
 
 from .controller import build_controller
 from .definition import Provider
@@ -51,25 +47,15 @@ def run(
         for provider in providers:
             manager.add(partial(build_controller, provider))
 
-    try:
-        event_loop = EVENT_LOOP.read(os.environ)
-        if settings is None:
-            # Outside a pod nothing promises that the host's name is ours alone.
-            identity = f"{socket.gethostname()}_{int(system_random().random() * 2**48):012x}"
-            pod = in_pod(os.environ, kubeconfig)
-            names = [provider.name for provider in providers]
-            settings = program_settings(os.environ, names, in_cluster=pod, identity=identity)
-    except ConfigError as error:
-        sys.stderr.write(f"{name}: {error}\n")
-        raise SystemExit(2) from None
-    run_manager(
+    run_program(
         setup,
         name=name,
+        reconcilers=[provider.name for provider in providers],
+        environ=os.environ,
         kubeconfig=kubeconfig,
         context=context,
         namespaces=namespaces,
         settings=settings,
         log_format=log_format,
         verbosity=verbosity,
-        event_loop=event_loop,
     )

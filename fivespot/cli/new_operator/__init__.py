@@ -1,0 +1,1 @@
+"""`fivespot new-operator`: the project of an operator, ready to be changed."""
