@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 import socket
 import ssl
 from collections.abc import Callable, Iterable
@@ -233,7 +234,8 @@ class _Connection(web.RequestHandler):
         self._has_room = has_room
         self._wire: asyncio.Transport | None = None
         self._ended = asyncio.Event()
-        self._deadline: asyncio.TimerHandle | None = None
+        self._deadline = self._due = math.inf
+        self._timer: asyncio.TimerHandle | None = None
         self.unanswered = 0
         self._between_requests = False
         self._in_head = False
@@ -251,7 +253,7 @@ class _Connection(web.RequestHandler):
             self._warn("a TLS handshake failed")
         finally:
             self.drop()
-            self._limit(None)
+            self._set_timer(math.inf)
 
     def drop(self) -> None:
         """End the connection at once, whatever is still to be sent."""
@@ -278,10 +280,22 @@ class _Connection(web.RequestHandler):
         self._limit(HEAD_SECONDS)
 
     def _limit(self, seconds: float | None) -> None:
-        if self._deadline is not None:
-            self._deadline.cancel()
-        if seconds is not None and not self._ended.is_set():
-            self._deadline = asyncio.get_running_loop().call_later(seconds * self._speed, self.drop)
+        """Set the deadline. It moves five times for each request, so the timer follows only when it comes closer."""
+        self._deadline = math.inf if seconds is None else self._loop.time() + seconds * self._speed
+        if self._deadline < self._due and not self._ended.is_set():
+            self._set_timer(self._deadline)
+
+    def _set_timer(self, due: float) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._due = due
+        self._timer = None if due == math.inf else self._loop.call_at(due, self._look_at_deadline)
+
+    def _look_at_deadline(self) -> None:
+        reached = self._deadline <= self._due
+        self._set_timer(math.inf if reached else self._deadline)
+        if reached:
+            self.drop()
 
     # Called by the loop and by aiohttp ---------------------------------------------------------------------------
 

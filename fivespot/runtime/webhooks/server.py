@@ -50,11 +50,9 @@ async def serve(
 
     async def handle(request: web.Request) -> web.Response:
         limit = _CONVERSION_BYTES if request.path == Conversions.path else _ADMISSION_BYTES
-        try:
-            async with asyncio.timeout(seconds):
-                body = await _read(request, limit)
-        except TimeoutError:
-            raise web.HTTPRequestTimeout from None
+        # Most reviews arrive together with their head, and need no timer.
+        whole = request.content.is_eof() and request.content.total_bytes <= limit
+        body = request.content.read_nowait() if whole else await _read(request, limit, seconds)
         try:
             answer = await review(request.path, body)
         except (ValueError, RecursionError):
@@ -90,11 +88,15 @@ async def _in_parts(answer: bytes) -> AsyncIterator[bytes]:
         yield answer[start : start + REQUEST_BYTES]
 
 
-async def _read(request: web.Request, limit: int) -> bytes:
+async def _read(request: web.Request, limit: int, seconds: float) -> bytes:
     body = bytearray()
-    while (request.content_length or len(body)) <= limit:
-        block = await request.content.readany()
-        if not block:
-            return bytes(body)
-        body += block
+    try:
+        async with asyncio.timeout(seconds):
+            while (request.content_length or len(body)) <= limit:
+                block = await request.content.readany()
+                if not block:
+                    return bytes(body)
+                body += block
+    except TimeoutError:
+        raise web.HTTPRequestTimeout from None
     raise web.HTTPRequestEntityTooLarge(limit, request.content_length or len(body))
