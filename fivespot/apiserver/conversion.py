@@ -24,7 +24,7 @@ def convert(calls: WebhookCalls, kind: ServedKind, body: Object, source: str, ta
     assert kind.conversion is not None
     metadata, desired = body["metadata"], kind.api_version(target)
     stable = {name: metadata.get(name) for name in (*_IDENTITY, *_EDITABLE)}
-    key = (source, target, "managedFields" in metadata, encode_json([stable, content_of(body)], ordered=True))
+    key = (source, target, encode_json([stable, content_of(body)], ordered=True))
     sent = {**body, "apiVersion": kind.api_version(source), "kind": kind.kind}
     review = {
         "apiVersion": "apiextensions.k8s.io/v1",

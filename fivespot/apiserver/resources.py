@@ -237,11 +237,12 @@ class Resources:
         now = self._cluster.now()
         ignored = ignored_parts(kind, served, target.subresource)
 
-        def convert(value: Object, source: str, target: str) -> Object:
+        def convert(old: Object, value: Object, source: str, target: str) -> Object:
             if kind.conversion is None or source == target:
                 return value
             versions = (kind.versions[each.rpartition("/")[2]] for each in (source, target))
-            return without_managed_fields(self._cluster.convert(kind, value, *versions))
+            metadata = {**value["metadata"], "managedFields": old["metadata"]["managedFields"]}
+            return without_managed_fields(self._cluster.convert(kind, {**value, "metadata": metadata}, *versions))
 
         def change(old: Object) -> Object:
             if kind.custom and (problem := misfit(content_of(old), served.node)):
@@ -249,7 +250,14 @@ class Resources:
             if not kind.conversion and (problem := version_misfit(old, config, served, kind.versions)):
                 raise internal(f"failed to convert new object: {problem}")
             merged = apply_configuration(
-                old, config, schemas_of(kind), owner, now, force=options.force, ignored=ignored, convert=convert
+                old,
+                config,
+                schemas_of(kind),
+                owner,
+                now,
+                force=options.force,
+                ignored=ignored,
+                convert=partial(convert, old),
             )
             if json_equal(without_managed_fields(merged), without_managed_fields(old)):
                 return merged  # not even the defaults of this version are set

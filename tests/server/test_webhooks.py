@@ -330,7 +330,7 @@ async def test_an_apply_in_another_version_converts_objects_that_lack_required_f
         assert await applied(v2, {"address": "db:2"}) == {"address": "db:2"}
         pruned = [each for each in asked if "spec" not in each]
         assert pruned
-        assert not any("managedFields" in each.get("metadata", {}) for each in pruned)
+        assert all("managedFields" in each["metadata"] for each in pruned)
 
         # Two managers in two versions, of which one has only a part of the required fields.
         assert await applied(v1, {"host": "db", "port": 3}) == {"host": "db", "port": 3}

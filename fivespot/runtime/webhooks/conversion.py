@@ -85,9 +85,10 @@ class Conversions:
 
     async def _convert(self, obj: dict[str, Any], desired: str) -> dict[str, Any]:
         for step in self._route(obj["kind"], obj["apiVersion"], desired):
-            # Server-side apply takes managedFields off the objects that it prunes; stored objects have them.
-            pruned = "managedFields" not in (obj.get("metadata") or {})
-            made = await (_convert_pruned if pruned else _convert_whole)(obj, step)
+            # Server-side apply prunes only objects that were applied before.
+            managers = _managers(obj)
+            applied = not managers or any(each.get("operation") == "Apply" for each in managers)
+            made = await (_convert_pruned if applied else _convert_whole)(obj, step)
             obj = {"metadata": {}, **made, "apiVersion": step.target, "kind": obj["kind"]}
         return obj
 
@@ -133,10 +134,15 @@ async def _convert_pruned(obj: dict[str, Any], step: _Step) -> dict[str, Any]:
             return made
         return await _convert_whole(obj, step)
     except Exception:
-        if obj.keys() - {"apiVersion", "kind", "metadata", "status"}:
+        owned = {name.removeprefix("f:") for each in _managers(obj) for name in each.get("fieldsV1") or ()}
+        if obj.keys() - {"apiVersion", "kind", "metadata", "status"} or (owned and owned <= obj.keys()):
             raise
         # All that the function works on was pruned.
         return {"metadata": obj.get("metadata") or {}}
+
+
+def _managers(obj: dict[str, Any]) -> list[dict[str, Any]]:
+    return (obj.get("metadata") or {}).get("managedFields") or []
 
 
 def _name(obj: dict[str, Any]) -> str:

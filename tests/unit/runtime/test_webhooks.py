@@ -294,12 +294,14 @@ async def test_a_pruned_object_is_converted_without_invented_values(missing) -> 
 
 async def test_an_object_without_a_spec_is_converted_whatever_the_function_makes_of_stand_ins() -> None:
     assert await convert_account(nest) is None
-    assert await convert_account(lambda account: 1 / 0) is None
+    for owned, answer in (("f:spec", type(None)), ("f:status", dict)):
+        metadata = {"managedFields": [{"operation": "Apply", "fieldsV1": {owned: {}}}]}
+        assert isinstance(await convert_account(lambda account: 1 / 0, metadata=metadata, status={}), answer)
     assert (await convert_account(lambda account: 1 / 0, spec={"user": "ann"}))["status"] == "Failure"
 
 
-async def test_a_stored_object_gets_no_stand_ins() -> None:
-    result = await convert_account(nest, metadata={"managedFields": [{}]}, spec={"user": "ann"})
+async def test_an_object_that_was_never_applied_gets_no_stand_ins() -> None:
+    result = await convert_account(nest, metadata={"managedFields": [{"operation": "Update"}]}, spec={"user": "ann"})
     assert "spec.password: Field required" in result["message"]
 
 
