@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from .body import decode_patch
 from .cluster import Object
 from .kinds import Served, ServedKind
@@ -19,7 +21,7 @@ from .status import (
 )
 from .typed import check_typed
 
-__all__ = ["decode_configuration"]
+__all__ = ["check_object_type", "decode_configuration"]
 
 
 def decode_configuration(
@@ -32,11 +34,8 @@ def decode_configuration(
     except ValueError as error:
         raise bad_request(f"error decoding YAML: {error}") from None
     config = document.value
-    if not isinstance(config, dict):
-        raise bad_request("error decoding YAML: the configuration is not an object")
-    given = config.get("apiVersion") or "", config.get("kind") or ""
-    if given != (kind.api_version(served.name), kind.kind):
-        raise bad_request(_object_type(*map(str, given)))
+    given = kind.api_version(served.name), kind.kind
+    check_object_type(config, *given)
     metadata = config.get("metadata")
     if isinstance(metadata, dict) and metadata.get("managedFields") is not None:
         raise bad_request("metadata.managedFields must be nil")
@@ -73,6 +72,11 @@ def decode_configuration(
     return config, document.complaints if options.validation == "Warn" else []
 
 
-def _object_type(version: str, kind: str) -> str:
-    group, _, short = version.rpartition("/")
-    return f"invalid object type: {group}/{short}, Kind={kind}"
+def check_object_type(config: Any, api_version: str, kind: str) -> None:
+    """Check that a configuration is of the kind that its path takes. :raises StatusError: 400."""
+    if not isinstance(config, dict):
+        raise bad_request("error decoding YAML: the configuration is not an object")
+    given = str(config.get("apiVersion") or ""), str(config.get("kind") or "")
+    if given != (api_version, kind):
+        group, _, version = given[0].rpartition("/")
+        raise bad_request(f"invalid object type: {group}/{version}, Kind={given[1]}")

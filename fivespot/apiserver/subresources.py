@@ -8,6 +8,7 @@ from datetime import timedelta
 from typing import Any, Final
 
 from .apply import apply_configuration
+from .apply_request import check_object_type
 from .body import decode, decode_options, decode_patch
 from .clock import timestamp
 from .cluster import Cluster, Object
@@ -125,6 +126,7 @@ class Subresources:
             wanted = decode_patch(request.body, request.header("content-type")).value
         except ValueError as error:
             raise bad_request(f"error decoding YAML: {error}") from None
+        check_object_type(wanted, "autoscaling/v1", "Scale")
         config: Object = {
             "apiVersion": kind.api_version(served.name), "kind": kind.kind, "metadata": {"name": target.name},
         }  # fmt: skip

@@ -188,6 +188,13 @@ def test_workloads_are_scaled(target: Target, ns: str, kind: str) -> None:
     assert unnamed.status == 400
 
 
+@pytest.mark.parametrize("head", [{"apiVersion": "apps/v1", "kind": "Deployment"}, {"kind": "Scale"}, {}])
+def test_only_a_scale_is_applied_to_a_scale(target: Target, deployments: str, head: dict[str, str]) -> None:
+    target.create(deployments, workload("Deployment", "d", SPEC)).ok()
+    body = {**head, "metadata": {"name": "d"}, "spec": {"replicas": 6}}
+    assert target.patch(f"{deployments}/d/scale", body, "apply", fieldManager="m", force="true").status == 400
+
+
 def test_a_scale_is_applied_by_a_manager_of_its_own(target: Target, deployments: str) -> None:
     target.create(deployments, workload("Deployment", "d", SPEC)).ok()
     body = {"apiVersion": "autoscaling/v1", "kind": "Scale", "spec": {"replicas": 2}}
