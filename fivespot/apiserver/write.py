@@ -33,6 +33,7 @@ from .metadata import (
 )
 from .names import no_name
 from .options import WriteOptions, parse_version
+from .owner_rights import check_owner_rights
 from .status import (
     FieldCause,
     already_exists,
@@ -103,6 +104,7 @@ class Writer:
             metadata["generation"] = 1
         self._validate(kind, served, body, None)
         options.warnings.extend(kind.strategy.warnings(body, None))
+        check_owner_rights(self._cluster, kind, body, None)
         admission.validate(body)
         if self._cluster.find(kind, namespace, metadata["name"]) is not None:
             raise already_exists(kind.group, kind.plural, metadata["name"])
@@ -248,6 +250,7 @@ class Writer:
         unchanged = json_equal(new, old) if verbatim else self._cluster.holds(entry, kind, served, new)
         if kind.custom or not unchanged:
             self._validate(kind, served, new, old, owner.subresource)
+        check_owner_rights(self._cluster, kind, new, old)
         admission.validate(new)
         if unchanged and emptied == entry.emptied:
             return old

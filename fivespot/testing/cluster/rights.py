@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler, StatusError
+from fivespot.apiserver.owner_rights import Access, authorizer
 from fivespot.testing.faults import RequestInfo
 
 __all__ = ["Rights"]
@@ -56,7 +58,16 @@ class Rights:
         for each in needed:
             if self._roles is not None and not any(_allows(role, each) for role in self._roles):
                 return self._refusal(each)
-        return await handler(request)
+        token = authorizer.set(partial(self._may, seen))
+        try:
+            return await handler(request)
+        finally:
+            authorizer.reset(token)
+
+    def _may(self, write: RequestInfo, access: Access) -> bool:
+        """Note a right that a write needs where OwnerReferencesPermissionEnforcement is on, and say if it is given."""
+        self._asked.add((access.group, access.resource, access.verb))
+        return self._roles is None or any(_allows(role, replace(write, **access._asdict())) for role in self._roles)
 
     def role(self) -> dict[str, Any]:
         """Build the ClusterRole that allows every request so far."""
