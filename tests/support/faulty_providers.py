@@ -136,6 +136,25 @@ class LosesTimersToy(Toy):
         return super().wakes(change) and not (change.initial and change.body.get("status"))
 
 
+class LosesOpeningsToy(Toy):
+    """After a start it comes back only to the objects that are active."""
+
+    rules, words = ("restart",), "missed the opening"
+
+    def wakes(self, change: Change) -> bool:
+        return super().wakes(change) and not (change.initial and change.body.get("status", {}).get("active") is False)
+
+
+class NoTimerAfterEditToy(Toy):
+    """Sets a timer only for the spec that an object was created with."""
+
+    rules, words = ("boundary",), "an edit of the spec"
+
+    async def reconcile(self, key: Key) -> Result:
+        result, obj = await super().reconcile(key), self.informer.get(key)
+        return result if obj is not None and obj.head.generation == 1 else Result()
+
+
 class KeepsAnnouncementToy(Toy):
     """Never takes back the time of a change."""
 

@@ -104,13 +104,20 @@ async def check_boundary(harness: Harness) -> str | None:
         raise InconclusiveError("no spec was given that ends within seconds")
     # At the same time, and both to their end, so that a violation of either is reported.
     results = await asyncio.gather(
-        *(_follow_boundary(harness, boundary, active) for active, boundary in boundaries.items() if boundary),
+        *(
+            follow(harness, boundary, active)
+            for follow in (_follow_boundary, _follow_edited_boundary)
+            for active, boundary in boundaries.items()
+            if boundary
+        ),
         return_exceptions=True,
     )
     errors = [result for result in results if isinstance(result, BaseException)]
     if errors:
         raise min(errors, key=lambda error: isinstance(error, InconclusiveError))
-    return "; ".join(map(str, results)) + ("" if boundaries[False] else "; no spec was given that opens within seconds")
+    return "; ".join(str(each) for each in results if each) + (
+        "" if boundaries[False] else "; no spec was given that opens within seconds"
+    )
 
 
 async def _before_boundary(
@@ -149,6 +156,22 @@ async def _follow_boundary(harness: Harness, boundary: BoundarySpec, active: boo
     if instant is None or abs(instant.timestamp() - ends.timestamp()) > 1.0:
         raise ViolationError(f"the boundary at {rfc3339(ends)} was announced as {announced}")
     return f"{late * 1000:.0f} ms after the boundary"
+
+
+async def _follow_edited_boundary(harness: Harness, boundary: BoundarySpec, active: bool) -> str:
+    """Follow a boundary that an object gets by an edit. What keeps that from being judged is reported elsewhere."""
+    key = await harness.create("edited-boundary" if active else "edited-opening", active=active)
+    with suppress(InconclusiveError, InvalidError):
+        await harness.verdict(key, active)
+        spec, ends = boundary(harness.clock.now())
+        if (ends - harness.clock.now()).total_seconds() > _FAR:
+            return ""
+        await harness.respecify(key, spec, active=active, ends=ends)
+        if not await _changes_at(harness, key, ends, to=not active):
+            raise ViolationError(
+                f"it missed the boundary at {rfc3339(ends)} that an edit of the spec gave it; {harness.describe(key)}"
+            )
+    return ""
 
 
 # -- writes --------------------------------------------------------------------------------------------------------
@@ -371,11 +394,7 @@ async def check_restart(harness: Harness) -> None:
         if seen is not None and seen.active is True:
             keys[held] = seen.status
     since = {key: harness.version(key) for key in keys}
-    pending = None
-    if harness.subject.boundary is not None:
-        # The rule on boundaries reports what keeps this part from being judged.
-        with suppress(InconclusiveError):
-            pending = await _before_boundary(harness, "restart-boundary", harness.subject.boundary, True)
+    pending = await asyncio.gather(_pending_boundary(harness, True), _pending_boundary(harness, False))
     await harness.subject.restart()
     probe = await harness.create("restart-probe", active=True)
     # The process may take its time; it only has to work again.
@@ -393,10 +412,23 @@ async def check_restart(harness: Harness) -> None:
     first = next(iter(keys))
     await harness.edit(first, active=False)
     await harness.require_verdict(first, False, "after the restart")
-    if pending is not None and not await _changes_at(harness, pending[0], pending[2], to=False):
-        raise ViolationError(
-            f"it missed the boundary at {rfc3339(pending[2])} of an object that it had decided before the restart"
-        )
+    for key, ends, to in filter(None, pending):
+        if not await _changes_at(harness, key, ends, to=to):
+            raise ViolationError(
+                f"it missed the {'opening' if to else 'boundary'} at {rfc3339(ends)} of an object that it had decided "
+                "before the restart"
+            )
+
+
+async def _pending_boundary(harness: Harness, active: bool) -> tuple[Key, datetime, bool] | None:
+    """Create an object whose verdict ends within seconds; return it, that instant and the verdict after it."""
+    if (boundary := harness.subject.boundary if active else harness.subject.opening) is not None:
+        # The rule on boundaries reports what keeps this part from being judged.
+        with suppress(InconclusiveError):
+            name = "restart-boundary" if active else "restart-opening"
+            key, _, ends = await _before_boundary(harness, name, boundary, active)
+            return key, ends, not active
+    return None
 
 
 async def _until_deleted(harness: Harness, key: Key) -> Observation:

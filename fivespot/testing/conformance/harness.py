@@ -136,6 +136,10 @@ class Harness:
         if broken:
             await self._replace(record, self._spec(True), active)
 
+    async def respecify(self, key: Key, spec: Spec, *, active: bool, ends: datetime) -> None:
+        """Give an object a spec whose verdict changes by the clock at ``ends``."""
+        await self._replace(self.recorder.records[key], spec, active, ends)
+
     async def annotate(self, key: Key) -> int:
         """Change an annotation, which decides nothing; returns the new version."""
         value = str(self.clock.monotonic())
@@ -245,11 +249,13 @@ class Harness:
             return self.subject.active
         return self.subject.inactive
 
-    async def _replace(self, record: ObjectHistory, spec: Spec, active: bool | None) -> None:
+    async def _replace(
+        self, record: ObjectHistory, spec: Spec, active: bool | None, ends: datetime | None = None
+    ) -> None:
         patch = json_patch([{"op": "add", "path": "/spec", "value": dict(spec)}])
         obj = await self.client.patch(self.resource, record.key, patch)
         self._record_own(record, obj)
-        record.episodes.append(Episode(obj.head.version, obj.head.generation, active))
+        record.episodes.append(Episode(obj.head.version, obj.head.generation, active, ends))
 
     def _finalizers(self, key: Key) -> list[str]:
         last = self.record(key).last
