@@ -193,6 +193,12 @@ class Cache:
 
     # Internals
 
+    def _unanswered(self, limit: float) -> Resource | None:
+        """Find a resource whose first list has been silent for so many seconds; it takes minutes to fail."""
+        since = self._clock.monotonic() - limit
+        waiting = (each for each in self._all() if not each.synced.is_set())
+        return next((each.resource for each in waiting if (each.last_activity or each.opened_at) < since), None)
+
     def _all(self) -> list[SharedInformer]:
         return [shared for sharing in self._shared.values() for shared in sharing]
 

@@ -86,6 +86,7 @@ class SharedInformer:
         self.reconnect: Callable[[], None] = _no_reflector
         self.state = "empty"
         self.last_activity: float | None = None
+        self.opened_at = clock.monotonic()
         self.relists = 0
         self.watches = 0
         self.last_error: Exception | None = None

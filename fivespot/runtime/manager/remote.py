@@ -10,6 +10,7 @@ import structlog
 
 from fivespot.runtime.cache import Cache, ReflectorSettings
 from fivespot.runtime.client import Client, Connection, DryRunTransport, Transport
+from fivespot.runtime.errors import DeadlineError
 from fivespot.runtime.telemetry.logs import traceback_text
 
 from .context import ManagerContext
@@ -20,6 +21,7 @@ __all__ = ["RemoteCluster", "RemoteClusters"]
 
 _REFLECTOR: Final = ReflectorSettings(connect_cap=10.0)
 """Many clusters may be away for days, so they are tried less often than the manager's own."""
+_FIRST_ANSWER: Final = 15.0
 _NAMES_SHOWN: Final = 5
 
 _log = structlog.get_logger(__name__)
@@ -48,9 +50,12 @@ class RemoteCluster:
 
     @property
     def error(self) -> Exception | None:
-        """Why one of its informers cannot read; None while all can."""
+        """Why one of its informers cannot read, or has waited 15 seconds for its first answer; otherwise None."""
         failing = (status.last_error for status in self.cache.informers() if status.error_since is not None)
-        return self._failure or next(failing, None)
+        error = self._failure or next(failing, None)
+        if error is None and (resource := self.cache._unanswered(_FIRST_ANSWER)) is not None:
+            return DeadlineError(f"cluster {self.name} has not answered the list of {resource.qualified}")
+        return error
 
     def close(self) -> None:
         """Stop its informers and close its connection, soon after the call. Its name is free at once."""

@@ -9,7 +9,7 @@ from fivespot.runtime import ElectionSettings, ForbiddenError, Key, ManagerSetti
 from fivespot.runtime.errors import NotLeaderError
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.cluster import EmbeddedCluster
-from fivespot.testing.faults import Refuse, Rule
+from fivespot.testing.faults import HalfOpen, Refuse, Rule
 from harness.manager import REPOSITORY
 from support.doc_pages import read_page
 
@@ -71,6 +71,20 @@ async def test_one_that_is_away_is_a_note_until_it_is_back(fivespot_cluster, oth
         other.faults.clear()
         await other.until(lambda: maps.get(Key("default", "a")), within=11)
         assert (edge.error, health.ready().notes["clusters"]) == (None, "")
+
+
+async def test_one_that_accepts_requests_and_never_answers_has_an_error(fivespot_cluster, other):
+    other.faults.add(Rule(HalfOpen()))
+    async with fivespot_cluster.manager() as running:
+        edge = running.manager.add_cluster("edge", other.connect())
+        maps = edge.cache.informer(MAPS)
+        for _ in range(20):
+            await asyncio.sleep(16)
+            assert edge.error is not None
+        other.faults.clear()
+        await maps.wait_synced()
+        await asyncio.sleep(60)
+        assert edge.error is None
 
 
 async def test_closing_frees_its_name_and_leaves_no_task(fivespot_cluster, other):
