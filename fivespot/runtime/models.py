@@ -23,7 +23,7 @@ from pydantic import BaseModel, ConfigDict, Field, GetJsonSchemaHandler
 from pydantic.alias_generators import to_camel
 from pydantic_core import CoreSchema
 
-from fivespot.runtime._crd.annotations import list_map, undefaulted
+from fivespot.runtime._crd.annotations import list_map, undefaulted, warn_of_odd_names
 from fivespot.runtime._crd.embedded import BuiltIn
 from fivespot.runtime.objects import Condition
 
@@ -53,6 +53,11 @@ class Model(BaseModel):
         use_attribute_docstrings=True,
         extra=cast("Literal['allow']", _Implied("allow")),
     )
+
+    @classmethod
+    def __pydantic_init_subclass__(cls, **options: Any) -> None:
+        super().__pydantic_init_subclass__(**options)
+        warn_of_odd_names(cls)
 
     @classmethod
     def __get_pydantic_json_schema__(cls, schema: CoreSchema, handler: GetJsonSchemaHandler, /) -> dict[str, Any]:

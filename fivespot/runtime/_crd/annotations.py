@@ -7,11 +7,13 @@ the rule existed. `Cel` therefore holds the expression and its Python counterpar
 from __future__ import annotations
 
 import re
+import warnings
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, Literal, Self
 
 from pydantic import BaseModel, GetCoreSchemaHandler, GetJsonSchemaHandler, model_validator
+from pydantic.alias_generators import to_camel
 from pydantic.json_schema import JsonSchemaValue
 from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
@@ -81,10 +83,28 @@ class Cel:
         return {**found, VALIDATIONS: [*found.get(VALIDATIONS, ()), self.to_json()]}
 
 
+def warn_of_odd_names(model: type[BaseModel]) -> None:
+    """Warn of each field that pydantic's camel case gives a capital after a digit, where no word begins."""
+    inherited = {name for base in model.__bases__ for name in getattr(base, "model_fields", ())}
+    for name, info in model.model_fields.items():
+        if name in inherited or info.alias_priority != 1 or not re.search(r"[0-9][a-z]", name):
+            continue
+        first, *rest = name.split("_")
+        expected = first + "".join(word[:1].upper() + word[1:] for word in rest)
+        if info.alias != expected and info.alias == to_camel(name):
+            advice = f'state the name with Field(alias="{expected}"), or "{info.alias}" if objects are stored with it'
+            warnings.warn(f"{model.__name__}.{name} is {info.alias} in the API; {advice}", stacklevel=4)
+
+
 class RuledModel(BaseModel):
     """A model with rules about the whole object: `RULES = (Cel(...),)`."""
 
     RULES: ClassVar[tuple[Cel, ...]] = ()
+
+    @classmethod
+    def __pydantic_init_subclass__(cls, **options: Any) -> None:
+        super().__pydantic_init_subclass__(**options)
+        warn_of_odd_names(cls)
 
     @model_validator(mode="after")
     def _judge(self) -> Self:

@@ -18,9 +18,14 @@ Schema = dict[str, Any]
 
 _TEXT: Final = {"type": "string"}
 _TEXTS: Final = {"type": "object", "additionalProperties": _TEXT}
+_INT32: Final = {"minimum": -(2**31), "maximum": 2**31 - 1}
+"""As bounds, because not every supported release of Kubernetes checks the format."""
+_NUMBER: Final = r"([0-9]+(\.[0-9]*)?|\.[0-9]+)"
+_QUANTITY: Final = f"^[-+]?{_NUMBER}([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+"""The grammar in the documentation of ``resource.Quantity``."""
 _PLAIN: Final[dict[str, Schema]] = {
     "str": _TEXT,
-    "int": {"type": "integer"},
+    "int": {"type": "integer", "format": "int32", **_INT32},
     "float": {"type": "number"},
     "bool": {"type": "boolean"},
     "datetime": {"type": "string", "format": "date-time"},
@@ -41,8 +46,19 @@ _INT_OR_STRING: Final = frozenset({"maxSurge", "maxUnavailable", "minAvailable",
 _QUANTITIES: Final = frozenset({
     "allocatable", "allocatedResources", "averageValue", "capacity", "default", "defaultRequest", "divisor", "hard",
     "limits", "max", "maxLimitRequestRatio", "min", "overhead", "podFixed", "requests", "sizeLimit", "used",
+    "available", "capacityMultiplier", "consumed", "consumedCapacity", "deviceMultiplier", "maximumVolumeSize",
+    "perContainer", "perPod", "quantity", "step", "tolerance", "total", "validValues",
 })  # fmt: skip
 """Fields that hold quantities. The models call them strings, but people also write ``cpu: 2``."""
+_INT64: Final = frozenset({
+    "activeDeadlineSeconds", "capacity", "count", "defaultUser", "deletionGracePeriodSeconds", "expirationSeconds",
+    "fsGroup", "generation", "gid", "gracePeriodSeconds", "int", "ints", "maxItems", "maxLength", "maxProperties",
+    "minItems", "minLength", "minProperties", "nodeAllocatableUpdatePeriodSeconds", "observedGeneration",
+    "remainingItemCount", "resourceSliceCount", "revision", "runAsGroup", "runAsUser", "seconds", "sizeBytes",
+    "startingDeadlineSeconds", "supplementalGroups", "terminationGracePeriodSeconds", "tolerationSeconds", "uid",
+    "user",
+})  # fmt: skip
+"""Integers of 64 bits. The models do not tell them from the others, which have 32."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,14 +86,19 @@ class BuiltIn:
 
 def _schema(kind: str, field: str, trail: tuple[str, ...]) -> Schema:
     """Convert a type as the models write it, such as ``list[V1Container]``; ``trail`` has the models around it."""
-    if (kind == "str" and field in _QUANTITIES) or (kind == "object" and field in _INT_OR_STRING):
-        return {INT_OR_STRING: True}
+    if kind == "str" and field in _QUANTITIES:
+        return {INT_OR_STRING: True, "pattern": _QUANTITY}
+    if kind == "object" and field in _INT_OR_STRING:
+        return {INT_OR_STRING: True, **_INT32}
+    if kind == "int" and field in _INT64:
+        return {"type": "integer", "format": "int64"}
     if kind in _PLAIN:
         return dict(_PLAIN[kind])
     if kind == "object" or kind in trail:
         return {PRESERVE: True}
     if container := CONTAINER.fullmatch(kind):
-        inner = _schema(container[2] or container[4], field, trail)
+        # A list of requests has names, and a map of them quantities.
+        inner = _schema(container[2] or container[4], "" if container[1] and field == "requests" else field, trail)
         return {"type": "array", "items": inner} if container[1] else {"type": "object", "additionalProperties": inner}
     model = getattr(generated_library()[0], kind)
     properties = {
