@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Final
 
 import structlog
@@ -147,20 +148,18 @@ class _ProviderController(Controller):
 
     async def run(self) -> None:
         loaded = self._loaded
-        if loaded is None or loaded.lifespan is None:
-            await self._run()
-            return
-        async with loaded.lifespan() as loaded.state:
-            await self._run()
+        if loaded is not None and loaded.lifespan is not None:
+            self._run_within(loaded.lifespan, partial(setattr, loaded, "state"))
+        await super().run()
 
-    async def _run(self) -> None:
+    async def _run_term(self) -> None:
         async with asyncio.TaskGroup() as group:
             tasks = [group.create_task(self._poll(), name=f"{self.name} poller")]
             # A clock that follows the loop's own cannot be set apart from it.
             if type(self._wall) is not LoopClock:
                 tasks.append(group.create_task(self._watch_clock(), name=f"{self.name} wall clock"))
             try:
-                await super().run()
+                await super()._run_term()
             finally:
                 for task in tasks:
                     task.cancel()

@@ -119,6 +119,7 @@ class Provider(Generic[Spec]):
         that has an object decided again. For sources whose answers many objects share.
     :param lifespan: returns an async context manager, such as ``aiohttp.ClientSession``, which is entered before the
         first decision of a term as leader and left after the last. Decisions find its value in ``context.state``.
+        If it fails, it is entered again after a back-off.
     :param poll: seconds after which to decide again although no change is known; None for never. By
         default 60 for an ``async`` decide, else never.
     :param timeout: seconds that one ``async`` decision may take.

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import math
 from collections.abc import AsyncGenerator, AsyncIterable, Awaitable, Callable
 from contextvars import copy_context
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Final
 
@@ -24,6 +25,8 @@ __all__ = ["Background"]
 
 _RESTARTS: Final = Backoff(base=1.0, cap=60.0)
 """Between two starts. Work that lasted longer than the cap begins at the base again."""
+_ECHO: Final = 10.0
+"""Seconds after a timer's early call in which changes cause no other: the watch may be reporting what that call did."""
 
 _log = structlog.get_logger(__name__)
 
@@ -32,11 +35,24 @@ Work = Callable[[Object], Awaitable[object]]
 
 @dataclass(slots=True)
 class _Started:
-    """The task of one object, and the uid and generation that it was started for."""
+    """The task of one object, and the uid and generation that it was started for.
+
+    :param early: a change started it, not the object's appearance.
+    :param deaf_until: changes until then are taken for the effects of its own work.
+    :param abandoned: the object is being deleted, so it is not started again.
+    """
 
     identity: tuple[str, int | bytes]
     task: asyncio.Task[None]
+    early: bool = False
+    deaf_until: float = -math.inf
     stopping: bool = False
+    abandoned: bool = False
+
+    def stop(self) -> None:
+        if not self.stopping:
+            self.stopping = True
+            self.task.cancel()
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +68,7 @@ class Background:
     rng: Random
     stopped: Callable[[], bool]
     on_error: Callable[[BaseException], None]
+    _started: list[dict[Key, _Started]] = field(default_factory=list)
 
     async def stream(self, open_: Callable[[], AsyncIterable[Key]], enqueue: Callable[[Key], None]) -> None:
         """Enqueue the keys of a stream, and open it again whenever it ends."""
@@ -71,50 +88,91 @@ class Background:
 
         await self._keep("a stream of keys", read, self.stopped, may_end=False)
 
-    async def daemon(self, informer: Informer, work: Work, interval: float | None = None) -> None:
-        """Keep one task for each object. With an interval, it calls ``work`` again and again."""
+    async def daemon(self, informer: Informer, work: Work) -> None:
+        """Keep one task for each object."""
+
+        async def call(key: Key, _: _Started) -> None:
+            if (obj := informer.get(key)) is not None:
+                await work(obj)
+
+        await self._for_each(informer, "a daemon", call, restarts_itself=True)
+
+    async def timer(self, informer: Informer, work: Work, interval: float, limit: float, at_once: int) -> None:
+        """Keep one task for each object, which calls ``work`` again and again."""
+        turns = asyncio.Semaphore(at_once)
+
+        async def call(key: Key, started: _Started) -> None:
+            while True:
+                async with turns:
+                    if (obj := informer.get(key)) is None:
+                        return
+                    started.deaf_until = math.inf
+                    try:
+                        async with asyncio.timeout(limit):
+                            await work(obj)
+                    finally:
+                        started.deaf_until = self.clock.monotonic() + (_ECHO if started.early else 0.0)
+                # The work may have swallowed its cancellation.
+                if self.stopped() or started.stopping:
+                    return
+                await asyncio.sleep(interval)
+
+        await self._for_each(informer, "a timer", call, restarts_itself=False)
+
+    async def end_for_deletion(self, key: Key, objects: object, limit: float) -> None:
+        """Wait until the tasks of an object have ended, if ``objects`` shows that it is being deleted."""
+        obj = objects.get(key) if isinstance(objects, Informer) else None
+        if obj is None or not obj.head.deleting:
+            return
+        # Their own informers may not show the deletion yet.
+        found = [each[key] for each in self._started if key in each and each[key].identity[0] == obj.head.uid]
+        ending = [each for each in found if not each.abandoned and not each.task.done()]
+        for each in ending:
+            each.abandoned = True
+            each.stop()
+        if ending and (await asyncio.wait([each.task for each in ending], timeout=limit))[1]:
+            _log.warning("the work for a deleted object does not end", controller=self.controller, object=str(key))
+
+    async def _for_each(
+        self, informer: Informer, what: str, call: Callable[[Key, _Started], Awaitable[None]], *, restarts_itself: bool
+    ) -> None:
+        """Keep one task for each object. :param restarts_itself: a change that it made starts it again too."""
         started: dict[Key, _Started] = {}
         # Changes are delivered in the context of whoever caused them, which may be a run.
         context = copy_context()
 
         async def serve(key: Key) -> None:
-            def stopped() -> bool:
-                return self.stopped() or started[key].stopping
-
-            async def call() -> None:
-                while (obj := informer.get(key)) is not None:
-                    await work(obj)
-                    # The work may have swallowed its cancellation.
-                    if interval is None or stopped():
-                        return
-                    await asyncio.sleep(interval)
-
+            mine = started[key]
             structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name)
-            await self._keep("a daemon" if interval is None else "a timer", call, stopped, may_end=True)
+            await self._keep(what, partial(call, key, mine), lambda: self.stopped() or mine.stopping, may_end=True)
 
-        def sync(key: Key, _: object = None) -> None:
+        def sync(key: Key, _: object = None, *, own: bool = False) -> None:
             obj, present = informer.get(key), started.get(key)
             wanted = None if obj is None or obj.head.deleting else (obj.head.uid, obj.head.generation or _content(obj))
+            same = present is not None and wanted is not None and present.identity[0] == wanted[0]
+            if present is not None and wanted is not None and same and not restarts_itself:
+                echo = own or self.clock.monotonic() < present.deaf_until
+                present.identity = wanted if echo and not present.task.done() else present.identity
             if self.stopped() or (present is not None and present.identity == wanted and not present.stopping):
                 return
             if present is not None and not present.task.done():
                 # Its end calls this function again, so that two tasks of one key never overlap.
-                if not present.stopping:
-                    present.stopping = True
-                    present.task.cancel()
+                present.stop()
             elif wanted is None:
                 started.pop(key, None)
-            else:
+            elif not (same and present is not None and present.abandoned):
                 task = group.create_task(serve(key), name=f"{self.controller} {key}", context=context.copy())
                 task.add_done_callback(partial(sync, key))
-                started[key] = _Started(wanted, task)
+                started[key] = _Started(wanted, task, early=same)
 
         async with asyncio.TaskGroup() as group:
-            subscription = informer.subscribe(lambda change: sync(change.key))
+            self._started.append(started)
+            subscription = informer.subscribe(lambda change: sync(change.key, own=change.own))
             try:
                 await asyncio.Event().wait()
             finally:
                 subscription.close()
+                self._started[:] = [each for each in self._started if each is not started]
 
     async def _keep(
         self, what: str, work: Callable[[], Awaitable[None]], stopped: Callable[[], bool], *, may_end: bool

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import AsyncIterable, Awaitable, Callable, Coroutine, Iterable
+from contextlib import AbstractAsyncContextManager
 from contextvars import copy_context
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
     from fivespot.runtime.cache import Informer
 
     from .background import Background
+    from .lifespan import Lifespan
 
 __all__ = ["Controller"]
 
@@ -137,7 +139,10 @@ class Controller:
         self._kind: Resource | None = None
         self._clock, self._rng = clock, rng
         self._beside: list[Callable[[], Coroutine[Any, Any, None]]] = []
-        self._start_within = start_within
+        self._start_within, self._run_limit = start_within, timeout
+        self._per_object: Background | None = None
+        self._lifespan: Lifespan | None = None
+        self._own_informer: SourceInformer | None = None
         self._priority = priority
         self._sources: list[Source] = []
         self._unwatched: list[SourceInformer] = []
@@ -180,7 +185,7 @@ class Controller:
         source = InformerSource(informer, deliver, self._source_changed.set, self._drop, gate=gate)
         self._adopt(source)
         if self._kind is None and mapper is enqueue_self:
-            self._kind = informer.resource
+            self._kind, self._own_informer = informer.resource, informer
         return source
 
     def owns(self, informer: SourceInformer, *, predicate: Predicate | None = None) -> InformerSource:
@@ -233,14 +238,31 @@ class Controller:
         self._beside.append(partial(self._background().stream, open_, self.enqueue))
 
     def daemon(self, informer: Informer, work: Callable[[Object], Awaitable[object]]) -> None:
-        """Run a task for each object while the controller runs. It starts again after an error or a new generation."""
+        """Run a task for each object while the controller runs. It starts again after an error or a new generation.
+
+        It has ended before the reconciler runs for an object that is being deleted, unless that takes ``timeout``.
+        """
         self._beside.append(partial(self._background().daemon, informer, work))
 
-    def timer(self, informer: Informer, work: Callable[[Object], Awaitable[object]], *, interval: float) -> None:
-        """As :meth:`daemon`, but call ``work`` again, with the current object, ``interval`` seconds after each call."""
-        if not interval > 0:
-            raise ValueError(f"controller {self.name}: the interval of a timer must be above zero")
-        self._beside.append(partial(self._background().daemon, informer, work, interval))
+    def timer(
+        self,
+        informer: Informer,
+        work: Callable[[Object], Awaitable[object]],
+        *,
+        interval: float,
+        timeout: float | None = None,
+    ) -> None:
+        """As :meth:`daemon`, but call ``work`` again, with the current object, ``interval`` seconds after each call.
+
+        At most ``workers`` calls run at once. Changes by this process, and any during a call, cause no early call.
+
+        :param timeout: seconds after which a call is cancelled; by default the longer of ``interval`` and the time
+            limit of the controller.
+        """
+        limit = max(interval, self._run_limit) if timeout is None else timeout
+        if not (interval > 0 and limit > 0):
+            raise ValueError(f"controller {self.name}: the interval and the time limit of a timer must be above zero")
+        self._beside.append(partial(self._background().timer, informer, work, interval, limit, self.workers))
 
     def deliver(
         self, kind: GroupKind, change: Change, *, mapper: Mapper = enqueue_self, predicate: Predicate | None = None
@@ -308,6 +330,8 @@ class Controller:
             if source.gate and (status := source.status) is not None
             if status.error_since is not None and now - status.error_since > limit
         ]
+        if self._lifespan is not None and (failing := self._lifespan.failing_reason(limit)):
+            stale.insert(0, failing)
         return "; ".join(stale[:_REASONS_SHOWN])
 
     # Running
@@ -322,7 +346,17 @@ class Controller:
         """
         if self._running:
             raise RuntimeError(f"controller {self.name} is already running")
-        self._running, self._bug = True, None
+        self._running = True
+        try:
+            if self._lifespan is None:
+                await self._run_term()
+            else:
+                await self._lifespan.around(self._run_term, self.name, self._is_bug)
+        finally:
+            self._running = False
+
+    async def _run_term(self) -> None:
+        self._bug = None
         if self.queue.closed:
             self.queue.reopen()
         try:
@@ -354,7 +388,6 @@ class Controller:
             for source in self._sources:
                 source.detach()
             self.queue.shut_down()
-            self._running = False
         if self._bug is not None:
             raise self._bug
 
@@ -377,6 +410,8 @@ class Controller:
         return all(source.delivered for source in self._sources if source.gate)
 
     async def _run_key(self, key: Key, writes: RunWrites) -> None:
+        if self._per_object is not None:
+            await self._per_object.end_for_deletion(key, self._own_informer, self._run_limit)
         writes.clear()
         self._echoes.begin_run(key)
         self._deleted[key] = []
@@ -399,10 +434,23 @@ class Controller:
 
         if self._running:
             raise RuntimeError(f"controller {self.name} runs already; add streams, daemons and timers in its factory")
-        return Background(self.name, self._clock, self._rng, lambda: self.queue.closed, self._found_bug)
+        if self._per_object is None:
+            self._per_object = Background(self.name, self._clock, self._rng, lambda: self.queue.closed, self._found_bug)
+        return self._per_object
+
+    def _run_within(
+        self, open_: Callable[[], AbstractAsyncContextManager[Any]], entered: Callable[[Any], None]
+    ) -> None:
+        """For the ``lifespan`` of a declared controller or a provider."""
+        from .lifespan import Lifespan  # noqa: PLC0415 - few controllers need it
+
+        self._lifespan = Lifespan(open_, entered, clock=self._clock, rng=self._rng, timeout=self._run_limit)
+
+    def _is_bug(self, error: BaseException) -> bool:
+        return self.strict and not isinstance(error, (FivespotError, TimeoutError))
 
     def _found_bug(self, error: BaseException) -> None:
-        if self.strict and self._bug is None and not isinstance(error, (FivespotError, TimeoutError)):
+        if self._bug is None and self._is_bug(error):
             self._bug = error
             self.queue.shut_down()
 

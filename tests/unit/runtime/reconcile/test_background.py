@@ -177,3 +177,89 @@ async def test_a_daemon_of_a_kind_without_generations_starts_again_when_the_cont
             await cluster.client.apply(CONFIG_MAPS, A, {"metadata": {"labels": {"n": label}}, "data": {"feed": feed}})
             await asyncio.sleep(1)
     assert seen == ["a", "b"]
+
+
+def timer(work, reconcile=lambda key: None, **options):
+    return with_work(lambda controller, informer: controller.timer(informer, work, **options), reconcile)
+
+
+@pytest.mark.parametrize(("by", "calls"), [("its call", 1), ("the reconciler", 1), ("another client", 2)])
+async def test_a_timer_that_changes_its_object_keeps_its_interval(fivespot_cluster, by, calls) -> None:
+    cluster, ticks = fivespot_cluster, []
+
+    def build(context):
+        async def raise_budget(key):
+            client = cluster.client if by == "another client" else context.client
+            await asyncio.sleep(2)
+            await client.patch(BUDGETS, key, merge_patch({"spec": {"minAvailable": len(ticks) + 1}}))
+
+        async def tick(obj):
+            ticks.append(cluster.elapsed)
+            await raise_budget(obj.key) if by == "its call" else controller.enqueue(obj.key)
+
+        controller = context.controller("work", raise_budget)
+        controller.timer(context.cache.informer(BUDGETS), tick, interval=600)
+        return controller
+
+    await create(cluster)
+    async with cluster.manager(build, strict=True):
+        await asyncio.sleep(500)
+        assert len(ticks) == calls
+        await cluster.client.patch(BUDGETS, A, merge_patch({"spec": {"minAvailable": 99}}))
+        await asyncio.sleep(1)
+        assert len(ticks) == calls + 1, "an edit by somebody else brings the next call forward"
+
+
+@pytest.mark.parametrize(("options", "limit"), [({"interval": 30}, 120), ({"interval": 30, "timeout": 7}, 7)])
+async def test_a_call_of_a_timer_that_hangs_is_cut_off(fivespot_cluster, options, limit) -> None:
+    cluster, ticks = fivespot_cluster, []
+
+    async def tick(obj):
+        ticks.append(cluster.elapsed)
+        if len(ticks) == 2:
+            await asyncio.Event().wait()
+
+    await create(cluster)
+    async with cluster.manager(timer(tick, **options), strict=True):
+        await asyncio.sleep(300)
+    assert limit < ticks[2] - ticks[1] <= limit + 1
+    assert ticks[3] - ticks[2] == pytest.approx(30)
+
+
+async def test_no_more_calls_of_a_timer_run_at_once_than_the_controller_has_workers(fivespot_cluster) -> None:
+    running, seen = set(), {}
+
+    async def tick(obj):
+        running.add(obj.key)
+        seen[obj.key] = len(running)
+        await asyncio.sleep(1)
+        running.remove(obj.key)
+
+    for number in range(30):
+        await create(fivespot_cluster, f"b{number}")
+    async with fivespot_cluster.manager(timer(tick, interval=100), strict=True):
+        await asyncio.sleep(10)
+    assert (len(seen), max(seen.values())) == (30, 8)
+
+
+@pytest.mark.parametrize(("flush", "order"), [(20, ["flushed", "run"]), (200, ["run", "flushed"])])
+async def test_the_run_for_a_deletion_waits_for_the_work_up_to_the_time_limit(fivespot_cluster, flush, order) -> None:
+    cluster, happened = fivespot_cluster, []
+
+    async def tick(obj):
+        try:
+            await asyncio.sleep(50)
+        finally:
+            await asyncio.sleep(flush)
+            happened.append("flushed")
+
+    def add(controller, informer):
+        controller.watches(informer, predicate=lambda change: change.head.deleting)
+        controller.timer(informer, tick, interval=600)
+
+    obj = await create(cluster, finalizers=["example.com/held"])
+    async with cluster.manager(with_work(add, lambda key: happened.append("run")), strict=True):
+        await asyncio.sleep(1)
+        await cluster.client.delete(BUDGETS, A, uid=obj.head.uid)
+        await asyncio.sleep(500)
+    assert happened == order

@@ -1,0 +1,83 @@
+"""A user's start and stop hook around a controller, whose failure stops that controller and nothing else."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import AbstractAsyncContextManager, AsyncExitStack
+from typing import Any, Final
+
+import structlog
+
+from fivespot.runtime._explain import explain
+from fivespot.runtime.backoff import Backoff
+from fivespot.runtime.clock import Clock, Random
+from fivespot.runtime.telemetry.logs import traceback_text
+
+_RETRIES: Final = Backoff(base=1.0, cap=60.0)
+
+_log = structlog.get_logger(__name__)
+
+
+class Lifespan:
+    """Holds a context manager open while a controller runs.
+
+    :param timeout: seconds that entering it may take.
+    :param entered: called with its value.
+    """
+
+    def __init__(
+        self,
+        open_: Callable[[], AbstractAsyncContextManager[Any]],
+        entered: Callable[[Any], None],
+        *,
+        clock: Clock,
+        rng: Random,
+        timeout: float,
+    ) -> None:
+        self._open, self._entered = open_, entered
+        self._clock, self._rng, self._timeout = clock, rng, timeout
+        self._failing: tuple[float, str] | None = None
+
+    def failing_reason(self, limit: float) -> str:
+        """Say why it has not been open for more than ``limit`` seconds; "" otherwise."""
+        if self._failing is None or (lasted := self._clock.monotonic() - self._failing[0]) <= limit:
+            return ""
+        return f"its lifespan has failed for {lasted:.0f} s: {self._failing[1]}"
+
+    async def around(
+        self, run: Callable[[], Awaitable[None]], name: str, is_fatal: Callable[[Exception], bool]
+    ) -> None:
+        """Call ``run`` inside the context manager, and both again, after a back-off, whenever that fails."""
+        task, failures = asyncio.current_task(), 0
+        assert task is not None
+        try:
+            while True:
+                began, ended = self._clock.monotonic(), list[Exception]()
+                try:
+                    await self._once(run, ended)
+                except Exception as error:
+                    _log.error("the lifespan failed", controller=name, exception=traceback_text(error))
+                    self._failing = (self._failing[0] if self._failing else self._clock.monotonic(), explain(error))
+                    if is_fatal(error):
+                        raise
+                if ended:
+                    raise ended[0]
+                # The hook may have swallowed the cancellation, or raised another error in its place.
+                if task.cancelling():
+                    raise asyncio.CancelledError
+                failures = 1 if self._clock.monotonic() - began > self._timeout + _RETRIES.cap else failures + 1
+                await asyncio.sleep(_RETRIES.delay(failures, self._rng))
+        finally:
+            self._failing = None
+
+    async def _once(self, run: Callable[[], Awaitable[None]], ended: list[Exception]) -> None:
+        async with AsyncExitStack() as stack:
+            async with asyncio.timeout(self._timeout):
+                self._entered(await stack.enter_async_context(self._open()))
+            self._failing = None
+            try:
+                await run()
+            except Exception as error:
+                # The controller's own error is not the hook's to handle.
+                ended.append(error)
