@@ -16,13 +16,17 @@ async def reconcile(secret: V1Secret, context: ReconcileContext) -> None:
     asking = context.list(NAMESPACES, labels={FROM: context.key.namespace})
     targets = {namespace.head.name for namespace in asking if not namespace.head.deleting}
     await remove_copies(secret, context, keep=targets)
-    copy = V1Secret(metadata=V1ObjectMeta(labels={COPY_OF: secret.metadata.uid}), type=secret.type, data=secret.data)
+    metadata = V1ObjectMeta(name=context.key.name, labels={COPY_OF: secret.metadata.uid})
+    wanted = V1Secret(metadata=metadata, type=secret.type, data=secret.data)
     for key in (Key(namespace, context.key.name) for namespace in sorted(targets)):
-        present = context.get(SECRETS, key)
-        if present is not None and present.head.labels.get(COPY_OF) != secret.metadata.uid:
+        # The cache may be behind. A creation fails if the name is taken, and a replacement if the copy has changed.
+        if (present := context.get(SECRETS, key)) is None:
+            await context.client.create(SECRETS, wanted, namespace=key.namespace)
+        elif present.head.labels.get(COPY_OF) != secret.metadata.uid:
             context.event("NameTaken", f"{key} exists and is no copy", type="Warning")
-        elif present is None or present.read(V1Secret).data != secret.data:
-            await context.client.apply(SECRETS, key, copy, force=True)
+        elif (copy := present.read(V1Secret)).data != secret.data:
+            copy.data = secret.data
+            await context.client.replace(SECRETS, copy)
 
 
 async def remove_copies(secret: V1Secret, context: ReconcileContext, keep: set[str] | None = None) -> None:
