@@ -37,6 +37,11 @@ REAL_ONLY: dict[str, str] = {
     ),
     **_of("test_agent_policy.py", "admission policies, and tokens that are bound to a Pod"),
     **_of("test_chart_releases.py", "the kinds that Helm installs, admission policies and RBAC"),
+    **_of(
+        "test_children.py",
+        "RBAC, and options of kube-apiserver",
+        "test_owner_references_need_the_same_rights_in_memory",
+    ),
     **_of("test_policy.py", "admission policies"),
     **_of("test_controller_policy.py", "admission policies"),
     **_of("test_workload_access.py", "RBAC and admission policies"),

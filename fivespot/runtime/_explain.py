@@ -7,14 +7,18 @@ from typing import Any, Final
 from fivespot.runtime.errors import FivespotError, ProtocolError
 from fivespot.runtime.telemetry.logs import error_text
 
-__all__ = ["explain"]
+__all__ = ["MisuseError", "explain"]
 
 _LONGEST: Final = 1000
 
 
+class MisuseError(TypeError, ValueError):
+    """A user's function broke a rule of the runtime. The text names the remedy, and holds nothing secret."""
+
+
 def explain(error: BaseException, *expected: type[Exception]) -> str:
     """Give the text of fivespot's errors and of the expected types. Others may hold secrets, and show their type."""
-    if not isinstance(error, (FivespotError, *expected)):
+    if not isinstance(error, (FivespotError, MisuseError, *expected)):
         return f"unexpected {type(error).__name__}; see the log of the controller"
     cause: Any = error.__cause__ if isinstance(error, ProtocolError) else error
     if type(cause).__module__.startswith("pydantic_core") and hasattr(cause, "errors"):

@@ -117,3 +117,10 @@ def test_a_collection_is_not_deleted_against_a_precondition(target: Target, maps
     refused = target.delete(maps, preconditions={"uid": "another"})
     assert (refused.status, refused.reason) == (409, "Conflict")
     assert target.get(f"{maps}/a").status == 200
+
+
+def test_an_apply_at_a_version_that_no_object_has_only_creates(target: Target, maps: str) -> None:
+    metadata = {"name": "a", "resourceVersion": str(2**63 - 1)}
+    body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"a": "b"}}
+    answers = [target.patch(f"{maps}/a", body, "apply", fieldManager="m", force="true") for _ in range(2)]
+    assert [answer.status for answer in answers] == [201, 409]

@@ -83,7 +83,7 @@ def is_untouched(value: Any, seen: Any) -> bool:
         return isinstance(value, (list, tuple)) and len(value) == len(seen) and all(map(is_untouched, value, seen))
     if not isinstance(seen, Reading):
         return value is seen or (type(value) is type(seen) and bool(value == seen))
-    if (seen.holder is None and reading_of(value) is not seen) or _assigned(value, seen):
+    if (seen.holder is None and reading_of(value) is not seen) or assigned_in(value, seen):
         return False
     members = members_of(value)
     if members is None or members.keys() != seen.members.keys():
@@ -120,7 +120,7 @@ def _see(value: Any) -> Any:
     return reading
 
 
-def _assigned(model: Any, reading: Reading) -> set[str]:
+def assigned_in(model: Any, reading: Reading) -> set[str]:
     """Return the members that were assigned, even the value that they had. Only pydantic tells."""
     marked = getattr(model, "__pydantic_fields_set__", None)
     return _in_api(model, (marked - reading.given) | marked.assigned) if isinstance(marked, _FieldsSet) else set()
@@ -156,9 +156,10 @@ class _Rewrite:
             if purpose is not Purpose.PART and isinstance(source, list) and is_untouched(value, seen):
                 return source
             origins = self._match(value, dumped, _paired(seen, source), purpose)
-            return [self.value(*each, *at, purpose) for *each, at in zip(value, dumped, origins, strict=True)]
+            items = zip(value, dumped, origins, strict=True)
+            return [self.value(item, plain, was, stored, purpose) for item, plain, (was, stored) in items]
         origin = self._origin(value)
-        # An empty default may be one object in many places.
+        # A frozen default may be one object in many places.
         if origin is not None and origin[0] is not seen:
             seen, source = origin
         if isinstance(dumped, dict) and (members := members_of(value)) is not None:
@@ -180,7 +181,7 @@ class _Rewrite:
         stored = source if isinstance(source, dict) else {}
         whole = purpose in {Purpose.WHOLE, Purpose.CONVERSION}
         carried = seen.undeclared if purpose is Purpose.CONVERSION and not read else _NOTHING
-        assigned = _assigned(value, seen) if read else set()
+        assigned = assigned_in(value, seen) if read else set()
         # A default that is sent at all is sent with the values that its author gave it.
         stated = assigned if stored is source else assigned | _in_api(value, seen.given)
         result = {}

@@ -7,13 +7,15 @@ import hashlib
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, Literal
 
+from fivespot.runtime._explain import MisuseError
 from fivespot.runtime.cache import Informer
 from fivespot.runtime.errors import AlreadyExistsError
 from fivespot.runtime.manager import ManagerContext
-from fivespot.runtime.objects import Change, Key, Object, Resource, owner_reference
+from fivespot.runtime.objects import EVERYTHING, Change, In, Key, Object, Resource, Selector, owner_reference
 from fivespot.runtime.objects.models import Body, encode_json, fields_of, with_metadata
 from fivespot.runtime.telemetry import ObjectRef
 
+from .children import apply_child
 from .inputs import Inputs
 
 __all__ = ["ReconcileContext", "Shared"]
@@ -25,13 +27,24 @@ class Shared:
     """What all runs of one controller have in common."""
 
     def __init__(
-        self, manager: ManagerContext, resource: Resource, owns: Iterable[Resource], reads: Iterable[Resource]
+        self,
+        manager: ManagerContext,
+        resource: Resource,
+        owns: Iterable[Resource],
+        reads: Iterable[Resource],
+        selectors: Mapping[Resource, Selector],
     ) -> None:
+        def informer_of(each: Resource) -> Informer:
+            return manager.cache.informer(each, selector=selectors.get(each, EVERYTHING))
+
         self.manager = manager
         self.resource = resource
+        self.selectors = selectors
+        self.state: Any = None
         self.inputs = Inputs()
-        self.owned = {each: manager.cache.informer(each) for each in owns}
-        self.readable = {each: manager.cache.informer(each) for each in reads if each not in self.owned} | self.owned
+        self.owned = {each: informer_of(each) for each in owns}
+        self.readable = {each: informer_of(each) for each in reads if each not in self.owned} | self.owned
+        self.objects = manager.cache.informer(resource)
         for informer in self.owned.values():
             informer.add_index(_BY_CONTROLLER, _controller_uid)
 
@@ -48,6 +61,7 @@ class ReconcileContext:
     :ivar key: its namespace and name.
     :ivar client: for everything else.
     :ivar now: the instant at which the run began, in UTC.
+    :ivar state: the value of the controller's ``lifespan``; None without one.
     :ivar requeue_after: set it to have the object run again after so many seconds.
     """
 
@@ -57,7 +71,10 @@ class ReconcileContext:
         self.client = shared.manager.client
         self.now = shared.manager.clock.now()
         self.requeue_after: float | None = None
+        self.state: Any = shared.state
         self._shared = shared
+        self._wanted: set[tuple[Resource, Key]] = set()
+        self._removed: set[str] = set()
         self._memory = shared.inputs.records.of(obj)
         shared.inputs.forget(self.key, self._memory)
         # Only what this run applies is remembered, so that children of the past take no memory.
@@ -89,24 +106,32 @@ class ReconcileContext:
 
     async def create(self, resource: Resource, body: Body) -> Object:
         """Create an object that this one controls. Name and namespace are this object's unless the body has its own."""
-        return await self.client.create(resource, self._child(resource, body)[1])
+        created = await self.client.create(resource, self._child(resource, body)[1])
+        self._wanted.add((resource, created.key))
+        return created
 
     async def apply(self, resource: Resource, body: Body) -> Object:
         """As :meth:`create`, by server-side apply, for a kind in ``owns``. Nothing is sent while nothing has changed.
 
-        :raises AlreadyExistsError: an object that this one does not control has the name; it is not taken over.
+        :raises AlreadyExistsError: an object that this one does not control has the name. It is never changed, even if
+            it was created an instant ago.
         """
         key, child = self._child(resource, body)
         present = self._informer(resource, self._shared.owned, "owns").get(key)
-        if present is not None and getattr(present.head.controller, "uid", "") != self.object.head.uid:
+        self._wanted.add((resource, key))
+        digest = hashlib.blake2b(encode_json(child), digest_size=16).digest()
+        if present is None or self._applied.get((resource, key)) != (digest, present.head.version):
+            present = await apply_child(self.client, resource, key, child, self.object, present)
+        if present is None:
             self.get(resource, key)  # its removal is the reason to try again
             why = f"it exists and does not belong to {self._shared.resource.kind} {self.key}; delete or rename one"
             raise AlreadyExistsError(409, "AlreadyExists", why, request=f"apply {resource.qualified} {key}")
-        digest = hashlib.blake2b(encode_json(child), digest_size=16).digest()
-        if present is None or self._applied.get((resource, key)) != (digest, present.head.version):
-            present = await self.client.apply(resource, key, child, force=True)
         self._memory.applied[resource, key] = (digest, present.head.version)
         return present
+
+    def remove_condition(self, type: str) -> None:
+        """Have the condition of that type removed when the status is written, unless the result states it."""
+        self._removed.add(type)
 
     def event(self, reason: str, message: str, *, type: Literal["Normal", "Warning"] = "Normal") -> None:
         """Record an event about this object."""
@@ -116,7 +141,7 @@ class ReconcileContext:
     def _informer(self, resource: Resource, declared: Mapping[Resource, Informer], parameter: str) -> Informer:
         informer = declared.get(resource)
         if informer is None:
-            raise ValueError(f"{resource} is not watched; add it to {parameter} of controller_for")
+            raise MisuseError(f"{resource} is not watched; add it to {parameter} of controller_for")
         return informer
 
     def _child(self, resource: Resource, body: Body) -> tuple[Key, dict[str, Any]]:
@@ -126,9 +151,16 @@ class ReconcileContext:
             metadata.setdefault("name", self.key.name)
         namespace = metadata.setdefault("namespace", self.key.namespace) if resource.namespaced else ""
         if resource.namespaced and not namespace:
-            raise ValueError(f"the {resource.kind} of {self.key} has no namespace; give it a metadata.namespace")
+            raise MisuseError(f"the {resource.kind} of {self.key} has no namespace; give it a metadata.namespace")
         if self.key.namespace not in {"", namespace}:
-            raise ValueError(f"{self.key} cannot own a {resource.kind} outside its namespace; use a finalizer")
+            raise MisuseError(f"{self.key} cannot own a {resource.kind} outside its namespace; use a finalizer")
+        if requirements := self._shared.selectors.get(resource, EVERYTHING).requirements:
+            implied = {
+                each.name: each.values[0] for each in requirements if isinstance(each, In) and len(each.values) == 1
+            }
+            labels = metadata["labels"] = {**implied, **metadata.get("labels", {})}
+            if missed := [str(each) for each in requirements if not each.matches(labels)]:
+                raise MisuseError(f"the {resource.kind} of {self.key} would not be watched; label it {missed[0]}")
         owner = owner_reference(self._shared.resource, self.object)
         others = [each for each in metadata.get("ownerReferences", ()) if fields_of(each).get("uid") != owner["uid"]]
         metadata["ownerReferences"] = [*others, owner]

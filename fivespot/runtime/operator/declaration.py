@@ -1,61 +1,46 @@
-"""A controller from a declaration, and the steps around its function: finalizer, status and Ready."""
+"""A controller from a declaration."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
-from dataclasses import dataclass
+import math
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager
 from functools import partial
-from typing import Any, Final, Generic, TypeVar, get_args
+from typing import Any, Final, TypeVar
 
-import msgspec
-
-from fivespot.runtime._explain import explain
-from fivespot.runtime.errors import (
-    AlreadyExistsError,
-    ConflictError,
-    FivespotError,
-    NotFoundError,
-    NotLeaderError,
-    ProtocolError,
-    StaleReadError,
-    TerminalError,
-)
 from fivespot.runtime.manager import ControllerFactory, ManagerContext
-from fivespot.runtime.models import Status
-from fivespot.runtime.objects import Condition, Key, Object, Resource, merge_diff, merge_patch, set_conditions
-from fivespot.runtime.objects.conditions import StoredCondition
-from fivespot.runtime.objects.models import Body, fields_of
-from fivespot.runtime.reconcile import DONE, Controller, Result, ensure_finalizer, not_written_by, remove_finalizer
+from fivespot.runtime.objects import Key, Object, Resource, Selector
+from fivespot.runtime.objects.models import Body
+from fivespot.runtime.reconcile import DONE, Controller, Result, not_written_by
 
 from .context import ReconcileContext, Shared
+from .reports import status_model
+from .steps import Declared
 
 __all__ = ["controller_for"]
 
 T = TypeVar("T")
 
-_READY: Final = Condition("Ready", "True", "Reconciled")
-
-
-class _Stored(msgspec.Struct):
-    status: dict[str, Any] | None = None
-
-
-_stored: Final = msgspec.json.Decoder(_Stored)
+_STEPS: Final = 120.0
+"""Seconds for the steps around the function, so that one that ends at its time limit can still be reported."""
 
 
 def controller_for(
     resource: Resource,
     model: type[T],
-    reconcile: Callable[[T, ReconcileContext], Awaitable[Body | None]],
+    reconcile: Callable[[T, ReconcileContext], Awaitable[Body | None] | Body | None],
     *,
     owns: Sequence[Resource] = (),
     reads: Sequence[Resource] = (),
     finalizer: str = "",
-    finalize: Callable[[T, ReconcileContext], Awaitable[None]] | None = None,
+    finalize: Callable[[T, ReconcileContext], Awaitable[None] | None] | None = None,
     when: Callable[[Object], bool] | None = None,
     name: str = "",
     workers: int = 8,
+    timeout: float = 120.0,
+    selectors: Mapping[Resource, Selector] | None = None,
+    prune: Sequence[Resource] = (),
+    lifespan: Callable[[], AbstractAsyncContextManager[Any]] | None = None,
 ) -> ControllerFactory:
     """Declare a controller; give the result to :meth:`Manager.add`::
 
@@ -67,7 +52,8 @@ def controller_for(
 
     If the model's ``status`` is a :class:`~fivespot.runtime.models.Status`, the result replaces the fields of that, and
     ``observedGeneration`` and ``Ready`` are set: False with the message of an error, else True unless the result has a
-    Ready of its own. For other models the result is written as by ``Client.patch_status``.
+    Ready of its own. For other models the result is written as by ``Client.patch_status``. It is written even if the
+    object has changed during the run. Both functions may be plain ones, which block the event loop.
 
     :param model: anything that ``Object.read`` takes. An object that does not fit waits for its next change.
     :param reconcile: called for objects that exist and are not being deleted; None leaves the status as it is.
@@ -78,22 +64,42 @@ def controller_for(
         is removed when it returns, unless it sets ``requeue_after``.
     :param when: selects the objects to act on.
     :param name: of the controller; by default the kind in lower case.
-    :raises ValueError: only one of ``finalizer`` and ``finalize`` is given, or a field of the status has no default.
+    :param timeout: seconds after which ``reconcile`` or ``finalize`` is cancelled and counts as failed.
+    :param selectors: for kinds in ``owns`` and ``reads``, the objects to cache. Children get the labels that their
+        selector fixes.
+    :param prune: kinds in ``owns`` whose children are deleted when ``reconcile`` returns without having applied or
+        created them.
+    :param lifespan: returns an async context manager, which is entered before the first run of a term as leader and
+        left after the last. Its value is ``context.state``. If it fails, it is entered again after a back-off.
+    :raises ValueError: only one of ``finalizer`` and ``finalize`` is given, a field of the status has no default, or
+        ``selectors`` or ``prune`` names a kind that is not declared.
     """
+    selectors, where = dict(selectors or {}), f"controller of {resource.kind}"
     if bool(finalizer) != (finalize is not None):
-        raise ValueError(f"controller of {resource.kind}: give both the name of a finalizer and finalize, or neither")
-    declared = _Declared(model, reconcile, finalizer, finalize, when, _has_status(model))
+        raise ValueError(f"{where}: give both the name of a finalizer and finalize, or neither")
+    if not 0 < timeout < math.inf:
+        raise ValueError(f"{where}: timeout must be a number of seconds above zero")
+    if type(prune) in {bool, Resource} or not set(prune) <= set(owns):
+        raise ValueError(f"{where}: prune takes a list of kinds that are in owns")
+    if not all(each in {*owns, *reads} and isinstance(selector, Selector) for each, selector in selectors.items()):
+        raise ValueError(
+            f"{where}: selectors maps kinds in owns or reads to a Selector; `when` selects its own objects"
+        )
+    declared = Declared(model, reconcile, finalizer, finalize, when, status_model(model), timeout, tuple(prune))
 
     def build(context: ManagerContext) -> Controller:
-        shared, objects = Shared(context, resource, owns, reads), context.cache.informer(resource)
+        shared = Shared(context, resource, owns, reads, selectors)
+        objects = shared.objects
 
         async def run(key: Key) -> Result:
             obj = objects.get(key)
             return DONE if obj is None else await declared.run(shared, obj)
 
         controller = context.controller(
-            name or resource.kind.lower(), run, workers=workers, records=shared.inputs.records
+            name or resource.kind.lower(), run, workers=workers, timeout=timeout + _STEPS, records=shared.inputs.records
         )
+        if lifespan is not None:
+            controller._run_within(lifespan, partial(setattr, shared, "state"))
         foreign = not_written_by(controller.name)
         controller.watches(objects, predicate=foreign)
         for informer in shared.owned.values():
@@ -104,96 +110,3 @@ def controller_for(
         return controller
 
     return build
-
-
-def _has_status(model: type) -> bool:
-    declared = getattr(getattr(model, "model_fields", {}).get("status"), "annotation", None)
-    found = [each for each in get_args(declared) or (declared,) if isinstance(each, type) and issubclass(each, Status)]
-    for status in found:
-        for name, field in status.model_fields.items():
-            if field.is_required():
-                raise ValueError(f"give {status.__name__}.{name} a default: a failed first run writes only Ready")
-    return bool(found)
-
-
-@dataclass(frozen=True, slots=True)
-class _Declared(Generic[T]):
-    model: type[T]
-    reconcile: Callable[[T, ReconcileContext], Awaitable[Body | None]]
-    finalizer: str
-    finalize: Callable[[T, ReconcileContext], Awaitable[None]] | None
-    when: Callable[[Object], bool] | None
-    reports: bool
-
-    async def run(self, shared: Shared, obj: Object) -> Result:
-        client, resource = shared.manager.client, shared.resource
-        wanted = not obj.head.deleting and (self.when is None or self.when(obj))
-        if not wanted and self.finalizer not in obj.head.finalizers:
-            shared.inputs.records.drop(obj.key, obj.head.uid)
-            return DONE
-        context = ReconcileContext(shared, obj)
-        try:
-            typed = obj.read(self.model)
-        except ProtocolError as error:
-            await self._report_failure(resource, context, "InvalidSpec", error)
-            raise TerminalError(f"it is no {self.model.__name__}: {explain(error)}") from None
-        try:
-            # Only now, because an object that does not fit the model cannot be finalized.
-            if wanted and self.finalizer and self.finalizer not in obj.head.finalizers:
-                try:
-                    obj = context.object = await ensure_finalizer(client, resource, obj, self.finalizer)
-                except NotFoundError:
-                    return DONE
-                typed = obj.read(self.model)
-            if wanted:
-                await self._write(resource, context, await self.reconcile(typed, context))
-            else:
-                assert self.finalize is not None
-                await self.finalize(typed, context)
-                if context.requeue_after is None:
-                    await remove_finalizer(client, resource, obj, self.finalizer)
-        except Exception as error:
-            lost_race = isinstance(error, (ConflictError, StaleReadError, NotLeaderError))
-            if not lost_race or isinstance(error, AlreadyExistsError):
-                await self._report_failure(resource, context, "ReconcileFailed" if wanted else "FinalizeFailed", error)
-            raise
-        return Result(context.requeue_after)
-
-    async def _report_failure(
-        self, resource: Resource, context: ReconcileContext, reason: str, error: Exception
-    ) -> None:
-        # The first error is the one to log and to retry for.
-        with suppress(FivespotError):
-            await self._write(resource, context, None, Condition("Ready", "False", reason, explain(error)))
-
-    async def _write(
-        self, resource: Resource, context: ReconcileContext, status: Body | None, ready: Condition = _READY
-    ) -> None:
-        obj = context.object
-        with suppress(NotFoundError):
-            if not self.reports:
-                if status is not None:
-                    await context.client.patch_status(resource, obj, status)
-                return
-            if status is not None and not isinstance(status, Status):
-                raise TypeError(
-                    f"reconcile returned a {type(status).__name__}, not the status of {self.model.__name__}"
-                )
-            old = obj.decode_as(_stored).status or {}
-            # Conditions that were read are no statement of this run.
-            stated = [each for each in status.conditions if not isinstance(each, StoredCondition)] if status else []
-            generation = obj.head.generation
-            fields = {} if status is None else type(status).model_fields
-            replaced = {field.serialization_alias or name for name, field in fields.items()}
-            new = {
-                **{name: value for name, value in old.items() if name not in replaced},
-                **({} if status is None else fields_of(status)),
-                "observedGeneration": generation,
-                "conditions": set_conditions(
-                    old.get("conditions"), [ready, *stated], generation=generation, now=context.now
-                ),
-            }
-            if change := merge_diff(old, new):
-                await context.client.patch(
-                    resource, obj.key, merge_patch({"status": change}, obj.head), subresource="status"
-                )

@@ -20,10 +20,12 @@ class Memory:
     """What is kept of one object between runs.
 
     :param applied: for each child, the digest of the body that was last applied, and the version that it gave.
+    :param failing_since: when the first of the runs failed that have failed in a row, on the monotonic clock.
     """
 
     inputs: set[Input] = field(default_factory=set)
     applied: dict[tuple[Resource, Key], tuple[bytes, int]] = field(default_factory=dict)
+    failing_since: float | None = None
 
 
 class Inputs:

@@ -8,37 +8,17 @@ import sys
 
 import pytest
 
-from fivespot.runtime import Condition, Key, Resource, TerminalError, find_condition, merge_patch, owner_reference
-from fivespot.runtime.crd import CrdVersion, crd
-from fivespot.runtime.models import CustomResource, Model, ObjectMeta, Status
+from fivespot.runtime import Condition, Key, TerminalError, find_condition, merge_patch, owner_reference
+from fivespot.runtime.models import CustomResource, ObjectMeta, Status
 from fivespot.runtime.operator import controller_for
 from fivespot.runtime.resources import CONFIG_MAPS, JOBS, SECRETS
+from support.notes import NOTES, A, Note, NoteStatus, Spec, ready, with_note
 from support.operators import example
-
-NOTES = Resource("example.com", "v1", "notes", "Note")
-A = Key("default", "a")
-
-
-class Spec(Model):
-    text: str = ""
-
-
-class NoteStatus(Status):
-    text_length: int | None = None
-
-
-class Note(CustomResource):
-    spec: Spec
-    status: NoteStatus = NoteStatus()
 
 
 @pytest.fixture
 async def cluster(fivespot_cluster):
-    await fivespot_cluster.install(
-        crd(group=NOTES.group, kind="Note", plural="notes", versions=[CrdVersion("v1", Note)])
-    )
-    await fivespot_cluster.client.apply(NOTES, A, {"spec": {"text": "one"}})
-    return fivespot_cluster
+    return await with_note(fivespot_cluster)
 
 
 async def status_after(cluster, change=None, resource=NOTES, key=A, **options):
@@ -46,11 +26,6 @@ async def status_after(cluster, change=None, resource=NOTES, key=A, **options):
         await cluster.client.patch(resource, key, merge_patch(change), **options)
     await asyncio.sleep(2)
     return (await cluster.client.get(NOTES, A)).decode().get("status", {})
-
-
-def ready(status):
-    found = find_condition(status["conditions"], "Ready")
-    return found["status"], found["reason"], found["message"]
 
 
 def writes(cluster):
@@ -157,7 +132,7 @@ async def test_only_what_the_last_run_read_runs_it_again(cluster) -> None:
 
 @pytest.mark.parametrize("deleted", [True, False], ids=["deleted", "no longer selected"])
 async def test_the_finalizer_is_there_from_before_the_first_run_until_finalize_is_done(cluster, deleted) -> None:
-    seen = []
+    seen, reasons = [], []
 
     async def reconcile(note, context):
         seen.append(context.object.head.finalizers)
@@ -166,6 +141,7 @@ async def test_the_finalizer_is_there_from_before_the_first_run_until_finalize_i
         seen.append("finalize")
         if len(seen) == 2:
             raise TimeoutError
+        reasons.append(find_condition(note.status.conditions, "Ready")["reason"])
         if len(seen) == 3:
             context.requeue_after = 60
 
@@ -176,13 +152,13 @@ async def test_the_finalizer_is_there_from_before_the_first_run_until_finalize_i
         await status_after(cluster)
         if deleted:
             await cluster.client.delete(NOTES, A, uid=(await cluster.client.get(NOTES, A)).head.uid)
-        assert (
-            ready(await status_after(cluster, None if deleted else {"metadata": {"labels": {"a": "b"}}}))[1]
-            == "FinalizeFailed"
-        )
+        waiting = await status_after(cluster, None if deleted else {"metadata": {"labels": {"a": "b"}}})
+        assert ready(waiting)[:2] == ("False", "Finalizing")
         await asyncio.sleep(120)
     assert seen == [("example.com/notes",), "finalize", "finalize", "finalize"]
-    assert [obj.head.finalizers for obj in await cluster.client.list(NOTES)] == ([] if deleted else [()])
+    assert reasons == ["FinalizeFailed", "Finalizing"]
+    left = [(obj.head.finalizers, obj.decode()["status"]["conditions"]) for obj in await cluster.client.list(NOTES)]
+    assert left == ([] if deleted else [((), [])])
 
 
 async def test_a_finalizer_that_cannot_be_added_is_reported(cluster) -> None:

@@ -12,7 +12,7 @@ from typing import Annotated
 import msgspec
 import pytest
 from kubernetes_asyncio import client as k8s
-from pydantic import BaseModel, ConfigDict, RootModel, Secret, SecretBytes, SecretStr, field_validator
+from pydantic import BaseModel, ConfigDict, Field, RootModel, Secret, SecretBytes, SecretStr, field_validator
 from pydantic.alias_generators import to_camel
 
 from fivespot.runtime import Key, Object, Resource, merge_patch
@@ -49,8 +49,8 @@ def family(base):
         hostname: SecretStr | None = None
         host_network: bool = False
         priority: int | None = None
-        node_selector: dict[str, str] = {}
-        tolerations: list[Toleration] = []
+        node_selector: dict[str, str] = Field({})
+        tolerations: list[Toleration] = Field([])
         security_context: Security = Security()
 
     class Metadata(base):

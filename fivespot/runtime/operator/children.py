@@ -1,0 +1,53 @@
+"""Writes of the objects that another one controls, each conditional on a state in which it did."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from fivespot.runtime.client import Client
+from fivespot.runtime.errors import ConflictError
+from fivespot.runtime.objects import Key, Object, Resource, Selector
+
+ATTEMPTS: Final = 5
+"""How often a conditional write is sent in one run, while others keep changing the object."""
+_NO_VERSION: Final = str(2**63 - 1)
+"""A resourceVersion that no object has. An apply that creates ignores it, and any other fails on it. A POST would
+create as safely, but its fields would not be the applier's, so a later apply could not remove them."""
+
+
+async def read_current(client: Client, resource: Resource, key: Key) -> Object | None:
+    """Read an object from the server. By a list, because a role that allows an informer need not allow ``get``."""
+    name = key.name.replace("\\", "\\\\").replace(",", "\\,").replace("=", "\\=")
+    found = await client.list(resource, key.namespace or None, selector=Selector(fields=f"metadata.name={name}"))
+    return found[0] if found else None
+
+
+def is_controlled(child: Object, owner: Object) -> bool:
+    """Whether ``owner`` is the controller of ``child``."""
+    reference = child.head.controller
+    return reference is not None and reference.uid == owner.head.uid
+
+
+async def apply_child(
+    client: Client, resource: Resource, key: Key, body: Mapping[str, Any], owner: Object, present: Object | None
+) -> Object | None:
+    """Create a child, or apply to one that ``owner`` controls; None if another object has the name.
+
+    :param present: the child as a cache has it, which may be out of date.
+    :raises ConflictError: it kept changing, or is not at the resourceVersion that the body names.
+    """
+    demanded, attempts = body["metadata"].get("resourceVersion"), 0
+    while present is None or is_controlled(present, owner):
+        version = _NO_VERSION if present is None else str(present.head.version)
+        try:
+            if present is not None and demanded and demanded != version:
+                why = f"it is at version {version}, and the body names {demanded}"
+                raise ConflictError(409, "Conflict", why, request=f"apply {resource.qualified} {key}")
+            conditional = {**body, "metadata": {**body["metadata"], "resourceVersion": version}}
+            return await client.apply(resource, key, conditional, force=True)
+        except ConflictError:
+            if (attempts := attempts + 1) == ATTEMPTS:
+                raise
+        present = await read_current(client, resource, key)
+    return None

@@ -1,0 +1,148 @@
+"""The status of a declared controller's objects: reading one that is older than the model, and making the next."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from datetime import datetime
+from typing import Any, Final, TypeVar, get_args
+
+import msgspec
+from pydantic import ValidationError
+
+from fivespot.runtime._explain import MisuseError, explain
+from fivespot.runtime.errors import ProtocolError
+from fivespot.runtime.models import Status
+from fivespot.runtime.objects import Condition, Object, set_conditions
+from fivespot.runtime.objects.conditions import StoredCondition
+from fivespot.runtime.objects.models import encode_json, fields_of
+from fivespot.runtime.objects.readings import assigned_in, is_untouched, reading_of
+
+T = TypeVar("T")
+
+
+class _Stored(msgspec.Struct):
+    status: dict[str, Any] | None = None
+
+
+_stored: Final = msgspec.json.Decoder(_Stored)
+
+
+def stored_status(obj: Object) -> dict[str, Any]:
+    """Return the status of an object; empty if it has none."""
+    return obj.decode_as(_stored).status or {}
+
+
+def status_model(model: type) -> type[Status] | None:
+    """Return the type of a model's status, if that is a :class:`Status`.
+
+    :raises ValueError: one of its fields has no default.
+    """
+    declared = getattr(getattr(model, "model_fields", {}).get("status"), "annotation", None)
+    found = [each for each in get_args(declared) or (declared,) if isinstance(each, type) and issubclass(each, Status)]
+    for status in found:
+        for name, field in status.model_fields.items():
+            if field.is_required():
+                raise ValueError(f"give {status.__name__}.{name} a default: a failed first run writes only Ready")
+    return found[0] if found else None
+
+
+def read_object(obj: Object, model: type[T]) -> tuple[T, list[str]]:
+    """Read an object without the fields of its status that do not fit, which only a run can repair; and name those.
+
+    :raises ProtocolError: something else does not fit.
+    """
+    try:
+        return obj.read(model), []
+    except ProtocolError:
+        body = obj.decode()
+        if not isinstance(stored := body.pop("status", None), dict):
+            raise
+
+    def read(status: Mapping[str, Any]) -> T:
+        return Object(encode_json({**body, "status": status} if status else body), obj.head).read(model)
+
+    try:
+        typed = Object(encode_json({**body, "status": {}}), obj.head).read(model)
+    except ProtocolError:
+        typed = read({})
+    kept: dict[str, Any] = {}
+    for name, value in stored.items():
+        try:
+            typed = read({**kept, name: value})
+        except ProtocolError:
+            continue
+        kept[name] = value
+    return typed, [name for name in stored if name not in kept]
+
+
+def as_status(result: object, model: type[Status]) -> Status | None:
+    """Return the result of a run as a status. A mapping has the fields of one.
+
+    :raises MisuseError: it is something else, or does not fit.
+    """
+    if result is None or isinstance(result, Status):
+        return result
+    if not isinstance(result, Mapping):
+        raise MisuseError(f"reconcile returned a {type(result).__name__}; return a {model.__name__} or None")
+    try:
+        status = model.model_validate_json(encode_json(result))
+    except ValidationError as error:
+        raise MisuseError(f"the result of reconcile is no {model.__name__}: {explain(error, ValueError)}") from None
+    # Validation takes all of them for stored ones, which have a time.
+    status.conditions = [
+        each
+        if getattr(each, "last_transition_time", None)
+        else Condition(each.type, each.status, each.reason, each.message)
+        for each in status.conditions
+    ]
+    return status
+
+
+def untouched_fields(status: Status, read: Status | None, *, restated: bool) -> set[str]:
+    """Name the fields of a result that are as the run read them, and so must not undo a write made since.
+
+    :param restated: that write was the run's own, so whatever it has put into the result since is newer.
+    """
+    reading = reading_of(status)
+    if restated and reading is None:
+        return set()
+    new, old = fields_of(status), fields_of(type(status)() if read is None else read)
+    same = {name for name in _declared(status) if new.get(name) == old.get(name)}
+    return same - assigned_in(status, reading) if restated and reading is not None else same
+
+
+def _declared(status: Status) -> set[str]:
+    return {field.serialization_alias or name for name, field in type(status).model_fields.items()}
+
+
+def next_status(
+    old: Mapping[str, Any],
+    status: Status | None,
+    ready: Condition | None,
+    *,
+    removed: Iterable[str],
+    kept: set[str],
+    generation: int,
+    now: datetime,
+) -> dict[str, Any]:
+    """Make the status that follows ``old``: the fields that ``status`` declares are replaced, others are kept.
+
+    :param ready: unless ``status`` has its own; None removes the condition.
+    :param removed: types of conditions to remove, unless they are stated.
+    :param kept: fields that stay as they are in ``old``.
+    """
+    # Conditions that were read are no statement of this run.
+    stated = [each for each in status.conditions if not isinstance(each, StoredCondition)] if status else []
+    stated = stated if ready is None else [ready, *stated]
+    absent = sorted({*removed, "Ready"} - {each.type for each in stated})
+    declared = set() if status is None else _declared(status)
+    fields = {} if status is None else fields_of(status)
+    # Of the fields that the model lacks, only those that the run has assigned are its own.
+    if status is not None and (reading := reading_of(status)) is not None:
+        kept = kept | {name for name in reading.undeclared if is_untouched(fields.get(name), reading.members[name])}
+    return {
+        **{name: value for name, value in old.items() if name not in declared or name in kept},
+        **{name: value for name, value in fields.items() if name not in kept},
+        "observedGeneration": generation,
+        "conditions": set_conditions(old.get("conditions"), stated, absent=absent, generation=generation, now=now),
+    }

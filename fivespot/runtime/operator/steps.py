@@ -1,0 +1,262 @@
+"""The steps around the function of a declared controller: finalizer, time limit, removal of children, status."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any, Final, Generic, TypeVar
+
+from fivespot.runtime._explain import explain
+from fivespot.runtime.client.client import run_writes
+from fivespot.runtime.errors import (
+    AlreadyExistsError,
+    ConflictError,
+    FivespotError,
+    NotFoundError,
+    NotLeaderError,
+    ProtocolError,
+    StaleReadError,
+    TerminalError,
+)
+from fivespot.runtime.models import Status
+from fivespot.runtime.objects import Condition, Object, Resource, find_condition, merge_diff, merge_patch
+from fivespot.runtime.objects.models import Body, fields_of
+from fivespot.runtime.reconcile import DONE, Result, ensure_finalizer, remove_finalizer
+
+from .children import ATTEMPTS, read_current
+from .context import ReconcileContext, Shared
+from .reports import as_status, next_status, read_object, stored_status, untouched_fields
+
+T = TypeVar("T")
+
+_READY: Final = Condition("Ready", "True", "Reconciled")
+_FINALIZING: Final = Condition("Ready", "False", "Finalizing", "the controller is cleaning up")
+_STUCK: Final = "it is not finalized until it fits the model; correct it, or clean up and remove the finalizer by hand"
+_RACES_TOLERATED: Final = 15.0
+"""Seconds for which runs may lose races before that is reported. The next run usually wins."""
+
+
+class OverdueError(FivespotError, TimeoutError):
+    """A function of the controller was cancelled at its time limit."""
+
+
+@dataclass(frozen=True, slots=True)
+class Declared(Generic[T]):
+    """The arguments of ``controller_for`` that a run needs.
+
+    :param status: the type of the model's status, if the controller reports Ready.
+    """
+
+    model: type[T]
+    reconcile: Callable[[T, ReconcileContext], Awaitable[Body | None] | Body | None]
+    finalizer: str
+    finalize: Callable[[T, ReconcileContext], Awaitable[None] | None] | None
+    when: Callable[[Object], bool] | None
+    status: type[Status] | None
+    timeout: float
+    prune: Sequence[Resource]
+
+    def wants(self, obj: Object) -> bool:
+        """Whether an object is to be reconciled rather than finalized."""
+        return not obj.head.deleting and (self.when is None or self.when(obj))
+
+    async def run(self, shared: Shared, obj: Object) -> Result:
+        """Reconcile or finalize an object."""
+        wanted = self.wants(obj)
+        if not wanted and self.finalizer not in obj.head.finalizers:
+            shared.inputs.records.drop(obj.key, obj.head.uid)
+            return DONE
+        return await _Run(self, shared, obj).run(wanted)
+
+
+class _Run(Generic[T]):
+    def __init__(self, declared: Declared[T], shared: Shared, obj: Object) -> None:
+        self._declared, self._shared = declared, shared
+        self._client, self._resource = shared.manager.client, shared.resource
+        self._context = ReconcileContext(shared, obj)
+        self._memory = shared.inputs.records.of(obj)
+        self._reported: BaseException | None = None
+        self._wrote_status = False
+
+    async def run(self, wanted: bool) -> Result:
+        context, model = self._context, self._declared.model
+        try:
+            typed, misfits = read_object(context.object, model)
+        except ProtocolError as error:
+            await self._report("InvalidSpec", explain(error) + ("" if wanted else f"; {_STUCK}"))
+            raise TerminalError(f"it is no {model.__name__}: {explain(error)}") from None
+        if misfits:
+            fields = ", ".join(f"status.{name}" for name in misfits)
+            context.event("StatusIgnored", f"read as absent, because the model refuses it: {fields}", type="Warning")
+        try:
+            await (self._reconcile(typed) if wanted else self._finalize(typed))
+        except (Exception, asyncio.CancelledError) as error:
+            if self._is_news(error):
+                await self._report("ReconcileFailed" if wanted else "FinalizeFailed", explain(error))
+            raise
+        self._memory.failing_since = None
+        return Result(context.requeue_after)
+
+    async def _reconcile(self, typed: T) -> None:
+        context, declared = self._context, self._declared
+        # Only now, because an object that does not fit the model cannot be finalized.
+        if declared.finalizer and declared.finalizer not in context.object.head.finalizers:
+            try:
+                context.object = await ensure_finalizer(
+                    self._client, self._resource, context.object, declared.finalizer
+                )
+            except NotFoundError:
+                return
+            typed = read_object(context.object, declared.model)[0]
+        result = await self._call("reconcile", declared.reconcile, typed)
+        self._wrote_status = (writes := run_writes.get()) is not None and writes.statuses.get(
+            context.key
+        ) == self._resource
+        result = result if declared.status is None else as_status(result, declared.status)
+        try:
+            await self._prune()
+        except FivespotError as error:
+            # The result may be the only record of what the run did.
+            self._reported = error
+            await self._write(result, Condition("Ready", "False", "ReconcileFailed", explain(error)), overrule=True)
+            raise
+        await self._write(result, _READY)
+
+    async def _finalize(self, typed: T) -> None:
+        context, declared = self._context, self._declared
+        assert declared.finalize is not None
+        if declared.status is not None:
+            ready = find_condition(stored_status(context.object).get("conditions"), "Ready") or {}
+            if ready.get("reason") not in {"Finalizing", "FinalizeFailed"}:
+                before = context.object
+                with suppress(FivespotError):
+                    await self._write(None, _FINALIZING, attempts=1)
+                if context.object is not before:
+                    typed = read_object(context.object, declared.model)[0]
+        await self._call("finalize", declared.finalize, typed)
+        if context.requeue_after is not None:
+            await self._write(None, _FINALIZING)
+            return
+        if not context.object.head.deleting:
+            # Nobody will keep the condition true to the object any more.
+            with suppress(FivespotError):
+                await self._write(None, None)
+
+        async def release(current: Object) -> None:
+            if not declared.wants(current):
+                await remove_finalizer(self._client, self._resource, current, declared.finalizer)
+
+        await self._on_current(release, ATTEMPTS)
+
+    async def _call(self, name: str, function: Callable[[T, ReconcileContext], Any], typed: T) -> Any:
+        limit = asyncio.timeout(self._declared.timeout)
+        try:
+            async with limit:
+                result = function(typed, self._context)
+                return await result if inspect.isawaitable(result) else result
+        except TimeoutError as error:
+            if limit.expired():
+                raise OverdueError(f"{name} did not finish within {self._declared.timeout:g} s") from error
+            raise
+
+    async def _prune(self) -> None:
+        context = self._context
+        for resource in self._declared.prune:
+            for child in context.owned(resource):
+                if child.head.deleting or (resource, child.key) in context._wanted:
+                    continue
+                current = self._shared.objects.get(context.key)
+                if current is None or current.head.generation != context.object.head.generation:
+                    return  # the new spec may want it, and has a run of its own
+                # At the version in which it was seen to be ours. The change behind a conflict causes another run.
+                with suppress(ConflictError):
+                    await self._client.delete(resource, child.key, uid=child.head.uid, version=child.head.version)
+
+    def _is_news(self, error: BaseException) -> bool:
+        """Whether a failure belongs into Ready."""
+        task, now = asyncio.current_task(), self._shared.manager.clock.monotonic()
+        if error is self._reported or isinstance(error, NotLeaderError) or (task is not None and task.cancelling()):
+            return False
+        if self._memory.failing_since is None:
+            self._memory.failing_since = now
+        if isinstance(error, ConflictError) and (isinstance(error, AlreadyExistsError) or error.causes):
+            return True  # a name or a field is somebody else's, which no retry changes
+        lost_race = isinstance(error, (ConflictError, StaleReadError))
+        return not lost_race or now - self._memory.failing_since >= _RACES_TOLERATED
+
+    async def _report(self, reason: str, message: str) -> None:
+        # The first error is the one to log and to retry for.
+        with suppress(FivespotError):
+            await self._write(None, Condition("Ready", "False", reason, message))
+
+    async def _write(
+        self, result: Any, ready: Condition | None, *, overrule: bool = False, attempts: int = ATTEMPTS
+    ) -> None:
+        """Write the result of a run and Ready. :param overrule: also if the result has a Ready of its own."""
+        context, reports = self._context, self._declared.status is not None
+        if not reports and result is None:
+            return
+        read = context.object
+        if reports and overrule and result is not None:
+            result = result.model_copy(update={"conditions": [*result.conditions, ready]})
+
+        async def write(current: Object) -> None:
+            old = stored_status(current)
+            kept = set() if current is read else self._changed_meanwhile(result, old, read)
+            if not reports:
+                await self._client.patch_status(self._resource, current, result)
+                return
+            generation = read.head.generation
+            new = next_status(
+                old, result, ready, removed=context._removed, kept=kept, generation=generation, now=context.now
+            )
+            if change := merge_diff(old, new):
+                patch = merge_patch({"status": change}, current.head)
+                answer = await self._client.patch(self._resource, read.key, patch, subresource="status")
+                if current.head.version == read.head.version:
+                    context.object = answer
+
+        await self._on_current(write, attempts)
+
+    def _changed_meanwhile(self, result: Any, status: dict[str, Any], read: Object) -> set[str]:
+        """Name the fields of the status that were written since the run read it, and that the result leaves alone.
+
+        :raises StaleReadError: the result must not be written over that status.
+        """
+        was = stored_status(read)
+        changed = {name for name in status | was if status.get(name) != was.get(name)}
+        observed = status.get("observedGeneration")
+        outdated = "observedGeneration" in changed and isinstance(observed, int) and observed > read.head.generation
+        if self._declared.status is None:
+            # A merge patch replaces whole lists, such as the conditions of others.
+            outdated = outdated or (not self._wrote_status and bool(changed & fields_of(result).keys()))
+        if outdated:
+            raise StaleReadError(f"the status of {self._resource.kind} {read.key} was written during the run")
+        if not changed or self._declared.status is None or result is None:
+            return set()
+        before = getattr(read_object(read, self._declared.model)[0], "status", None)
+        return changed & untouched_fields(result, before, restated=self._wrote_status)
+
+    async def _on_current(self, write: Callable[[Object], Awaitable[None]], attempts: int) -> None:
+        """Make a conditional write on the newest state of the object, unless it is gone.
+
+        The function or anybody else may have changed it during the run, and what the run did must not be forgotten.
+        """
+        read, current = self._context.object, self._shared.objects.get(self._context.key)
+        if current is not None and current.head.version <= read.head.version:
+            current = read
+        for attempt in range(1, attempts + 1):
+            if current is None or current.head.uid != read.head.uid:
+                return
+            try:
+                with suppress(NotFoundError):
+                    await write(current)
+            except (ConflictError, StaleReadError):
+                if attempt == attempts:
+                    raise
+                current = await read_current(self._client, self._resource, read.key)
+            else:
+                return

@@ -1,0 +1,49 @@
+"""A small kind for tests of declared controllers."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+from fivespot.runtime import Key, Resource, find_condition
+from fivespot.runtime.crd import CrdVersion, crd
+from fivespot.runtime.models import CustomResource, Model, Status
+
+NOTES = Resource("example.com", "v1", "notes", "Note")
+A = Key("default", "a")
+
+
+class Spec(Model):
+    text: str = ""
+
+
+class NoteStatus(Status):
+    text_length: int | None = None
+    phase: str | None = None
+
+
+class Note(CustomResource):
+    spec: Spec
+    status: NoteStatus = NoteStatus()
+
+
+DEFINITION = crd(group=NOTES.group, kind="Note", plural="notes", versions=[CrdVersion("v1", Note)])
+
+
+async def with_note(cluster: Any) -> Any:
+    """Install the kind in a cluster, and create the note ``A``."""
+    await cluster.install(DEFINITION)
+    await cluster.client.apply(NOTES, A, {"spec": {"text": "one"}})
+    return cluster
+
+
+async def status_in(cluster: Any, seconds: float) -> dict[str, Any]:
+    """Return the status of ``A`` after some time."""
+    await asyncio.sleep(seconds)
+    return (await cluster.client.get(NOTES, A)).decode().get("status", {})
+
+
+def ready(status: dict[str, Any]) -> tuple[str, str, str]:
+    """Return the status, reason and message of Ready."""
+    found = find_condition(status["conditions"], "Ready")
+    return found["status"], found["reason"], found["message"]

@@ -1,0 +1,147 @@
+"""The children of a declared controller: never somebody else's, selected, and removed when no longer wanted."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from fivespot.runtime import Key, Selector, merge_patch
+from fivespot.runtime.objects import Exists
+from fivespot.runtime.operator import controller_for
+from fivespot.runtime.resources import CONFIG_MAPS, SECRETS
+from fivespot.testing.faults import Latency, Rule
+from support.notes import NOTES, A, Note, NoteStatus, ready, status_in, with_note
+
+THEIRS = {"metadata": {"name": "a", "namespace": "default"}, "data": {"text": "theirs"}}
+
+
+@pytest.fixture
+async def cluster(fivespot_cluster):
+    return await with_note(fivespot_cluster)
+
+
+async def store(note, context):
+    await context.apply(CONFIG_MAPS, {"data": {"text": note.spec.text}})
+
+
+async def each_word(note, context):
+    for word in note.spec.text.split():
+        await context.apply(CONFIG_MAPS, {"metadata": {"name": word}})
+        if word == "fail":
+            raise TimeoutError
+    return NoteStatus(text_length=len(note.spec.text))
+
+
+async def edit(cluster, text):
+    await cluster.client.patch(NOTES, A, merge_patch({"spec": {"text": text}}))
+
+
+async def names(cluster):
+    await asyncio.sleep(2)
+    return {each.head.name for each in await cluster.client.list(CONFIG_MAPS, "default")}
+
+
+@pytest.mark.parametrize("meanwhile", ["created", "replaced", "orphaned"])
+async def test_an_object_that_becomes_a_users_while_the_apply_travels_is_not_changed(cluster, meanwhile) -> None:
+    client = cluster.client
+    cluster.faults.add(Rule(Latency(1), resource="configmaps", verb="patch"))
+    async with cluster.manager(controller_for(NOTES, Note, store, owns=[CONFIG_MAPS]), strict=True):
+        if meanwhile != "created":
+            await asyncio.sleep(10)
+            await edit(cluster, "two")
+        await asyncio.sleep(0.5)
+        if meanwhile == "replaced":
+            await client.delete(CONFIG_MAPS, A, uid=(await client.get(CONFIG_MAPS, A)).head.uid)
+        if meanwhile == "orphaned":
+            theirs = await client.patch(CONFIG_MAPS, A, merge_patch({"metadata": {"ownerReferences": None}}))
+        else:
+            theirs = await client.create(CONFIG_MAPS, THEIRS)
+        assert "does not belong to Note" in ready(await status_in(cluster, 60))[2]
+    assert (await client.get(CONFIG_MAPS, A)).head.version == theirs.head.version
+
+
+async def test_a_child_that_changes_while_the_apply_travels_is_applied_in_the_same_run(cluster) -> None:
+    failed = []
+
+    async def reconcile(note, context):
+        failed.append(True)
+        await context.apply(CONFIG_MAPS, {"data": {note.spec.text: ""}})
+        failed.pop()
+
+    cluster.faults.add(Rule(Latency(1), resource="configmaps", verb="patch"))
+    async with cluster.manager(controller_for(NOTES, Note, reconcile, owns=[CONFIG_MAPS]), strict=True):
+        await asyncio.sleep(10)
+        await edit(cluster, "two")
+        await asyncio.sleep(0.5)
+        await cluster.client.patch(CONFIG_MAPS, A, merge_patch({"data": {"theirs": ""}}))
+        await asyncio.sleep(10)
+    assert ((await cluster.client.get(CONFIG_MAPS, A)).decode()["data"].keys(), failed) == ({"two", "theirs"}, [])
+
+
+async def test_selectors_limit_what_is_cached_and_label_the_children(cluster) -> None:
+    async def reconcile(note, context):
+        await each_word(note, context)
+        return NoteStatus(text_length=len(context.list(SECRETS) + context.list(CONFIG_MAPS)))
+
+    for name, labels in ("b", {"shared": ""}), ("c", {}):
+        await cluster.client.apply(SECRETS, Key("default", name), {"metadata": {"labels": labels}})
+    theirs = await cluster.client.create(CONFIG_MAPS, THEIRS)
+    async with cluster.manager(controller_for(NOTES, Note, each_word, owns=[CONFIG_MAPS])):
+        await asyncio.sleep(1)
+    selectors = {CONFIG_MAPS: Selector.labels({"app": "notes"}), SECRETS: Selector(Exists("shared"))}
+    declared = controller_for(NOTES, Note, reconcile, owns=[CONFIG_MAPS], reads=[SECRETS], selectors=selectors)
+    async with cluster.manager(declared, strict=True):
+        assert (await status_in(cluster, 2))["textLength"] == 2
+        assert (await cluster.client.get(CONFIG_MAPS, Key("default", "one"))).head.labels == {"app": "notes"}
+        await edit(cluster, "a")
+        assert "does not belong to Note" in ready(await status_in(cluster, 2))[2]
+    assert (await cluster.client.get(CONFIG_MAPS, A)).head.version == theirs.head.version
+
+
+async def test_a_child_that_its_selector_would_miss_is_refused(cluster) -> None:
+    selectors = {CONFIG_MAPS: Selector(Exists("tier"))}
+    async with cluster.manager(controller_for(NOTES, Note, store, owns=[CONFIG_MAPS], selectors=selectors)):
+        assert "label it tier" in ready(await status_in(cluster, 2))[2]
+    assert not await names(cluster)
+
+
+@pytest.mark.parametrize("prune", [True, False])
+async def test_children_that_a_whole_run_did_not_apply_are_removed_on_request(cluster, prune) -> None:
+    await cluster.client.create(CONFIG_MAPS, THEIRS)
+    declared = controller_for(NOTES, Note, each_word, owns=[CONFIG_MAPS], prune=[CONFIG_MAPS] if prune else [])
+    async with cluster.manager(declared, strict=True):
+        assert await names(cluster) == {"a", "one"}
+        await edit(cluster, "two fail one")
+        assert await names(cluster) == {"a", "one", "two", "fail"}
+    await edit(cluster, "two")
+    async with cluster.manager(declared, strict=True):
+        await asyncio.sleep(1)
+        await cluster.client.patch(NOTES, A, merge_patch({"metadata": {"labels": {"run": "again"}}}))
+        assert await names(cluster) == {"a", "two", *(() if prune else ("one", "fail"))}
+
+
+async def test_a_child_that_may_not_be_removed_is_reported_with_the_result(cluster) -> None:
+    rules = [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["list", "watch", "create", "patch", "update"]}]
+    declared = controller_for(NOTES, Note, each_word, owns=[CONFIG_MAPS], prune=[CONFIG_MAPS])
+    async with cluster.manager(declared, strict=True, roles=[{"kind": "ClusterRole", "rules": rules}]):
+        await asyncio.sleep(1)
+        await edit(cluster, "three")
+        status = await status_in(cluster, 5)
+    assert (status["textLength"], ready(status)[0]) == (5, "False")
+    assert "cannot delete" in ready(status)[2]
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"prune": True},
+        {"prune": [SECRETS]},
+        {"selectors": {NOTES: Selector()}},
+        {"selectors": {CONFIG_MAPS: {"a": "b"}}},
+        {"timeout": 0},
+    ],
+)
+def test_a_declaration_that_cannot_work_is_refused(options) -> None:
+    with pytest.raises(ValueError, match=next(iter(options))):
+        controller_for(NOTES, Note, store, owns=[CONFIG_MAPS], **options)
