@@ -15,6 +15,7 @@ from fivespot.runtime.reconcile import DONE, Controller, Result, not_written_by
 
 from .context import ReconcileContext, Shared
 from .reports import status_model
+from .rights import with_rules
 from .steps import Declared
 
 __all__ = ["controller_for"]
@@ -109,4 +110,4 @@ def controller_for(
             controller.watches(informer, partial(shared.inputs.readers, each))
         return controller
 
-    return build
+    return with_rules(build, resource, owns=owns, reads=reads, finalizes=bool(finalizer), prunes=prune)
