@@ -92,8 +92,8 @@ def test_a_name_that_is_not_public_is_refused_by_the_type_check(tmp_path: Path) 
     assert 'has no attribute "Shared"' in done.stdout
 
 
-def test_the_tutorial_tests_its_decision_without_a_cluster(
-    tutorial: dict[str, Path], monkeypatch: pytest.MonkeyPatch
+async def test_the_test_of_the_tutorial_passes(
+    tutorial: dict[str, Path], monkeypatch: pytest.MonkeyPatch, fivespot_cluster
 ) -> None:
     monkeypatch.syspath_prepend(str(tutorial["roster.py"].parent))
     tests = {
@@ -102,4 +102,4 @@ def test_the_tutorial_tests_its_decision_without_a_cluster(
     sys.modules.pop("roster")
     assert tests
     for test in tests.values():
-        test()
+        await test(fivespot_cluster)
