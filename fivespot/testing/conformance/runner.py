@@ -62,7 +62,7 @@ async def check_provider(
 ) -> ConformanceReport:
     """Check a provider through the API server alone.
 
-    Its CustomResourceDefinition must be installed and its controller running. About 30 objects are created and removed.
+    Its CustomResourceDefinition must be installed and its controller running. About 35 objects are created and removed.
 
     :param client: its user may create, patch and delete objects of the kind and patch their status, and create and
         delete namespaces unless one is given.
