@@ -285,12 +285,14 @@ async def test_a_cluster_scoped_kind_is_converted_for_every_verb(client, namespa
 class Joined(Model):
     address: str
     note: str | None = None
+    tries: int = 3
 
 
 class Split(Model):
     host: str
     port: int
     remark: str | None = None
+    attempts: int = 3
 
 
 class LinkV1(CustomResource):
@@ -309,24 +311,27 @@ async def test_an_apply_in_another_version_converts_objects_that_lack_required_f
 
     @webhooks.convert(v1, LinkV1, to="v2")
     def up(link):
-        return LinkV2(spec=Joined(address=f"{link.spec.host}:{link.spec.port}", note=link.spec.remark))
+        spec = link.spec
+        return LinkV2(spec=Joined(address=f"{spec.host}:{spec.port}", note=spec.remark, tries=spec.attempts))
 
     @webhooks.convert(v2, LinkV2, to="v1")
     def down(link):
         host, port = link.spec.address.split(":")
-        return LinkV1(spec=Split(host=host, port=int(port), remark=link.spec.note))
+        return LinkV1(spec=Split(host=host, port=int(port), remark=link.spec.note, attempts=link.spec.tries))
 
     async def review(path, body, answer=webhooks.review):
         asked.extend(json.loads(body)["request"]["objects"])
         return await answer(path, body)
 
     async def applied(resource, spec, **options):
-        return (await client.apply(resource, key, {"spec": spec}, **options)).decode()["spec"]
+        """Return the stored spec, apart from its default."""
+        stored = (await client.apply(resource, key, {"spec": spec}, **options)).decode()["spec"]
+        return {name: value for name, value in stored.items() if (name, value) not in {("tries", 3), ("attempts", 3)}}
 
     webhooks.review = review
     versions = [CrdVersion("v1", LinkV1), CrdVersion("v2", LinkV2, storage=False)]
     async with installed(webhooks, partial(crd, group=v1.group, kind="Link", plural="links", versions=versions)):
-        await until(partial(applied, v1, {"host": "db", "port": 1, "remark": "old"}))
+        await until(partial(applied, v1, {"host": "db", "port": 1, "remark": "old", "attempts": 9}))
         assert await applied(v2, {"address": "db:2"}) == {"address": "db:2"}
         pruned = [each for each in asked if "spec" not in each]
         assert pruned
@@ -336,6 +341,7 @@ async def test_an_apply_in_another_version_converts_objects_that_lack_required_f
         assert await applied(v1, {"host": "db", "port": 3}) == {"host": "db", "port": 3}
         await applied(v2, {"note": "theirs"}, field_manager="other")
         await applied(v1, {"port": 3}, field_manager="third")
+        assert (await applied(v1, {"host": "db", "attempts": 7}))["attempts"] == 7
         assert await applied(v1, {"host": "web"}) == {"host": "web", "port": 3, "remark": "theirs"}
         assert await applied(v2, {"address": "web:3"}, field_manager="other") == {"address": "web:3"}
         await client.delete(v1, key, uid=(await client.get(v1, key)).head.uid)

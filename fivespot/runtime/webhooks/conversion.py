@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable
+from functools import reduce
+from operator import getitem
 from typing import Any, Final, NamedTuple
 
 import msgspec
@@ -15,7 +17,7 @@ from fivespot.runtime.objects.models import encode_json, written
 from fivespot.runtime.objects.readings import Purpose, remember
 
 from .calls import call, read, refusal
-from .samples import common, completed, without_added
+from .samples import common, completed, copies, with_other_defaults, without_added
 
 __all__ = ["Conversions"]
 
@@ -131,14 +133,38 @@ async def _convert_pruned(obj: dict[str, Any], step: _Step) -> dict[str, Any]:
             wholes = [completed(obj, step.model, variant) for variant in (0, 1)]
             first, second = [await _convert_whole(whole, step) for whole in wholes]
             made: dict[str, Any] = without_added(common(first, second), obj, wholes[0])
-            return made
-        return await _convert_whole(obj, step)
+            return await _without_defaults(made, wholes[0], step)
+        return await _without_defaults(await _convert_whole(obj, step), obj, step)
     except Exception:
         owned = {name.removeprefix("f:") for each in _managers(obj) for name in each.get("fieldsV1") or ()}
         if obj.keys() - {"apiVersion", "kind", "metadata", "status"} or (owned and owned <= obj.keys()):
             raise
         # All that the function works on was pruned.
         return {"metadata": obj.get("metadata") or {}}
+
+
+async def _without_defaults(made: dict[str, Any], obj: dict[str, Any], step: _Step) -> dict[str, Any]:
+    """Remove what only copies the default of a pruned field, or the field would outlast its removal from an apply.
+
+    A field was pruned if it is missing although it, or its copy, has an owner.
+    """
+    varied, defaults = with_other_defaults(obj, step.model) if _managers(obj) else (obj, {})
+    try:
+        other = await _convert_whole(varied, step) if defaults else made
+    except Exception:
+        return made  # the function need not take every value
+    for source, values in defaults.items():
+        for *parents, name in list(copies(made, other, values)):
+            if _is_owned(obj, obj["apiVersion"], source) or _is_owned(obj, step.target, (*parents, name)):
+                del reduce(getitem, parents, made)[name]
+    return made
+
+
+def _is_owned(obj: dict[str, Any], version: str, path: tuple[str, ...]) -> bool:
+    owned = [each.get("fieldsV1") or {} for each in _managers(obj) if each.get("apiVersion") == version]
+    for name in path:
+        owned = [each[f"f:{name}"] for each in owned if f"f:{name}" in each]
+    return bool(owned)
 
 
 def _managers(obj: dict[str, Any]) -> list[dict[str, Any]]:

@@ -1,4 +1,4 @@
-"""Stand-ins for the required fields that an object lacks, and their removal from a result. Pure.
+"""Stand-ins for the fields that an object lacks, and their removal from a result. Pure.
 
 Server-side apply converts objects from which it has pruned fields, to learn which fields of the other version remain.
 Such an object is converted twice with different stand-ins; what both results have in common does not stem from them.
@@ -7,6 +7,7 @@ Such an object is converted twice with different stand-ins; what both results ha
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from functools import lru_cache
 from math import ceil, floor
 from typing import Any, Final
@@ -15,9 +16,10 @@ import msgspec
 
 from fivespot.runtime.objects.models import is_generated
 
-__all__ = ["common", "completed", "without_added"]
+__all__ = ["common", "completed", "copies", "with_other_defaults", "without_added"]
 
 Schema = dict[str, Any]
+Path = tuple[str, ...]
 
 _FORMATS: Final = {
     "date-time": "200{}-01-01T00:00:00Z",
@@ -37,6 +39,37 @@ def completed(obj: dict[str, Any], model: Any, variant: int) -> dict[str, Any]:
     schema = _schema_of(model)
     whole: dict[str, Any] = _complete(obj, schema, schema.get("$defs", {}), variant)
     return whole
+
+
+def with_other_defaults(obj: dict[str, Any], model: Any) -> tuple[dict[str, Any], dict[Path, tuple[Any, Any]]]:
+    """Give each missing field that has a scalar default another value. Returns also the two values of each."""
+    root = _schema_of(model)
+    definitions, values = root.get("$defs", {}), {}
+
+    def filled(value: dict[str, Any], schema: Any, path: Path) -> dict[str, Any]:
+        made = dict(value)
+        for name, field in _resolved(schema, definitions, "object").get("properties", {}).items():
+            default = field.get("default") if isinstance(field, dict) else None
+            member = value.get(name, default)
+            if not path and (name == "metadata" or (name == "status" and name not in value)):
+                continue
+            if isinstance(member, dict):
+                made[name] = filled(value.get(name, {}), field, (*path, name))
+            elif name not in value and isinstance(default, str | int | float):
+                made[name] = next((v for n in (0, 1) if (v := _sample(field, definitions, n)) != default), default)
+                values[*path, name] = (default, made[name])
+        return made
+
+    return filled(obj, root, ()), values
+
+
+def copies(first: Any, second: Any, values: tuple[Any, Any], path: Path = ()) -> Iterator[Path]:
+    """Yield the fields in which two results have these two values."""
+    if isinstance(first, dict) and isinstance(second, dict):
+        for name in first.keys() & second.keys():
+            yield from copies(first[name], second[name], values, (*path, name))
+    elif first != second and (first, second) == values:
+        yield path
 
 
 def common(first: Any, second: Any) -> Any:

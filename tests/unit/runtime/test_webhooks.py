@@ -300,6 +300,15 @@ async def test_an_object_without_a_spec_is_converted_whatever_the_function_makes
     assert (await convert_account(lambda account: 1 / 0, spec={"user": "ann"}))["status"] == "Failure"
 
 
+async def test_the_default_of_a_field_that_nobody_owned_is_converted_as_the_function_says() -> None:
+    def copy(account):
+        return {"spec": {"remark": account.spec.note}}
+
+    for owned, spec in (("f:note", {}), ("f:user", {"remark": ""})):
+        manager = {"operation": "Apply", "apiVersion": "example.com/v1", "fieldsV1": {"f:spec": {owned: {}}}}
+        assert await convert_account(copy, metadata={"managedFields": [manager]}, spec=WHOLE) == spec
+
+
 async def test_an_object_that_was_never_applied_gets_no_stand_ins() -> None:
     result = await convert_account(nest, metadata={"managedFields": [{"operation": "Update"}]}, spec={"user": "ann"})
     assert "spec.password: Field required" in result["message"]
