@@ -15,6 +15,7 @@ import yaml
 from compat import RELEASES
 from compat.programs import write_programs
 from controlplane import Api, ApiError, ControlPlane
+from fivespot.runtime import find_condition
 from support import eventually, make_namespace
 from support.doc_pages import python_files
 from support.programs import Program
@@ -132,8 +133,8 @@ def test_hello_world_owns_a_child_and_reports_what_the_server_refuses(
     note = {"apiVersion": "example.com/v1", "kind": "Note", "metadata": {"name": "one", "namespace": place}}
 
     def status() -> dict[str, Any]:
-        found: dict[str, Any] = api.get("example.com/v1", "Note", "one", place).get("status", {})
-        return found
+        found = api.get("example.com/v1", "Note", "one", place).get("status", {})
+        return find_condition(found.get("conditions"), "Ready") or {}
 
     with kind_of_ours(api, "notes.example.com"):
         crd = definition("example.com", "Note")
@@ -143,15 +144,15 @@ def test_hello_world_owns_a_child_and_reports_what_the_server_refuses(
         create_when_served(api, {**note, "spec": {"text": "hello"}})
         start(program)
         eventually(lambda: data_of(api, place, "one") == {"text": "hello"}, 30)
-        eventually(lambda: status() == {"stored": True})
+        eventually(lambda: status().get("status") == "True")
 
         api.patch("example.com/v1", "Note", "one", place, {"spec": {"not a key": "x"}})
-        eventually(lambda: status().get("stored") is False and "not a key" in status()["message"])
+        eventually(lambda: status().get("status") == "False" and "not a key" in status()["message"])
         assert data_of(api, place, "one") == {"text": "hello"}
 
         api.patch("example.com/v1", "Note", "one", place, {"spec": {"not a key": None, "text": "bye"}})
         eventually(lambda: data_of(api, place, "one") == {"text": "bye"}, 30)
-        eventually(lambda: status() == {"stored": True})
+        eventually(lambda: status().get("status") == "True")
 
 
 # The tutorial ----------------------------------------------------------------------------------------------------

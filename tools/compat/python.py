@@ -19,12 +19,10 @@ from inspect import Parameter
 from pathlib import Path
 from typing import Any, Final
 
+from .public import PUBLIC, UNDOCUMENTED, documented_names
+
 __all__ = ["describe", "differences"]
 
-_PUBLIC: Final = re.compile(
-    r"fivespot\.(apiserver|contract|providers\.sdk|runtime(\.[a-z]\w*)?|runtime\.telemetry\.otel|testing\.(?!plugin)\w+)"
-)
-"""The modules whose ``__all__`` is public."""
 _IMPORT: Final = re.compile(r"^ *from (fivespot[\w.]*) import (\([^)]*\)|.*)", re.MULTILINE)
 _SPECIAL: Final = re.compile(r"__(a?enter|a?exit|a?iter|anext|call|contains|getitem|len)__")
 _POSITIONAL: Final = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
@@ -34,11 +32,7 @@ def describe(checkout: Path, programs: dict[str, str]) -> dict[str, str]:
     """Return ``module:name[.member]`` -> entry, for the public modules and for whatever the programs import."""
     files = (checkout / "fivespot").rglob("*.py")
     modules = {".".join(file.relative_to(checkout).with_suffix("").parts).removesuffix(".__init__") for file in files}
-    names = {
-        f"{module}:{name}"
-        for module in filter(_PUBLIC.fullmatch, modules)
-        for name in getattr(import_module(module), "__all__", ())
-    }
+    names = {f"{module}:{name}" for module in modules & {*PUBLIC, *UNDOCUMENTED} for name in _offered(module)}
     for module, imported in _IMPORT.findall("\n".join(programs.values())):
         names |= {f"{module}:{each.split()[0]}" for each in imported.strip("()").split(",") if each.strip()}
     entries, seen = {}, set()
@@ -50,6 +44,13 @@ def describe(checkout: Path, programs: dict[str, str]) -> dict[str, str]:
             entries |= {f"{name}.{member}": entry for member, entry in _members(value).items()}
         seen.add(id(value))
     return dict(sorted(entries.items()))
+
+
+def _offered(module: str) -> list[str]:
+    # Of these modules no release offered more than the documented names.
+    if module in {"fivespot.providers.registry", "fivespot.testing.clusterapi.core"}:
+        return documented_names(module)
+    return list(getattr(import_module(module), "__all__", ()))
 
 
 def differences(recorded: dict[str, str]) -> Iterator[str]:

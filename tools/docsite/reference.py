@@ -7,11 +7,17 @@ from pathlib import Path
 from .api_reference import api_reference
 from .cli_reference import cli_reference
 from .content import DOCS
+from .python_reference import python_reference
 from .status_reference import status_reference
 
 __all__ = ["reference_pages"]
 
-_GENERATORS = {"api.md": api_reference, "cli.md": cli_reference, "status.md": status_reference}
+_GENERATORS = {
+    "api.md": api_reference,
+    "cli.md": cli_reference,
+    "python.md": python_reference,
+    "status.md": status_reference,
+}
 _MARK = "<!-- The rest is written by ./dev reference. Do not edit. -->"
 
 

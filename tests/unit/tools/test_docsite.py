@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import posixpath
 import re
+from pathlib import Path
 
 import click
 import pytest
 
-from docsite.content import DOCS, site_content
+from compat.public import PUBLIC, documented_names
+from docsite.content import DOCS, ROOT, site_content
 from docsite.markup import prose
 from docsite.navigation import llms_txt
 from docsite.reference import reference_pages
@@ -58,3 +60,24 @@ def test_the_reference_has_every_kind_and_command(site: dict[str, str]) -> None:
 
 def test_descriptions_are_escaped_outside_of_code_only() -> None:
     assert prose("a|b <c>\n  `<d>*`") == r"a\|b &lt;c> `<d>*`"
+
+
+def test_the_python_reference_has_signatures_and_docstrings_and_no_plumbing(site: dict[str, str]) -> None:
+    page = site["reference/python.md"]
+    assert all(f"\n## {module}\n" in page for module in PUBLIC)
+    assert "def Webhooks.convert(resource: Resource, model: type[T], *, to: str)" in page
+    assert "- Raises `ValueError`: " in page
+    assert not re.findall(r":(?:param|ivar|class|meth|func)\b.*|### (?:PlanBook|WireMeta|QueueEntry)", page)
+
+
+def test_the_promise_names_the_public_modules() -> None:
+    [row] = [line for line in (DOCS / "support.md").read_text().splitlines() if line.startswith("| Python | The")]
+    assert set(re.findall(r"`(fivespot[\w.]*)`", row)) == set(PUBLIC)
+
+
+def test_pages_examples_and_templates_import_only_documented_names() -> None:
+    files = [*DOCS.rglob("*.md"), *ROOT.glob("examples/*.py"), *ROOT.glob("fivespot/cli/*/*.py.in")]
+    imports = re.findall(r"from (fivespot[\w.]*) import (\([^)]*\)|[\w, ]+)", "\n".join(map(Path.read_text, files)))
+    used = {(module, name) for module, names in imports for name in re.findall(r"\w+", names)}
+    assert used
+    assert not used - {(module, name) for module in PUBLIC for name in documented_names(module)}
