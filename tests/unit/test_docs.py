@@ -35,7 +35,7 @@ OPERATIONS = ROOT / "docs" / "operations.md"
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 _NAMES = (
-    "manager|migrate|crds|rbac|timeline|why|override|completion|conformance|new-provider|new-operator|manifests"
+    "manager|migrate|crds|rbac|timeline|why|override|completion|conformance|new-provider|new-operator|manifests(?!/)"
     "|demo|apiserver|version"
 )
 _COMMAND = re.compile(rf"(?:^|`|\s)fivespot ((?:{_NAMES})\b[^`\n|]*|-[^`\n|]*)", re.MULTILINE)

@@ -9,7 +9,7 @@ __all__ = ["PUBLIC", "UNDOCUMENTED", "documented_names"]
 
 PUBLIC: Final = {
     "fivespot.operator": "*",
-    "fivespot.runtime": "* -InformerSource",
+    "fivespot.runtime": "*",
     "fivespot.runtime.operator": "*",
     "fivespot.runtime.webhooks": "*",
     "fivespot.runtime.models": "*",

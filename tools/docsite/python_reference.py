@@ -52,10 +52,10 @@ def _definition(module: str, name: str) -> tuple[ast.stmt, str]:
     for node, note in reversed(list(_with_notes(_statements(module)))):
         if _name(node) == name:
             return node, note
-    for node in (inner for statement in _statements(module) for inner in ast.walk(statement)):
-        if isinstance(node, ast.ImportFrom):
-            source = resolve_name("." * node.level + (node.module or ""), import_module(module).__package__)
-            for alias in node.names:
+    for each in (inner for statement in _statements(module) for inner in ast.walk(statement)):
+        if isinstance(each, ast.ImportFrom):
+            source = resolve_name("." * each.level + (each.module or ""), import_module(module).__package__)
+            for alias in each.names:
                 if alias.name == "*" and name in import_module(source).__all__:
                     return _definition(source, name)
                 if (alias.asname or alias.name) == name:

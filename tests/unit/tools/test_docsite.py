@@ -78,6 +78,6 @@ def test_the_promise_names_the_public_modules() -> None:
 def test_pages_examples_and_templates_import_only_documented_names() -> None:
     files = [*DOCS.rglob("*.md"), *ROOT.glob("examples/*.py"), *ROOT.glob("fivespot/cli/*/*.py.in")]
     imports = re.findall(r"from (fivespot[\w.]*) import (\([^)]*\)|[\w, ]+)", "\n".join(map(Path.read_text, files)))
-    used = {(module, name) for module, names in imports for name in re.findall(r"\w+", names)}
+    used = {(module, name) for module, names in imports for name in re.findall(r"(\w+)(?: as \w+)?", names)}
     assert used
     assert not used - {(module, name) for module in PUBLIC for name in documented_names(module)}
