@@ -361,7 +361,11 @@ class Manager:
         return f"ended: {dead}" if dead else ""
 
     def _not_ready_reason(self, controller: Controller) -> str:
-        return controller._readiness(self.settings.stale_after, self._converted)
+        if self._converted:
+            return controller._readiness(self.settings.stale_after, self._converted)
+        if not controller.ready:
+            return controller.not_ready_reason or "not ready"
+        return controller.stale_reason(self.settings.stale_after)
 
     def _lease_observed(self, lease: Object) -> None:
         for observer in self._lease_observers:
