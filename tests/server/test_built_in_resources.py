@@ -59,7 +59,9 @@ async def test_an_embedded_template_has_the_types_that_the_server_gives_its_own(
         assert ours.get("type") == theirs.get("type"), path
         # The embedded server does not publish the formats.
         assert ours.get("type") != "integer" or theirs.get("format") in {None, ours["format"]}, path
-        assert ("pattern" in ours) == ("type" not in theirs and "quantity" in theirs.get("description", "")[:12].lower()), path
+        assert ("pattern" in ours) == (
+            "type" not in theirs and "quantity" in theirs.get("description", "")[:12].lower()
+        ), path
         assert set(ours.get("required", ())) >= set(theirs.get("required", ())), path
         for name, member in ours.get("properties", {}).items():
             compare(member, theirs["properties"][name], f"{path}.{name}")
