@@ -19,6 +19,11 @@ def _of(file: str, reason: str, *tests: str) -> dict[str, str]:
 
 
 REAL_ONLY: dict[str, str] = {
+    **_of(
+        "test_new_operator.py",
+        "RBAC, Pod Security, and a change of the storage version",
+        "test_it_runs_under_its_own_role_and_survives_a_change_of_its_storage_version",
+    ),
     **_of("test_ui.py", "RBAC, and reviews of tokens and rights"),
     **_of(
         "test_admission.py",
@@ -37,6 +42,11 @@ REAL_ONLY: dict[str, str] = {
     ),
     **_of("test_agent_policy.py", "admission policies, and tokens that are bound to a Pod"),
     **_of("test_chart_releases.py", "the kinds that Helm installs, admission policies and RBAC"),
+    **_of(
+        "test_children.py",
+        "RBAC, and options of kube-apiserver",
+        "test_owner_references_need_the_same_rights_in_memory",
+    ),
     **_of("test_policy.py", "admission policies"),
     **_of("test_controller_policy.py", "admission policies"),
     **_of("test_workload_access.py", "RBAC and admission policies"),
