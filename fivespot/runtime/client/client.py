@@ -295,7 +295,7 @@ class Client(Reader):
     ) -> Object:
         """Set status fields of an object that was read, by a merge patch with its uid and resourceVersion.
 
-        Fields that ``status`` does not name are kept, a value of None removes a field, and a list replaces the whole
+        Fields that ``status`` does not name are kept, None in a mapping removes a field, and a list replaces the whole
         list. When ``obj`` is an :class:`~fivespot.runtime.Object` that has these values already, nothing is sent and it
         is returned.
 

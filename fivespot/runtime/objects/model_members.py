@@ -68,7 +68,7 @@ def revealed(secret: Any) -> Any:
 def dump_pydantic(model: Any, *, merging: bool) -> Any:
     """Return a pydantic model as JSON, with its secrets, and with a null wherever no member would mean something else.
 
-    :param merging: for a merge patch, in which a None that was assigned removes the field.
+    :param merging: for a merge patch, in which a null would remove the field, so None is left out.
     """
     return _completed(model, model.model_dump(mode="json", by_alias=True), merging=merging)
 
@@ -92,16 +92,16 @@ def _completed(value: Any, dumped: Any, *, merging: bool) -> Any:
     return {
         name: _completed(members.get(name), each, merging=merging)
         for name, each in dumped.items()
-        if each is not None or _sends_null(value, name, merging=merging)
+        if each is not None or (not merging and _sends_null(value, name))
     }
 
 
-def _sends_null(model: Any, name: str, *, merging: bool) -> bool:
+def _sends_null(model: Any, name: str) -> bool:
     kind: Any = type(model)
     if (found := _null_rules(kind).get(name)) is None:
         return name in undeclared_of(model)
     attribute, always, nullable = found
-    return always or ((merging or nullable) and attribute in getattr(model, "__pydantic_fields_set__", ()))
+    return always or (nullable and attribute in getattr(model, "__pydantic_fields_set__", ()))
 
 
 @lru_cache(maxsize=2048)

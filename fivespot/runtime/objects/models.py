@@ -13,7 +13,7 @@ import msgspec
 from fivespot.runtime.errors import ProtocolError
 
 from .model_members import dump_pydantic, is_generated, is_secret, revealed
-from .readings import Purpose, Reading, reading_of, rewrite
+from .readings import Purpose, Reading, reading_of, rewrite, warn_of_removals
 from .timestamps import parse_rfc3339, rfc3339_micro
 
 __all__ = ["CONTAINER", "Body", "encode_json", "fields_of", "generated_library", "is_generated", "read_generated"]
@@ -59,8 +59,11 @@ def fields_of(body: Any, purpose: Purpose = Purpose.PART) -> Mapping[str, Any]:
     """
     if isinstance(body, Mapping):
         return body
-    if (reading := reading_of(body)) is not None and reading.raw:
-        return written(body, reading, purpose)
+    if (reading := reading_of(body)) is not None:
+        if purpose is Purpose.MERGE:
+            warn_of_removals(body, reading, type(body).__name__)
+        if reading.raw:
+            return written(body, reading, purpose)
     fields: Mapping[str, Any] = _dump(body, purpose)
     return fields
 
@@ -79,18 +82,12 @@ def with_metadata(fields: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _dump(body: Any, purpose: Purpose) -> Any:
-    merging = purpose is Purpose.MERGE
     if is_generated(body):
         values = ((name, getattr(body, attribute)) for attribute, name in body.attribute_map.items())
-        read = reading.members if merging and (reading := reading_of(body)) is not None else {}
-        declared = {
-            name: _timestamp(body, name, value)
-            for name, value in values
-            if value is not None or read.get(name) is not None
-        }
+        declared = {name: _timestamp(body, name, value) for name, value in values if value is not None}
         return declared | getattr(body, "_undeclared", {})
     if hasattr(body, "model_dump"):
-        return dump_pydantic(body, merging=merging)
+        return dump_pydantic(body, merging=purpose is Purpose.MERGE)
     if is_secret(body):
         return revealed(body)
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import copy
 import enum
+import warnings
 from collections import defaultdict, deque
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, Self
@@ -26,7 +27,7 @@ class Purpose(enum.Enum):
     PART = enum.auto()
     """A creation or an apply: they are left out."""
     MERGE = enum.auto()
-    """A merge patch: they are left out but in lists, which it replaces. What the author removed is null."""
+    """A merge patch: they are left out but in lists, which it replaces. Only a None in a dictionary removes."""
     WHOLE = enum.auto()
     """A replacement or a mutation: they are kept."""
     CONVERSION = enum.auto()
@@ -95,6 +96,19 @@ def rewrite(model: Any, dumped: Any, reading: Reading, purpose: Purpose) -> Any:
     """Return the JSON to send for a model, of which ``dumped`` is the JSON by itself."""
     source = msgspec.json.decode(reading.raw)
     return _Rewrite(reading, source).value(model, dumped, reading, source, purpose)
+
+
+def warn_of_removals(value: Any, seen: Reading, path: str) -> None:
+    """Tell the author what a model has lost since it was read, because a merge patch leaves that on the server."""
+    if (members := members_of(value := unwrapped(value))) is None:
+        return
+    for name, before in seen.members.items():
+        if (member := members.get(name)) is not None:
+            if isinstance(before, Reading):
+                warn_of_removals(member, before, f"{path}.{name}")
+        elif before is not None and not (isinstance(value, dict) and name in members):
+            remedy = f"to remove it, use replace, or patch with a mapping such as {{{name!r}: None}}"
+            warnings.warn(f"a merge patch of a model does not remove {path}.{name}; {remedy}", stacklevel=4)
 
 
 def _see(value: Any) -> Any:
@@ -189,20 +203,21 @@ class _Rewrite:
             member, before = members.get(name, _ABSENT), seen.members.get(name, _ABSENT)
             if name not in dumped:
                 hidden = before is _ABSENT or name in carried
-                if hidden or (name not in assigned and is_untouched(member, before)):
-                    if whole or (purpose is Purpose.PART and stored[name] is None and not hidden):
-                        result[name] = stored[name]
-                elif purpose is Purpose.MERGE:
+                kept = whole or (purpose is Purpose.PART and stored[name] is None and not hidden)
+                if kept and (hidden or (name not in assigned and is_untouched(member, before))):
+                    result[name] = stored[name]
+            elif purpose is Purpose.MERGE and dumped[name] is None:
+                # A null removes the field, which only a None that the author put into a dictionary asks for.
+                if isinstance(value, dict) and stored.get(name, _ABSENT) is not None:
                     result[name] = None
             elif name in assigned and type(member) in SCALARS:
                 result[name] = dumped[name]
             elif read and name not in stored and name not in stated and _is_default(value, seen, member, before):
                 continue
             else:
-                sent = self.value(member, dumped[name], before, stored.get(name, _ABSENT), purpose)
-                # A merge patch would remove a null that is stored.
-                if sent is not None or purpose is not Purpose.MERGE or stored.get(name, _ABSENT) is not None:
-                    result[name] = sent
+                result[name] = self.value(member, dumped[name], before, stored.get(name, _ABSENT), purpose)
+        if purpose is not Purpose.CONVERSION:
+            _warn_of_python_names(value, stored)
         return result
 
     def _match(
@@ -231,6 +246,14 @@ class _Rewrite:
             if found[at] is None and (not isinstance(seen, Reading) or (in_place and _name(dumped[at]) is None)):
                 found[at] = at
         return [(_ABSENT, _ABSENT) if at is None else old[at] for at in found]
+
+
+def _warn_of_python_names(model: Any, stored: Mapping[str, Any]) -> None:
+    """A partial model takes any attribute, but only a declared one gets its name in the API."""
+    for name in undeclared_of(model):
+        if "_" in name and name not in stored:
+            what = f"{type(model).__name__} does not declare {name}, so it is sent under that name"
+            warnings.warn(f"{what}, which the server may drop; add the field to the model", stacklevel=1)
 
 
 def _is_default(model: Any, reading: Reading, member: Any, before: Any) -> bool:

@@ -138,6 +138,7 @@ def test_random_edits_of_a_model_are_the_same_edits_of_its_object(name) -> None:
         assert fields_of(model, Purpose.WHOLE) == expected, seed
 
 
+@pytest.mark.filterwarnings("ignore:a merge patch of a model does not remove")
 @pytest.mark.parametrize("name", FAMILIES)
 @pytest.mark.parametrize("verb", ["replace", "patch", "apply", "create"])
 async def test_random_edits_arrive_through_every_write(fivespot_cluster, name, verb) -> None:
@@ -163,6 +164,7 @@ async def test_random_edits_arrive_through_every_write(fivespot_cluster, name, v
             answer = await client.replace(TASKS, model)
         elif verb == "patch":
             answer = await client.patch(TASKS, key, merge_patch(model))
+            expected["spec"] = spec | expected["spec"] | {"nodeSelector": spec["nodeSelector"]}  # nothing is removed
         elif verb == "apply":
             answer = await client.apply(TASKS, key, model)
         else:
@@ -198,7 +200,7 @@ def test_none_is_sent_where_no_member_would_mean_something_else() -> None:
 
     limits, nulls = Limits(required=None, preset=None, kept=None, optional=None), ["required", "preset", "kept"]
     assert fields_of(limits) == dict.fromkeys(nulls)
-    assert json.loads(merge_patch({"spec": limits}).body) == {"spec": dict.fromkeys([*nulls, "optional"])}
+    assert json.loads(merge_patch({"spec": limits}).body) == {"spec": {}}
 
 
 def test_a_stored_null_stays() -> None:
@@ -218,10 +220,31 @@ def test_an_assignment_inside_a_default_sends_only_itself() -> None:
     assert fields_of(model)["spec"] == {"securityContext": {"runAsUser": 0}}
 
 
-def test_a_field_that_was_cleared_in_a_generated_model_is_removed_by_a_merge_patch() -> None:
+def test_a_field_that_was_cleared_in_a_part_is_left_out_of_a_merge_patch_with_a_warning() -> None:
     status = stored(status={"message": "old", "startTime": "2027-03-01T12:00:00Z"}).read(k8s.V1Pod).status
     status.message, status.start_time = None, datetime(2027, 3, 2, tzinfo=UTC)
-    assert json.loads(merge_patch(status).body) == {"message": None, "startTime": "2027-03-02T00:00:00.000000Z"}
+    with pytest.warns(UserWarning, match="V1PodStatus.message"):
+        assert json.loads(merge_patch(status).body) == {"startTime": "2027-03-02T00:00:00.000000Z"}
+
+
+@pytest.mark.parametrize("name", FAMILIES)
+def test_a_merge_patch_of_a_model_removes_only_what_a_dictionary_sets_to_none(name) -> None:
+    model = stored(spec={"priority": 4, "nodeSelector": {"a": "1", "b": "2"}}).read(FAMILIES[name][0])
+    model.spec.priority = None
+    del model.spec.node_selector["a"]
+    model.spec.node_selector["b"] = None
+    with pytest.warns(UserWarning, match="spec.priority|spec.nodeSelector.a|serializer") as told:
+        assert json.loads(merge_patch(model).body)["spec"] == {"nodeSelector": {"b": None}}
+    assert sum("does not remove" in str(each.message) for each in told) == 2
+
+
+def test_a_python_name_that_the_model_does_not_declare_draws_a_warning() -> None:
+    model = stored(spec={"as_stored": 1}).read(FAMILIES["Model"][0])
+    model.spec.dnsPolicy = "None"
+    assert fields_of(model, Purpose.WHOLE)["spec"] == {"as_stored": 1, "dnsPolicy": "None"}
+    model.spec.scheduler_name = "other"
+    with pytest.warns(UserWarning, match="scheduler_name"):
+        fields_of(model, Purpose.WHOLE)
 
 
 def test_items_that_a_validator_sorted_keep_their_own_fields() -> None:
