@@ -14,6 +14,24 @@ ATTEMPTS: Final = 5
 _NO_VERSION: Final = str(2**63 - 1)
 """A resourceVersion that no object has. An apply that creates ignores it, and any other fails on it. A POST would
 create as safely, but its fields would not be the applier's, so a later apply could not remove them."""
+_PRUNED_BY: Final = "fivespot/pruned-by"
+_GENERATED_PREFIX, _GENERATED_SUFFIX = 58, 5
+"""The server makes a name of at most so many characters of ``generateName``, and so many random ones."""
+
+
+def mark_for_pruning(metadata: dict[str, Any], controller: str) -> None:
+    """Note on a child which controller made it, and under which name.
+
+    An owner reference does not tell: a user's copy of the child has it too, as has the child of another controller.
+    """
+    name = metadata.get("name") or metadata.get("generateName", "")[:_GENERATED_PREFIX] + "*"
+    metadata["annotations"] = {**metadata.get("annotations", {}), _PRUNED_BY: f"{controller}/{name}"}
+
+
+def is_marked(child: Object, controller: str) -> bool:
+    """Whether that controller made this very child, and may prune it."""
+    name, mark = child.key.name, child.decode(truncate=True)["metadata"].get("annotations", {}).get(_PRUNED_BY)
+    return mark in {f"{controller}/{name}", f"{controller}/{name[:-_GENERATED_SUFFIX]}*"}
 
 
 async def read_current(client: Client, resource: Resource, key: Key) -> Object | None:

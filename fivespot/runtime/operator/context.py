@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import builtins
 import hashlib
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, Literal
 
 from fivespot.runtime._explain import MisuseError
@@ -15,7 +15,7 @@ from fivespot.runtime.objects import EVERYTHING, Change, In, Key, Object, Resour
 from fivespot.runtime.objects.models import Body, encode_json, fields_of, with_metadata
 from fivespot.runtime.telemetry import ObjectRef
 
-from .children import apply_child
+from .children import apply_child, mark_for_pruning
 from .inputs import Inputs
 
 __all__ = ["ReconcileContext", "Shared"]
@@ -32,15 +32,20 @@ class Shared:
         resource: Resource,
         owns: Iterable[Resource],
         reads: Iterable[Resource],
-        selectors: Mapping[Resource, Selector],
+        selectors: Mapping[Resource, Selector] | None = None,
+        prune: Iterable[Resource] = (),
+        name: str = "",
     ) -> None:
         def informer_of(each: Resource) -> Informer:
-            return manager.cache.informer(each, selector=selectors.get(each, EVERYTHING))
+            return manager.cache.informer(each, selector=self.selectors.get(each, EVERYTHING))
 
         self.manager = manager
         self.resource = resource
-        self.selectors = selectors
+        self.selectors = selectors or {}
+        self.prune = tuple(prune)
+        self.name = name
         self.state: Any = None
+        self.stopped: Callable[[], bool] = lambda: False
         self.inputs = Inputs()
         self.owned = {each: informer_of(each) for each in owns}
         self.readable = {each: informer_of(each) for each in reads if each not in self.owned} | self.owned
@@ -106,7 +111,9 @@ class ReconcileContext:
 
     async def create(self, resource: Resource, body: Body) -> Object:
         """Create an object that this one controls. Name and namespace are this object's unless the body has its own."""
-        created = await self.client.create(resource, self._child(resource, body)[1])
+        key, child = self._child(resource, body)
+        self._wanted.add((resource, key))  # also if it exists already
+        created = await self.client.create(resource, child)
         self._wanted.add((resource, created.key))
         return created
 
@@ -161,6 +168,8 @@ class ReconcileContext:
             labels = metadata["labels"] = {**implied, **metadata.get("labels", {})}
             if missed := [str(each) for each in requirements if not each.matches(labels)]:
                 raise MisuseError(f"the {resource.kind} of {self.key} would not be watched; label it {missed[0]}")
+        if resource in self._shared.prune:
+            mark_for_pruning(metadata, self._shared.name)
         owner = owner_reference(self._shared.resource, self.object)
         others = [each for each in metadata.get("ownerReferences", ()) if fields_of(each).get("uid") != owner["uid"]]
         metadata["ownerReferences"] = [*others, owner]

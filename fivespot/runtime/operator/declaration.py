@@ -69,7 +69,7 @@ def controller_for(
     :param selectors: for kinds in ``owns`` and ``reads``, the objects to cache. Children get the labels that their
         selector fixes.
     :param prune: kinds in ``owns`` whose children are deleted when ``reconcile`` returns without having applied or
-        created them.
+        created them. Only those are deleted that this controller made while it pruned their kind.
     :param lifespan: returns an async context manager, which is entered before the first run of a term as leader and
         left after the last. Its value is ``context.state``. If it fails, it is entered again after a back-off.
     :raises ValueError: only one of ``finalizer`` and ``finalize`` is given, a field of the status has no default, or
@@ -86,10 +86,11 @@ def controller_for(
         raise ValueError(
             f"{where}: selectors maps kinds in owns or reads to a Selector; `when` selects its own objects"
         )
-    declared = Declared(model, reconcile, finalizer, finalize, when, status_model(model), timeout, tuple(prune))
+    declared = Declared(model, reconcile, finalizer, finalize, when, status_model(model), timeout)
+    name = name or resource.kind.lower()
 
     def build(context: ManagerContext) -> Controller:
-        shared = Shared(context, resource, owns, reads, selectors)
+        shared = Shared(context, resource, owns, reads, selectors, prune, name)
         objects = shared.objects
 
         async def run(key: Key) -> Result:
@@ -97,8 +98,9 @@ def controller_for(
             return DONE if obj is None else await declared.run(shared, obj)
 
         controller = context.controller(
-            name or resource.kind.lower(), run, workers=workers, timeout=timeout + _STEPS, records=shared.inputs.records
+            name, run, workers=workers, timeout=timeout + _STEPS, records=shared.inputs.records
         )
+        shared.stopped = lambda: controller.queue.closed
         if lifespan is not None:
             controller._run_within(lifespan, partial(setattr, shared, "state"))
         foreign = not_written_by(controller.name)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Final, Generic, TypeVar
@@ -22,11 +22,11 @@ from fivespot.runtime.errors import (
     TerminalError,
 )
 from fivespot.runtime.models import Status
-from fivespot.runtime.objects import Condition, Object, Resource, find_condition, merge_diff, merge_patch
+from fivespot.runtime.objects import Condition, Object, find_condition, merge_diff, merge_patch
 from fivespot.runtime.objects.models import Body, fields_of
 from fivespot.runtime.reconcile import DONE, Result, ensure_finalizer, remove_finalizer
 
-from .children import ATTEMPTS, read_current
+from .children import ATTEMPTS, is_marked, read_current
 from .context import ReconcileContext, Shared
 from .reports import as_status, next_status, read_object, stored_status, untouched_fields
 
@@ -57,7 +57,6 @@ class Declared(Generic[T]):
     when: Callable[[Object], bool] | None
     status: type[Status] | None
     timeout: float
-    prune: Sequence[Resource]
 
     def wants(self, obj: Object) -> bool:
         """Whether an object is to be reconciled rather than finalized."""
@@ -80,6 +79,7 @@ class _Run(Generic[T]):
         self._memory = shared.inputs.records.of(obj)
         self._reported: BaseException | None = None
         self._wrote_status = False
+        self._interrupted: FivespotError | None = None
 
     async def run(self, wanted: bool) -> Result:
         context, model = self._context, self._declared.model
@@ -117,6 +117,7 @@ class _Run(Generic[T]):
         ) == self._resource
         result = result if declared.status is None else as_status(result, declared.status)
         try:
+            self._require_whole_call()
             await self._prune()
         except FivespotError as error:
             # The result may be the only record of what the run did.
@@ -137,6 +138,7 @@ class _Run(Generic[T]):
                 if context.object is not before:
                     typed = read_object(context.object, declared.model)[0]
         await self._call("finalize", declared.finalize, typed)
+        self._require_whole_call()
         if context.requeue_after is not None:
             await self._write(None, _FINALIZING)
             return
@@ -153,20 +155,33 @@ class _Run(Generic[T]):
 
     async def _call(self, name: str, function: Callable[[T, ReconcileContext], Any], typed: T) -> Any:
         limit = asyncio.timeout(self._declared.timeout)
+        overdue = f"{name} did not finish within {self._declared.timeout:g} s"
         try:
             async with limit:
                 result = function(typed, self._context)
-                return await result if inspect.isawaitable(result) else result
+                result = await result if inspect.isawaitable(result) else result
         except TimeoutError as error:
             if limit.expired():
-                raise OverdueError(f"{name} did not finish within {self._declared.timeout:g} s") from error
+                raise OverdueError(overdue) from error
             raise
+        if limit.expired():
+            self._interrupted = OverdueError(overdue)
+        elif self._shared.stopped():
+            self._interrupted = FivespotError(f"the controller stopped during {name}")
+        return result
+
+    def _require_whole_call(self) -> None:
+        """Fail if the function swallowed its cancellation: it returned, but did only a part of its work."""
+        if self._interrupted is not None:
+            raise self._interrupted
 
     async def _prune(self) -> None:
         context = self._context
-        for resource in self._declared.prune:
+        for resource in self._shared.prune:
             for child in context.owned(resource):
                 if child.head.deleting or (resource, child.key) in context._wanted:
+                    continue
+                if not is_marked(child, self._shared.name):
                     continue
                 current = self._shared.objects.get(context.key)
                 if current is None or current.head.generation != context.object.head.generation:
@@ -178,7 +193,9 @@ class _Run(Generic[T]):
     def _is_news(self, error: BaseException) -> bool:
         """Whether a failure belongs into Ready."""
         task, now = asyncio.current_task(), self._shared.manager.clock.monotonic()
-        if error is self._reported or isinstance(error, NotLeaderError) or (task is not None and task.cancelling()):
+        # cancelling() alone does not tell: before Python 3.13, a TaskGroup that fails leaves it raised.
+        cancelled = isinstance(error, asyncio.CancelledError) and task is not None and task.cancelling()
+        if error is self._reported or isinstance(error, NotLeaderError) or cancelled or self._shared.stopped():
             return False
         if self._memory.failing_since is None:
             self._memory.failing_since = now

@@ -46,7 +46,7 @@ class Lifespan:
         return f"its lifespan has failed for {lasted:.0f} s: {self._failing[1]}"
 
     async def around(
-        self, run: Callable[[], Awaitable[None]], name: str, is_fatal: Callable[[Exception], bool]
+        self, run: Callable[[], Awaitable[None]], name: str, is_fatal: Callable[[BaseException], bool]
     ) -> None:
         """Call ``run`` inside the context manager, and both again, after a back-off, whenever that fails."""
         task, failures = asyncio.current_task(), 0
@@ -55,8 +55,11 @@ class Lifespan:
             while True:
                 began, ended = self._clock.monotonic(), list[Exception]()
                 try:
-                    await self._once(run, ended)
-                except Exception as error:
+                    # Before Python 3.13, a TaskGroup that fails in the hook leaves its task marked as cancelled.
+                    await asyncio.create_task(self._once(run, ended), name=f"{name} lifespan")
+                except (Exception, asyncio.CancelledError) as error:
+                    if isinstance(error, asyncio.CancelledError) and task.cancelling():
+                        raise
                     _log.error("the lifespan failed", controller=name, exception=traceback_text(error))
                     self._failing = (self._failing[0] if self._failing else self._clock.monotonic(), explain(error))
                     if is_fatal(error):

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 
 import pytest
 
-from fivespot.runtime import Key, Selector, merge_patch
+from fivespot.runtime import AlreadyExistsError, Key, Selector, merge_patch
 from fivespot.runtime.objects import Exists
 from fivespot.runtime.operator import controller_for
 from fivespot.runtime.resources import CONFIG_MAPS, SECRETS
@@ -119,6 +120,62 @@ async def test_children_that_a_whole_run_did_not_apply_are_removed_on_request(cl
         await asyncio.sleep(1)
         await cluster.client.patch(NOTES, A, merge_patch({"metadata": {"labels": {"run": "again"}}}))
         assert await names(cluster) == {"a", "two", *(() if prune else ("one", "fail"))}
+
+
+async def test_a_child_that_is_created_again_stays_and_one_with_a_generated_name_goes(cluster) -> None:
+    async def reconcile(note, context):
+        with suppress(AlreadyExistsError):
+            await context.create(CONFIG_MAPS, {"data": {"first": note.spec.text}})
+        if note.spec.text == "one":
+            await context.create(CONFIG_MAPS, {"metadata": {"generateName": "x" * 60}})
+
+    async with cluster.manager(controller_for(NOTES, Note, reconcile, owns=[CONFIG_MAPS], prune=[CONFIG_MAPS])):
+        assert len(await names(cluster)) == 2
+        await edit(cluster, "two")
+        assert await names(cluster) == {"a"}
+    assert (await cluster.client.get(CONFIG_MAPS, A)).decode()["data"] == {"first": "one"}
+
+
+async def test_a_users_copy_of_a_child_and_the_child_of_another_controller_are_not_pruned(cluster) -> None:
+    pruning = controller_for(NOTES, Note, each_word, owns=[CONFIG_MAPS], prune=[CONFIG_MAPS])
+    other = controller_for(NOTES, Note, store, owns=[CONFIG_MAPS], prune=[CONFIG_MAPS], name="other")
+    async with cluster.manager(pruning, other, strict=True):
+        assert await names(cluster) == {"a", "one"}
+        copy = (await cluster.client.get(CONFIG_MAPS, Key("default", "one"))).decode()
+        copy["metadata"] |= {"name": "saved", "resourceVersion": None, "uid": None}
+        await cluster.client.create(CONFIG_MAPS, copy)
+        await edit(cluster, "two")
+        assert await names(cluster) == {"a", "two", "saved"}
+
+
+@pytest.mark.parametrize("by", ["time limit", "stop"])
+async def test_a_run_that_swallows_its_cancellation_prunes_nothing(cluster, by) -> None:
+    async def reconcile(note, context):
+        with suppress(asyncio.CancelledError):
+            await asyncio.sleep(0 if note.spec.text == "one" else 100)
+            await each_word(note, context)
+        return NoteStatus(text_length=len(note.spec.text))
+
+    declared = controller_for(NOTES, Note, reconcile, owns=[CONFIG_MAPS], prune=[CONFIG_MAPS], timeout=10)
+    async with cluster.manager(declared, strict=True):
+        await asyncio.sleep(1)
+        await edit(cluster, "one two")
+        await asyncio.sleep(15 if by == "time limit" else 5)
+    assert await names(cluster) == {"one"}
+    status = await status_in(cluster, 1)
+    assert (status["textLength"], ready(status)[0]) == (7, "False")
+
+
+async def test_a_finalize_that_swallows_its_cancellation_keeps_the_finalizer(cluster) -> None:
+    async def finalize(note, context):
+        with suppress(asyncio.CancelledError):
+            await asyncio.sleep(100)
+
+    options = {"finalizer": "example.com/clean", "finalize": finalize, "timeout": 10}
+    async with cluster.manager(controller_for(NOTES, Note, store, owns=[CONFIG_MAPS], **options), strict=True):
+        await asyncio.sleep(1)
+        await cluster.client.delete(NOTES, A, uid=(await cluster.client.get(NOTES, A)).head.uid)
+        assert ready(await status_in(cluster, 15))[1] == "FinalizeFailed"
 
 
 async def test_a_child_that_may_not_be_removed_is_reported_with_the_result(cluster) -> None:

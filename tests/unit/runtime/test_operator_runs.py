@@ -202,3 +202,38 @@ async def test_a_lifespan_whose_task_fails_is_entered_again(cluster) -> None:
     async with cluster.manager(declared):
         await asyncio.sleep(60)
         assert [task.done() for task in states] == [True, False]
+
+
+async def fail_in_a_task_group():
+    async def fail():
+        await asyncio.sleep(1)
+        raise TimeoutError
+
+    async with asyncio.TaskGroup() as group:
+        group.create_task(fail())
+
+
+async def await_a_cancelled_task():
+    task = asyncio.create_task(asyncio.sleep(1))
+    task.cancel()
+    await task
+
+
+@pytest.mark.parametrize("fail", [fail_in_a_task_group, await_a_cancelled_task])
+async def test_a_failure_among_the_functions_own_tasks_shows_in_ready(cluster, fail) -> None:
+    async with cluster.manager(controller_for(NOTES, Note, lambda note, context: fail())):
+        assert ready(await status_in(cluster, 10))[:2] == ("False", "ReconcileFailed")
+
+
+@pytest.mark.parametrize("fail", [fail_in_a_task_group, await_a_cancelled_task])
+async def test_a_lifespan_whose_own_tasks_fail_is_entered_again(cluster, fail) -> None:
+    failures = [fail]
+
+    @asynccontextmanager
+    async def lifespan():
+        if failures:
+            await failures.pop()()
+        yield
+
+    async with cluster.manager(controller_for(NOTES, Note, lambda note, context: None, lifespan=lifespan)):
+        assert ready(await status_in(cluster, 10))[0] == "True"
