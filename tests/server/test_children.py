@@ -112,7 +112,7 @@ async def test_owner_references_need_the_same_rights_in_memory(own_control_plane
     rule = {"apiGroups": [""], "resources": ["configmaps", "secrets"], "verbs": ["create", "patch"]}
     narrow = {"apiVersion": f"{RBAC}/v1", "kind": "ClusterRole", "metadata": {"name": "narrow"}, "rules": [rule]}
     async with EmbeddedCluster() as cluster:
-        async with cluster.manager(name="narrow", roles=[narrow]) as running:
+        async with cluster.manager(name="narrow", roles=[narrow], owner_rights=True) as running:
             expected = await refusals(running.manager.context.client, "narrow")
         async with cluster.manager(name="needed") as running:
             await refusals(running.manager.context.client, "needed")

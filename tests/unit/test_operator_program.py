@@ -88,7 +88,7 @@ async def test_the_role_has_what_the_controller_needs_and_no_other_write(fivespo
         return tuple(each.head.name for each in await cluster.client.list(CONFIG_MAPS, "default")) == wanted
 
     await cluster.install(DEFINITION)
-    async with cluster.manager(controller, roles=[role], strict=True):
+    async with cluster.manager(controller, roles=[role], owner_rights=True, strict=True):
         bell = await cluster.client.apply(BELLS, key, {})
         await cluster.until(lambda: children_are("first"))
         await cluster.client.delete(BELLS, key, uid=bell.head.uid)

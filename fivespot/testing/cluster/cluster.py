@@ -220,6 +220,7 @@ class EmbeddedCluster:
         setup: Callable[[Manager], None] | None = None,
         strict: bool = False,
         roles: Sequence[Mapping[str, Any]] | None = None,
+        owner_rights: bool = False,
     ) -> AsyncIterator[RunningManager]:
         """Run a manager with a connection of its own inside the scope.
 
@@ -227,9 +228,10 @@ class EmbeddedCluster:
         :param setup: adds runnables that are not controllers.
         :param strict: a bug in a controller, such as a TypeError, fails the test; otherwise it is logged and retried.
         :param roles: manifests of Roles and ClusterRoles for ``name``. Requests that none of them allows get 403.
+        :param owner_rights: ``roles`` must also give what ``OwnerReferencesPermissionEnforcement`` asks for.
         """
         settings = settings or ManagerSettings(look_interval=self._stride / 4)
-        self._rights.setdefault(name, Rights(name)).bind(roles)
+        self._rights.setdefault(name, Rights(name)).bind(roles, owner_rights=owner_rights)
         manager = assemble(
             self.connect(name),
             name=name,

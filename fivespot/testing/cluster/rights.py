@@ -23,18 +23,20 @@ class Rights:
     def __init__(self, user: str) -> None:
         self._user = user
         self._roles: Sequence[Manifest] | None = None
+        self._owner_rights = False
         self._asked: set[tuple[str, str, str]] = set()
 
-    def bind(self, roles: Sequence[Manifest] | None) -> None:
+    def bind(self, roles: Sequence[Manifest] | None, *, owner_rights: bool = False) -> None:
         """Allow what these Roles and ClusterRoles allow and nothing else; None allows everything.
 
+        :param owner_rights: owner references need rights of their own.
         :raises ValueError: a manifest is no role, or a Role has no namespace.
         """
         for role in roles or ():
             kind, metadata = role.get("kind"), role.get("metadata", {})
             if kind != "ClusterRole" and not (kind == "Role" and metadata.get("namespace")):
                 raise ValueError(f"{kind} {metadata.get('name')}: give a ClusterRole, or a Role with its namespace")
-        self._roles = roles
+        self._roles, self._owner_rights = roles, owner_rights
 
     async def guard(self, handler: Handler, request: ApiRequest) -> ApiResponse:
         """Note a request, and pass it on if it is allowed."""
@@ -67,7 +69,9 @@ class Rights:
     def _may(self, write: RequestInfo, access: Access) -> bool:
         """Note a right that a write needs where OwnerReferencesPermissionEnforcement is on, and say if it is given."""
         self._asked.add((access.group, access.resource, access.verb))
-        return self._roles is None or any(_allows(role, replace(write, **access._asdict())) for role in self._roles)
+        if self._roles is None or not self._owner_rights:
+            return True
+        return any(_allows(role, replace(write, **access._asdict())) for role in self._roles)
 
     def role(self) -> dict[str, Any]:
         """Build the ClusterRole that allows every request so far."""

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
+
 import pytest
 
-from fivespot.runtime import ForbiddenError, Key, ObjectRef, Resource
+from fivespot.runtime import ForbiddenError, Key, ObjectRef, Resource, owner_reference
 
 MAPS = Resource("", "v1", "configmaps", "ConfigMap")
 
@@ -36,6 +38,17 @@ async def test_an_apply_that_creates_needs_both_verbs_on_that_object(fivespot_cl
         else:
             await applying
     assert len(await fivespot_cluster.client.list(MAPS)) == (not missing)
+
+
+@pytest.mark.parametrize("enforced", [False, True])
+async def test_owner_references_need_rights_of_their_own_on_request(fivespot_cluster, enforced) -> None:
+    owner = await fivespot_cluster.client.apply(MAPS, Key("default", "owner"), {})
+    child = {"metadata": {"name": "a", "namespace": "default", "ownerReferences": [owner_reference(MAPS, owner)]}}
+    options = {"owner_rights": True} if enforced else {}
+    async with fivespot_cluster.manager(roles=[role("create")], **options) as running:
+        with pytest.raises(ForbiddenError, match="blockOwnerDeletion") if enforced else nullcontext():
+            await running.manager.context.client.create(MAPS, child)
+    assert ["configmaps/finalizers"] in [rule["resources"] for rule in fivespot_cluster.needed_role()["rules"]]
 
 
 async def test_the_needed_role_has_what_was_asked_and_what_informers_fall_back_to(fivespot_cluster) -> None:
