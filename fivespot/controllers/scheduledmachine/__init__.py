@@ -26,12 +26,12 @@ from .observe.cluster_api import CLUSTER, MACHINE, Known, MachineView, read_mach
 from .observe.instants import read_instant
 from .observe.large_objects import abridged
 from .observe.live_lookup import LiveLookup
+from .observe.others import reported_others
 from .observe.ownership import child_is_ours, machine_is_ours
 from .observe.pause import TEXT_BYTES, Pause, read_pause
 from .observe.protocols import Inputs, NamedKind, ObjectReader
 from .observe.provider_kinds import KATA_PATHS
 from .observe.redact import conceal
-from .observe.servers import reported_others
 from .observe.snapshot import Answers, CreationHold, Question, Refusal, Slot, Snapshot
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_handback, read_references, read_spec

@@ -25,7 +25,8 @@ from fivespot.controllers.scheduledmachine.observe.cluster_api import (
     ClusterView,
     Known,
 )
-from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, Others, Question, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.others import Others
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, Question, Slot, Snapshot
 from fivespot.runtime.objects import replace
 from unit.controllers.build import (
     BOOTSTRAP,

@@ -8,15 +8,15 @@ from typing import Final
 
 import msgspec
 
-from fivespot.api import ConditionType, Reason, names
+from fivespot.api import names
 from fivespot.contract.reclaim import Emergency, reclaim_in_force
-from fivespot.lending.controls import Controls, Want, rule
+from fivespot.lending.controls import Controls, rule
 from fivespot.lending.servers import Server, read_server, server_at
-from fivespot.runtime import Change, ChangeType, Head, Informer, Key, Object, find_condition
+from fivespot.runtime import Change, ChangeType, Head, Informer, Key, Object
 from fivespot.runtime.errors import ProtocolError
 
-from .snapshot import ALONE, Others, TakenBack
-from .stored_status import StoredStatus, stored_status_of
+from .others import ALONE, Others, TakenBack
+from .stored_status import stored_status_of
 
 _INDEX: Final = "server"
 _STOPPED_ON: Final = b'"stoppedOn"'
@@ -53,20 +53,6 @@ def server_named(obj: Object) -> Server | None:
     if not spec.host_id and not given.address:
         return None
     return server_at(spec.host_id, _small(given.address), _small(given.port))
-
-
-def reported_others(stored: StoredStatus) -> Others:
-    """Return the others as status reports them, for a reader that sees one ScheduledMachine alone."""
-
-    def said(type_: str, reason: str) -> str:
-        found = find_condition(stored.raw.get("conditions"), type_) or {}
-        return str(found.get("message", "")) if found.get("reason") == reason else ""
-
-    taken_back = said(ConditionType.SCHEDULED, Want.TAKEN_BACK)
-    at_once = stored.raw.get("nextCleanup") is None
-    in_use = said(ConditionType.RECONCILING, Reason.WAITING_FOR_SERVER)
-    running = said(ConditionType.LAUNCHABLE, Reason.SERVER_SHARED)
-    return Others(TakenBack(taken_back, at_once=at_once) if taken_back else None, in_use, bool(in_use), running)
 
 
 class ServerUsers:

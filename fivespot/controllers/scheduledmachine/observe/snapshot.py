@@ -6,7 +6,6 @@ import math
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from enum import Enum, StrEnum
-from typing import Final
 
 import msgspec
 
@@ -19,6 +18,7 @@ from fivespot.runtime import GroupKind, Head, Resource
 
 from ..timings import Timings
 from .cluster_api import ClusterApi, ClusterView, Known, MachineView
+from .others import ALONE, Others
 from .ownership import machine_is_ours, machine_is_restored, machine_was_ours
 from .pause import Pause, pause_in_force
 from .spec import SpecView
@@ -29,7 +29,6 @@ __all__ = [
     "Child",
     "Complaint",
     "CreationHold",
-    "Others",
     "Question",
     "Refusal",
     "Slot",
@@ -169,36 +168,6 @@ class CreationHold(msgspec.Struct, frozen=True):
     reason: str
     message: str
     until: datetime | None = None
-
-
-class TakenBack(msgspec.Struct, frozen=True):
-    """A reclaim or kill switch on another ScheduledMachine of the same server.
-
-    :param at_once: it leaves no grace.
-    :param limited: the administrator's limit on deletions applies.
-    """
-
-    words: str
-    until: datetime | None = None
-    at_once: bool = False
-    limited: bool = False
-
-
-class Others(msgspec.Struct, frozen=True):
-    """What other ScheduledMachines do with the same server. The texts name them, and are "" where there is none.
-
-    :param in_use: one has objects on the server, or is creating them.
-    :param has_machine: a Machine is among those objects.
-    :param running: one has a Machine that is not being deleted.
-    """
-
-    taken_back: TakenBack | None = None
-    in_use: str = ""
-    has_machine: bool = False
-    running: str = ""
-
-
-ALONE: Final = Others()
 
 
 class World(msgspec.Struct, frozen=True):

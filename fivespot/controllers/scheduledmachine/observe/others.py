@@ -1,0 +1,58 @@
+"""What the other names of a server do with it, as an input of ``decide`` (contract B15)."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Final
+
+import msgspec
+
+from fivespot.api import ConditionType, Reason
+from fivespot.lending.controls import Want
+from fivespot.runtime import find_condition
+
+from .stored_status import StoredStatus
+
+
+class TakenBack(msgspec.Struct, frozen=True):
+    """A reclaim or kill switch on another ScheduledMachine of the same server.
+
+    :param at_once: it leaves no grace.
+    :param limited: the administrator's limit on deletions applies.
+    """
+
+    words: str
+    until: datetime | None = None
+    at_once: bool = False
+    limited: bool = False
+
+
+class Others(msgspec.Struct, frozen=True):
+    """What other ScheduledMachines do with the same server. The texts name them, and are "" where there is none.
+
+    :param in_use: one has objects on the server, or is creating them.
+    :param has_machine: a Machine is among those objects.
+    :param running: one has a Machine that is not being deleted.
+    """
+
+    taken_back: TakenBack | None = None
+    in_use: str = ""
+    has_machine: bool = False
+    running: str = ""
+
+
+ALONE: Final = Others()
+
+
+def reported_others(stored: StoredStatus) -> Others:
+    """Return the others as status reports them, for a reader that sees one ScheduledMachine alone."""
+
+    def said(type_: str, reason: str) -> str:
+        found = find_condition(stored.raw.get("conditions"), type_) or {}
+        return str(found.get("message", "")) if found.get("reason") == reason else ""
+
+    taken_back = said(ConditionType.SCHEDULED, Want.TAKEN_BACK)
+    at_once = stored.raw.get("nextCleanup") is None
+    in_use = said(ConditionType.RECONCILING, Reason.WAITING_FOR_SERVER)
+    running = said(ConditionType.LAUNCHABLE, Reason.SERVER_SHARED)
+    return Others(TakenBack(taken_back, at_once=at_once) if taken_back else None, in_use, bool(in_use), running)
