@@ -178,6 +178,9 @@ class _Member:
         wanted = self.running - self.disabled - self.deleting - self.taken_back - self.blocked
         for _, close, binding in self.promises():
             must = (binding & unresolved & self.doubtful & wanted & self.attended).lasted(PROMPT)
+            if not self.broken & Spans([(close - ROUNDING, close)]):
+                # A schedule that fails after it has reported its close leaves a machine that is on its way out.
+                must &= Spans([(0, close)])
             self.counts["closes at risk"] += bool(must)
             if silent := must - self.when(lambda seen: seen.late):
                 yield f"was not reported as at risk for {close} from {silent}"
