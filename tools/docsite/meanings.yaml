@@ -40,7 +40,7 @@ reasons:
   NoReplicas: The target is at 0, so removing `replicas` from the other writer's manifest deletes nothing.
   ReplicasNotShared: Removing `replicas` from the other writer's manifest would reset the number. The message of Ready says what comes first.
   ReplicasShared: The controller has applied the present number too.
-  ScaledByAnother: Something else sets the number, so the target is left alone. The message names it.
+  ScaledByAnother: Something else sets the number. The message says who, and whether the target is corrected or left alone.
   SoleGovernor: No ScheduledMachine of the namespace has the Node.
   TargetCRDNotInstalled: The API server does not serve the target's kind.
   TargetGroupNotAllowed: The manager's `--capacity-groups` lacks the group of `spec.target`.
