@@ -8,6 +8,7 @@ from .api_reference import api_reference
 from .cli_reference import cli_reference
 from .content import DOCS
 from .controls_reference import controls_reference
+from .python_reference import python_reference
 from .status_reference import status_reference
 
 __all__ = ["reference_pages"]
@@ -16,6 +17,7 @@ _GENERATORS = {
     "api.md": api_reference,
     "cli.md": cli_reference,
     "controls.md": controls_reference,
+    "python.md": python_reference,
     "status.md": status_reference,
 }
 _MARK = "<!-- The rest is written by ./dev reference. Do not edit. -->"

@@ -10,6 +10,7 @@ import structlog
 from aiohttp import web
 
 from fivespot.runtime.errors import ConfigError
+from fivespot.runtime.manager.endpoints import raise_descriptor_limit
 from fivespot.runtime.manager.listener import REQUEST_BYTES, Listener
 from fivespot.runtime.manager.serving_certificate import ServingCertificate
 from fivespot.runtime.telemetry import Metrics
@@ -22,6 +23,8 @@ _ADMISSION_BYTES: Final = 7 * 1024 * 1024
 """An object and its old state, each at the API server's limit of 3 MiB, and the rest of the review."""
 _CONVERSION_BYTES: Final = 32 * 1024 * 1024
 """A review holds a whole page of a list."""
+_CONNECTIONS: Final = 512
+"""The API server opens one for each review in flight. Each takes 0.3 MiB, for the buffers of TLS."""
 _RELOAD: Final = 5.0
 """Seconds between two looks at the files of the certificate."""
 
@@ -47,11 +50,9 @@ async def serve(
 
     async def handle(request: web.Request) -> web.Response:
         limit = _CONVERSION_BYTES if request.path == Conversions.path else _ADMISSION_BYTES
-        try:
-            async with asyncio.timeout(seconds):
-                body = await _read(request, limit)
-        except TimeoutError:
-            raise web.HTTPRequestTimeout from None
+        # Most reviews arrive together with their head, and need no timer.
+        whole = request.content.is_eof() and request.content.total_bytes <= limit
+        body = request.content.read_nowait() if whole else await _read(request, limit, seconds)
         try:
             answer = await review(request.path, body)
         except (ValueError, RecursionError):
@@ -61,12 +62,14 @@ async def serve(
 
     certificate = ServingCertificate(cert_dir, flags=("webhooks", "cert_dir of the webhooks"), name="fivespot-webhooks")
     certificate.load()
+    raise_descriptor_limit()
     async with Listener(
         [web.post(path, handle) for path in paths],
         what="webhook",
         tls=lambda: certificate.context,
         metrics=metrics,
         request_bytes=_CONVERSION_BYTES + REQUEST_BYTES,
+        queue_after=_CONNECTIONS,
     ) as listener:
         try:
             port = listener.listen(address, port)
@@ -85,11 +88,15 @@ async def _in_parts(answer: bytes) -> AsyncIterator[bytes]:
         yield answer[start : start + REQUEST_BYTES]
 
 
-async def _read(request: web.Request, limit: int) -> bytes:
+async def _read(request: web.Request, limit: int, seconds: float) -> bytes:
     body = bytearray()
-    while (request.content_length or len(body)) <= limit:
-        block = await request.content.readany()
-        if not block:
-            return bytes(body)
-        body += block
+    try:
+        async with asyncio.timeout(seconds):
+            while (request.content_length or len(body)) <= limit:
+                block = await request.content.readany()
+                if not block:
+                    return bytes(body)
+                body += block
+    except TimeoutError:
+        raise web.HTTPRequestTimeout from None
     raise web.HTTPRequestEntityTooLarge(limit, request.content_length or len(body))
