@@ -22,19 +22,15 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from fivespot.api import scheduledmachineset
 from fivespot.api.names import PROVIDER_API_VERSION
 from fivespot.cli.timeline.report import TimelineInputs, TimelineReport
 from fivespot.cli.timeline.text import UNICODE
-from fivespot.controllers.scheduledmachineset import SETS
-from fivespot.controllers.scheduledmachineset import build as set_controller
 from fivespot.forecast.forecast import Period
 from fivespot.forecast.schedules import ProviderKinds
 from fivespot.providers.registry import shipped_controller, shipped_provider, shipped_resource
 from fivespot.runtime import Key, ManagerContext, configure_logging, merge_patch
 from fivespot.schedule import load_zone
 from fivespot.testing.cluster import EmbeddedCluster
-from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import run_virtual
 
 from ._report import Row, parser, progress, report
@@ -176,45 +172,6 @@ def _groups(size: int, meter: _Meter) -> None:
     run_virtual(run())
 
 
-def _hosts(size: int, meter: _Meter) -> None:
-    """Lend a set of hosts with addresses, and rename a tenth of them while they run."""
-    switch = _schedule(_MANUAL, "switch", {"enabled": True})
-
-    def hosts(renamed: int) -> list[Json]:
-        names = (f"{'new' if n < renamed else 'old'}-{n}" for n in range(size))
-        return [{"name": name, "infrastructure": {"address": f"h{n}.example"}} for n, name in enumerate(names)]
-
-    async def run() -> None:
-        async with EmbeddedCluster(stride=3600) as cluster, EmbeddedSystem(cluster) as system:
-            await cluster.install(scheduledmachineset.definition())
-            await system.add_cluster("default", "prod")
-            await cluster.client.create(shipped_resource(_MANUAL), switch)
-            kinds = {"bootstrapSpec": system.family.bootstrap, "infrastructureSpec": system.family.machine}
-            template = {
-                "schedule": {"apiVersion": PROVIDER_API_VERSION, "kind": _MANUAL, "name": "switch"},
-                "clusterName": "prod",
-                "gracefulShutdownTimeout": "0s",
-                **{field: {"apiVersion": of.api_version, "kind": of.kind, "spec": {}} for field, of in kinds.items()},
-            }
-            lab = {
-                "apiVersion": SETS.api_version,
-                "kind": SETS.kind,
-                "metadata": {"name": "lab", "namespace": "default"},
-            }
-            async with system.manager(), cluster.manager(set_controller, name="fleet"):
-                with meter():
-                    await cluster.client.create(
-                        SETS, lab | {"spec": {"template": {"spec": template}, "hosts": hosts(0)}}
-                    )
-                    await asyncio.sleep(60)
-                    edit = merge_patch({"spec": {"hosts": hosts(size // 10)}})
-                    await cluster.client.patch(SETS, Key("default", "lab"), edit)
-                    await asyncio.sleep(120)
-                assert (await cluster.client.get(SETS, Key("default", "lab"))).decode()["status"]["ready"] == size
-
-    run_virtual(run())
-
-
 _DAY, _NIGHT = _daily("day", "08:00", "18:00"), _daily("night", "18:00", "08:00")
 _FROZEN = _schedule(
     "ChangeFreezeSchedule", "frozen", {"windows": [{"days": ["mon-sun"], "start": "00:00", "end": "24:00"}]}
@@ -227,7 +184,6 @@ _CASES: dict[str, tuple[Callable[[int, _Meter], None], int, str]] = {
     "deep": (partial(_flip, levels=6, members=4), 24, "composites"),
     "dense": (partial(_flip, levels=6, members=32), 12, "composites"),
     "groups": (_groups, 1000, "groups"),
-    "hosts": (_hosts, 200, "hosts"),
 }
 
 
