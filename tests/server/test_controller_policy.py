@@ -265,14 +265,15 @@ def test_a_restored_machine_is_adopted_and_no_other(thief, admin, namespace):
     keeper = admin.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": namespace}})
     other = {"apiVersion": "v1", "kind": "ConfigMap", "name": "a", "uid": keeper["metadata"]["uid"]}
 
-    def adopt(name="ours", owners=None, recorded=uid, **more):
+    def adopt(name="ours", owners=None, annotations=None, **more):
         owners = [other, owner(name, uid, blockOwnerDeletion=True)] if owners is None else owners
-        metadata = {"ownerReferences": owners, "annotations": {UID: recorded}}
+        metadata = {"ownerReferences": owners, "annotations": annotations or {}}
         return patch_refusal(thief, CAPI_MACHINE, name, namespace, {"metadata": metadata, **more})
 
     for name, marks in {
         "ours": {"label": "ours", "uid": "before", "owner": other},
         "unlabelled": {"uid": "before", "owner": other},
+        "unrecorded": {"label": "unrecorded", "owner": other},
         "let-go": {"label": "let-go", "uid": uid, "owner": other},
         "controlled": {"label": "controlled", "uid": "before", "owner": other | {"controller": True}},
     }.items():
@@ -280,8 +281,9 @@ def test_a_restored_machine_is_adopted_and_no_other(thief, admin, namespace):
     assert adopt("unlabelled")
     assert adopt("let-go")
     assert adopt("controlled")
-    assert adopt(recorded="another")
-    assert adopt(recorded=None)
+    assert adopt("unrecorded")
+    assert adopt(annotations={UID: uid})
+    assert adopt(annotations={UID: None})
     assert adopt(spec={"providerID": "cloud://other"})
     for wrong in (owner("else", uid), owner("ours", uid, kind="MachineSet"), owner("ours", uid, controller=False)):
         assert adopt(owners=[other, wrong])
@@ -289,7 +291,7 @@ def test_a_restored_machine_is_adopted_and_no_other(thief, admin, namespace):
     assert adopt(owners=[owner("ours", uid)])
     assert adopt(owners=[other, owner("ours", uid), owner("more", controller=False)])
     assert adopt() == ""
-    assert adopt(owners=[other, owner("ours", "next")], recorded="next")
+    assert adopt(owners=[other, owner("ours", "next")])
 
 
 @pytest.mark.parametrize("kind", [BOOTSTRAP, INFRASTRUCTURE], ids=lambda kind: kind[1])

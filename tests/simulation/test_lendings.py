@@ -297,6 +297,8 @@ async def test_a_restored_machine_stays_and_goes_at_its_close(night, order):
         for kind in (night.kinds[number] for number in order):
             made[kind] = await night.client.create(kind, saved[kind])
             await asyncio.sleep(20)
+        # Cluster API adds the Cluster as an owner without a precondition, which can undo the adoption.
+        await night.edit("a", {"metadata": {"ownerReferences": None}}, MACHINES)
         await night.at("01:30")
         if order[0] != 3:
             await night.open("night", "00:00-03:00")

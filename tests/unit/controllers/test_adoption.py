@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import DeleteMachine, PatchMachine
+from fivespot.controllers.scheduledmachine import DeleteMachine, DropFinalizer, PatchMachine
 from fivespot.runtime.objects import replace
 
 from .build import UID, UP, head, judged, ready_machine, snapshot, spec, steps
@@ -21,7 +21,7 @@ def restored(recorded="uid-before"):
 
 def test_it_is_adopted_before_anything_else_is_done_to_it():
     plan, _ = judged(snapshot(UP, machine=restored(), spec=spec(kill_switch=True)))
-    assert (plan.steps[0].adopt, plan.steps[0].annotations) == (True, ((names.ANNOTATION_UID, UID),))
+    assert (plan.steps[0].adopt, plan.steps[0].annotations) == (True, ()), "it must stay adoptable"
     assert steps(plan, DeleteMachine)
 
 
@@ -34,3 +34,8 @@ def test_a_frozen_one_counts_as_ours_and_causes_no_write_or_run(frozen):
 def test_one_that_a_person_let_go_is_not_taken_again():
     plan, status = judged(snapshot(UP, machine=restored(UID)))
     assert (steps(plan, PatchMachine), status["phase"]) == ([], "Error")
+
+
+def test_one_that_a_deletion_has_orphaned_stays():
+    plan, _ = judged(snapshot(UP, machine=restored(), children=(), head=head(deleted="2026-11-30T08:59:00Z")))
+    assert plan.steps == (DropFinalizer(),)

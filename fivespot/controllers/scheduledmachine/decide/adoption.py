@@ -4,26 +4,27 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from fivespot.api import Reason, names
+from fivespot.api import Reason
 from fivespot.contract import EffectiveVerdict
 from fivespot.runtime.objects import replace
 
 from ..observe.cluster_api import Known
 from ..observe.snapshot import Snapshot
 from .common_plans import error, known_refusal, waking
-from .plan import DropFinalizer, PatchMachine, Plan, Want
+from .plan import PatchMachine, Plan, Want
 
 
 def with_adoption(s: Snapshot, plan: Plan) -> Plan:
     """Begin a plan with the adoption of a restored Machine, which the plan already treats as ours."""
     machine = s.restored_machine
-    if machine is None or plan.quiet or DropFinalizer() in plan.steps:
+    if machine is None or plan.quiet:
         return plan
     if s.ruling().freezes or (s.world.cluster.exists is Known.UNKNOWN and not plan.steps):
         return plan
     if (refused := known_refusal(s, plan.verdict, plan.want)) is not None:
         return refused
-    step = PatchMachine(machine, annotations=((names.ANNOTATION_UID, s.head.uid),), adopt=True)
+    # The recorded uid stays. Cluster API may overwrite the owners from a stale read, and it is then adopted again.
+    step = PatchMachine(machine, adopt=True)
     # Our own patch causes no run, and only the next one sees the other two objects as ours.
     return waking(replace(plan, steps=(step, *plan.steps)), s.now + timedelta(milliseconds=100))
 

@@ -263,9 +263,10 @@ class Snapshot(msgspec.Struct, frozen=True):
 
     @property
     def restored_machine(self) -> MachineView | None:
-        """Return the Machine that has our name, if it is to be adopted."""
+        """Return the Machine that has our name, if it is to be adopted; never in a deletion, which may orphan it."""
         found = self.world.machine
-        return found if found is not None and machine_is_restored(found, self.head.uid, self.spec.cluster) else None
+        restored = found is not None and machine_is_restored(found, self.head.uid, self.spec.cluster)
+        return found if restored and not self.head.deleting else None
 
     @property
     def awaited(self) -> Child | None:

@@ -8,8 +8,8 @@
 #   name alone, so Cluster API adopts and deletes no others for it.
 # - It deletes, and changes, only objects with a mark. 5-Spot sets the label alone, and the owner of a Machine counts too.
 # - A change of a Machine can prepare its drain, and restore its marks; it cannot make the Machine another.
-# - After a restore it adopts a Machine with the label and without a controller: it adds the ScheduledMachine of that name as
-#   the controller, and records that one's uid.
+# - After a restore it adopts a Machine with both marks and without a controller: it adds the ScheduledMachine of that name
+#   as the controller, unless the Machine records that one's uid.
 # - The only bootstrap data that it can give a Machine are 5spot-no-bootstrap-data, a Secret that does not exist, and only
 #   in place of none: some providers release no object before its Machine names any.
 # - A change of a ScheduledMachine can add and remove our finalizer. In a namespace with access to workload clusters it can
@@ -83,13 +83,12 @@ spec:
       expression: oldObject.metadata.?ownerReferences.orValue([])
     - name: adopts
       expression: >-
-        variables.labelled && variables.uid in variables.annotations
-        && variables.annotations[?variables.uid] != variables.oldAnnotations[?variables.uid]
+        variables.labelled && variables.annotated
         && !variables.oldOwners.exists(owner, owner.?controller.orValue(false))
         && size(variables.owners) == size(variables.oldOwners) + 1
         && variables.oldOwners.all(owner, owner in variables.owners)
         && variables.owners.exists(owner, owner.apiVersion.startsWith('5spot.finos.org/') && owner.kind == 'ScheduledMachine'
-        && owner.name == object.metadata.name && owner.uid == variables.annotations[variables.uid]
+        && owner.name == object.metadata.name && owner.uid != variables.oldAnnotations[variables.uid]
         && owner.?controller.orValue(false))
     - name: emergency
       expression: "'5spot.finos.org/emergency-reclaim'"
@@ -143,7 +142,7 @@ spec:
         && variables.labels.all(key, key in variables.ownLabels
         || variables.oldLabels[?key] == optional.of(variables.labels[key]))
         && variables.oldLabels.all(key, key in variables.ownLabels || key in variables.labels)
-        && variables.annotations.all(key, key in variables.ownAnnotations || (key == variables.uid && variables.adopts)
+        && variables.annotations.all(key, key in variables.ownAnnotations
         || variables.oldAnnotations[?key] == optional.of(variables.annotations[key]))
         && variables.oldAnnotations.all(key, key in variables.ownAnnotations || key in variables.annotations))
       message: the manager's account changes nothing of an existing object but a Machine's marks and drain settings
