@@ -287,7 +287,7 @@ def test_a_restored_machine_is_adopted_and_no_other(thief, admin, namespace):
     assert adopt(spec={"providerID": "cloud://other"})
     for wrong in (owner("else", uid), owner("ours", uid, kind="MachineSet"), owner("ours", uid, controller=False)):
         assert adopt(owners=[other, wrong])
-    assert adopt(owners=[other])
+    assert adopt(owners=[])
     assert adopt(owners=[owner("ours", uid)])
     assert adopt(owners=[other, owner("ours", uid), owner("more", controller=False)])
     assert adopt() == ""
