@@ -205,6 +205,11 @@ class _Member:
             # A Machine that is still going from an earlier window was counted then.
             if not (missed := overdue.lasted(_MINUTE)) or lending.deleted < opening:
                 continue
+            # So was one that has been kept since then without being wanted again.
+            wanted_again = Spans([(opening, close)]) & self.attended - self.disabled - self.taken_back - self.blocked
+            late_before = self.when(lambda seen: seen.late and seen.late[0] == "True") & Spans([(opening - 1, opening)])
+            if late_before and not wanted_again:
+                continue
             begin, end = next((begin, end) for begin, end in self.exists if begin <= missed.first(0) < end)
             looked = self.attended.lasted(_MINUTE).first(missed.first(0))
             totals = [(at, seen.totals[4]) for at, _, seen in self.notes.seen[self.name].spans() if seen]

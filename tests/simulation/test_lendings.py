@@ -367,3 +367,19 @@ async def test_a_stop_under_an_idle_name_is_not_called_done_while_the_server_is_
     assert (status["phase"], "ScheduledMachine busy" in status["message"]) == ("ShuttingDown", True)
     await managed.at("00:35")
     assert await managed.warnings() == ["ReclaimUnmet"]
+
+
+@pytest.mark.contract("B16.2")
+async def test_a_restored_object_is_not_called_disabled_while_its_machine_may_arrive(night):
+    async with night.system.manager():
+        await night.lend("a")
+        await night.at("00:30")
+    saved = (await night.back_up_and_lose("a"))[SCHEDULED_MACHINES]
+    saved["spec"]["enabled"] = False
+    async with night.system.manager():
+        await night.at("00:35")
+        await night.client.create(SCHEDULED_MACHINES, saved)
+        await night.at("00:36:50")
+        assert (await night.status("a"))["phase"] == "Pending"
+        await night.at("00:37:10")
+        assert (await night.status("a"))["phase"] == "Disabled"

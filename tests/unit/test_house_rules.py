@@ -21,9 +21,10 @@ LONGEST_FILE = 500
 SEAMS = frozenset({PRODUCT / "runtime" / "clock.py"})
 
 BINARY = frozenset({".png", ".gz"})
-# The runnable group owns its tasks directly, because a task group cannot stop them in stages.
+# The runnable group owns its tasks directly, because a task group cannot stop them in stages. A lifespan awaits the
+# one task that it makes, which keeps a hook's cancellations away from the controller.
 TASK_OWNERS = frozenset(
-    {PRODUCT / "runtime" / "manager" / "runnable_group.py", PRODUCT / "runtime" / "client" / "auth.py"}
+    PRODUCT / "runtime" / each for each in ("manager/runnable_group.py", "client/auth.py", "reconcile/lifespan.py")
 )
 
 # Written in parts, or this file would be its own finding.

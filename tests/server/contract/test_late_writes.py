@@ -250,4 +250,5 @@ def test_every_patch_of_an_object_that_others_write_names_uid_and_version() -> N
     # The body of an owned target names uid and version; tests/simulation/test_capacities.py shows the effect.
     assert {where.partition(":")[0] for where in applies} == {"controllers/scheduledcapacity/access.py"}
     # The preview lists the fields of metadata to report unknown ones; it creates nothing.
-    assert constants("generateName") == {"forecast/spec_fields.py", "runtime/operator/context.py"}
+    library = {"runtime/operator/context.py", "runtime/operator/children.py"}
+    assert constants("generateName") == {"forecast/spec_fields.py", *library}

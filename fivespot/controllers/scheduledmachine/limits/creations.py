@@ -42,7 +42,7 @@ def await_restore(record: Record, s: Snapshot) -> CreationHold | None:
         record.restored_until = 0.0
     if not record.restored_until or record.restored_until <= s.monotonic:
         return None
-    message = "this object was restored or moved a moment ago; a machine is created unless its Machine follows it"
+    message = "this object was restored or moved a moment ago, and its Machine may still arrive"
     until = s.now + timedelta(seconds=record.restored_until - s.monotonic)
     return CreationHold(Reason.WAITING_FOR_RESTORE, message, until)
 

@@ -8,14 +8,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from fivespot.api import names
+from fivespot.api import Phase, names
 from fivespot.runtime import Clock, Key, Resource, TransportError
 from fivespot.runtime.errors import ServerError, ServerTimeoutError
 from fivespot.runtime.objects import replace
 
+from ..decide.common_plans import waking
 from ..decide.decision import decide
 from ..decide.down import is_limited
-from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, Plan, StepResults
+from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, Plan, StepResults, Want
 from ..observe.informers import MachineInformers
 from ..observe.instants import read_instant
 from ..observe.live_lookup import LiveLookup
@@ -81,6 +82,10 @@ class MachineLimits:
     def _within_limits(self, key: Key, record: Record, s: Snapshot) -> Plan:
         plan, delayed = decide(s), next_attempt(record, s)
         hold = (self._holds.creation or delayed or await_restore(record, s)) if _creates(plan) else None
+        if plan.nothing_left and plan.want is Want.DISABLED and (awaited := await_restore(record, s)) is not None:
+            # B16.2: a set deletes a member that is Disabled, and its Machine would then arrive to nobody.
+            plan = replace(plan, phase=Phase.PENDING, reason=awaited.reason, message=awaited.message, settled=False)
+            plan = waking(plan, awaited.until)
         if not any(isinstance(step, CreateChildren) and step.machine is None for step in plan.steps):
             self._activations.release(key)
         elif hold is None:
