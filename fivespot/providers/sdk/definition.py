@@ -104,7 +104,7 @@ class Provider(Generic[Spec]):
         returns the verdict to report. It lets a pure ``decide`` stay pure; timelines do not call it.
     :param almanac: returns the :class:`~fivespot.providers.sdk.Almanac` of what ``prepare`` made, if it has one.
     :param conditions: the types of ``Verdict.conditions``. Each is removed from the status while no verdict has it.
-    :param metrics: prefix of the provider's metrics; by default from the kind, as fivespot_office_hours for OfficeHours.
+    :param metrics: prefix of the provider's metrics; by default from the kind, such as fivespot_office_hours.
     :param reporter: ``reportingController`` of its events; by default the kind in lower case, "" for the name of the
         program.
     :param version: the served version that is read and written.
