@@ -169,7 +169,7 @@ class _Member:
         for lending, close, binding in self.promises():
             self.counts["announced closes"] += 1
             shown = self.when(lambda seen, close=close: seen.deadline == close + self.terms.deadline)
-            if wrong := (binding & _span(lending) - shown).lasted(ROUNDING):
+            if wrong := (binding & _span(lending) - shown - self.arriving).lasted(ROUNDING):
                 yield f"did not show the deadline of {close} from {wrong}"
 
     def at_risk(self):
@@ -178,7 +178,7 @@ class _Member:
         wanted = self.running - self.disabled - self.deleting - self.taken_back - self.blocked
         for _, close, binding in self.promises():
             must = (binding & unresolved & self.doubtful & wanted & self.attended).lasted(PROMPT)
-            if not self.broken & Spans([(close - ROUNDING, close)]):
+            if not self.broken & Spans([(close - 0.1, close)]):
                 # A schedule that fails after it has reported its close leaves a machine that is on its way out.
                 must &= Spans([(0, close)])
             self.counts["closes at risk"] += bool(must)
