@@ -35,7 +35,8 @@ def await_restore(record: Record, s: Snapshot) -> CreationHold | None:
     """
     if record.restored_until is None:
         age = (s.now - (read_instant(s.head.creation_timestamp) or s.now)).total_seconds()
-        arrived = age < s.leading_for and s.head.generation == 1
+        # The server cuts the time of creation down to a whole second.
+        arrived = age <= s.leading_for + 1 and s.head.generation == 1
         copied = arrived and names.FINALIZER in s.head.finalizers and not s.stored.phase
         record.restored_until = s.monotonic + s.timings.restore_wait if copied else 0.0
     if s.machine is not None:
