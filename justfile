@@ -18,7 +18,7 @@ by_file := "--dist loadfile --no-loadscope-reorder"
 just := quote(just_executable()) + " --justfile " + quote(justfile())
 
 # The tests of code that needs neither I/O nor a clock, and those among them that take too long for `quick`.
-pure := "tests/unit/{api,contract,lending,schedule,runtime/objects} tests/unit/controllers/test_decide*.py"
+pure := "tests/unit/{api,contract,lending,schedule,runtime/objects} tests/unit/controllers/scheduledmachine/decide/test_{decision,down,up}.py"
 sweeps := "--ignore-glob '*/schedule/test_*oracle.py' --ignore tests/unit/schedule/test_cost.py --ignore tests/unit/schedule/test_hostile_specs.py"
 
 # List the recipes

@@ -15,7 +15,7 @@ from fivespot.cli.why.ask import WhyQuery
 from fivespot.explanation.explain import explain
 from fivespot.explanation.judge import Evaluated
 from unit.cli.why.test_text import GRACE, grace, judgement
-from unit.controllers.build import BLIND, ready_machine, snapshot
+from unit.controllers.scheduledmachine.build import BLIND, ready_machine, snapshot
 
 Run = Callable[..., Result]
 

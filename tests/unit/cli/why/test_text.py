@@ -18,7 +18,7 @@ from fivespot.explanation.explain import Settled, explain
 from fivespot.explanation.judge import Evaluated
 from fivespot.explanation.live import Unread
 from fivespot.runtime import GroupKind, Key, Object
-from unit.controllers.build import (
+from unit.controllers.scheduledmachine.build import (
     BLIND,
     BOOTSTRAP,
     DOWN,

@@ -1,0 +1,184 @@
+"""Condition Late, its events and its metric."""
+
+from __future__ import annotations
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+
+from fivespot.api import names
+from fivespot.contract.reclaim import ANNOTATION_EMERGENCY
+from fivespot.controllers.scheduledmachine import Known
+from fivespot.runtime import merge_patch
+from fivespot.runtime.objects import replace
+from fivespot.testing.faults import Fail
+from unit.controllers.one_machine import KEY, SCHEDULED_MACHINES, one_machine
+from unit.controllers.scheduledmachine.build import (
+    CLUSTER,
+    DOWN,
+    NO_CLUSTER,
+    UP,
+    condition,
+    head,
+    judged,
+    machine,
+    ready_machine,
+    snapshot,
+    spec,
+)
+from unit.controllers.scheduledmachine.decide.test_handback import GONE, HOLD, MINUTE, closing, draining, later, lent
+
+NOT_READY = ready_machine(ready=False)
+
+
+def late(s):
+    found = condition(judged(s)[1], "Late")
+    return found[1] if found and found[0] == "True" else None
+
+
+@pytest.mark.contract("B12.2")
+@pytest.mark.parametrize(
+    ("changes", "limit"),
+    [
+        ({"machine": machine()}, 30),
+        ({"cluster": NO_CLUSTER}, 30),
+        ({"machine": machine(), "ready_timeout": 10 * MINUTE}, 10),
+        ({"machine": machine(), "ready_timeout": 10 * MINUTE, "spec": spec(ready_timeout=45 * MINUTE)}, 45),
+    ],
+)
+def test_a_machine_that_is_not_ready_in_time_is_late_until_it_is(changes, limit):
+    s = later(snapshot(UP, **changes), limit - 0.1)
+    assert late(s) is None
+    s = later(s, limit)
+    assert late(s) == "NotReadyInTime"
+    assert late(later(s, limit + 1, machine=machine(uid="m-2"))) == "NotReadyInTime"
+    assert late(later(s, limit + 1, machine=ready_machine())) is None
+
+
+@pytest.mark.contract("B12.2")
+def test_the_time_of_a_hold_does_not_count():
+    s = later(snapshot(UP, head=head(annotations={HOLD: ""})), 300)
+    assert late(s) is None
+    assert late(replace(later(s, 301), head=head())) is None
+
+
+@pytest.mark.contract("B12.2")
+def test_a_start_is_late_although_an_older_definition_drops_its_time():
+    s = snapshot(UP, machine=machine())
+    for count in (10, 20, 30):
+        assert late(s) is None
+        s = later(s, count)
+        s = replace(s, stored=replace(s.stored, start_requested=None))
+    assert late(s) == "NotReadyInTime"
+
+
+@pytest.mark.contract("B12.2")
+def test_a_machine_that_is_stuck_in_its_deletion_is_late_although_it_says_ready():
+    s = later(later(snapshot(DOWN, machine=ready_machine()), 5, machine=draining(5)), 6, UP)
+    assert late(s) is None
+    assert late(later(s, 36)) == "NotReadyInTime"
+
+
+@pytest.mark.contract("B12.3")
+@pytest.mark.parametrize("left", [{"machine": draining(1)}, GONE], ids=["going", "gone"])
+def test_a_ready_machine_that_somebody_else_deletes_is_lost(left):
+    s = later(snapshot(UP, machine=ready_machine()), 1, **left)
+    assert late(replace(s, answers=replace(s.answers, gone=frozenset({"m-1"})))) == "NodeLost"
+
+
+@pytest.mark.contract("B12.3")
+def test_a_lost_node_is_late_until_its_replacement_is_ready():
+    s = later(snapshot(UP, machine=ready_machine()), 1, machine=NOT_READY)
+    assert late(s) == "NodeLost"
+    assert late(later(s, 2, DOWN)) is None
+    assert late(later(s, 2, machine=None, machine_known=Known.UNKNOWN)) == "NodeLost"
+    s = later(s, 60, machine=machine(uid="m-2"))
+    assert late(s) == "NodeLost"
+    assert late(later(s, 61, machine=ready_machine(uid="m-2"))) is None
+
+
+@pytest.mark.contract("B12.3")
+def test_a_node_that_was_never_ready_is_not_lost():
+    assert late(later(snapshot(UP, machine=machine()), 1, machine=NOT_READY)) is None
+
+
+@pytest.mark.contract("B12.4")
+@pytest.mark.parametrize(("s", "limit"), [(snapshot(DOWN, machine=ready_machine()), 25), (lent(DOWN, 90), 90)])
+def test_a_machine_that_does_not_go_is_overdue_until_nothing_is_left(s, limit):
+    s = later(s, limit - 0.1, machine=draining(5))
+    assert late(s) is None
+    s = later(s, limit)
+    assert late(s) == "HandbackOverdue"
+    leftovers = tuple(replace(each, head=replace(each.head, deletion_timestamp="x")) for each in s.world.children)
+    assert late(later(s, limit + 1, machine=None, children=leftovers)) == "HandbackOverdue"
+    assert late(later(s, limit + 1, **GONE)) is None
+
+
+@pytest.mark.contract("B12.5")
+@pytest.mark.parametrize("held", [{"head": head(annotations={HOLD: ""})}, {"stopped": "stopped"}])
+@pytest.mark.parametrize(("s", "limit"), [(snapshot(DOWN, machine=ready_machine()), 5), (lent(closing(10)), 10)])
+def test_a_machine_that_is_held_is_late_for_that_reason(held, s, limit):
+    s = later(replace(s, **held), limit - 0.1)
+    assert late(s) is None
+    assert late(later(s, limit, DOWN)) == "HeldPastClose"
+
+
+@pytest.mark.contract("B12.5")
+def test_a_stop_is_not_blamed_for_a_slow_provider():
+    machine = draining(0, deleting_reason="WaitingForInfrastructureDeletion")
+    assert late(later(lent(DOWN, 10, stopped="stopped"), 11, machine=machine)) == "HandbackOverdue"
+
+
+def series(running):
+    return [
+        line
+        for line in running.manager.context.metrics.render().decode().splitlines()
+        if line.startswith("fivespot_machine_late{")
+    ]
+
+
+@pytest.mark.contract("B12.1")
+@pytest.mark.virtual_time
+async def test_a_late_machine_has_one_warning_and_a_series_while_it_is_late(fivespot_cluster):
+    async with one_machine(fivespot_cluster, handback={"deadline": "10m"}) as (one, running):
+        annotate = {"metadata": {"annotations": {HOLD: ""}}}
+        await one.cluster.client.patch(SCHEDULED_MACHINES, KEY, merge_patch(annotate))
+        await one.turn(on=False)
+        await asyncio.sleep(595)
+        assert series(running) == []
+        await asyncio.sleep(10)
+        assert series(running) == ['fivespot_machine_late{name="web",namespace="default",reason="HeldPastClose"} 1.0']
+        await asyncio.sleep(timedelta(hours=1).total_seconds())
+        assert [(event["type"], event.get("series")) for event in await one.events("HeldPastClose")] == [
+            ("Warning", None)
+        ]
+        await one.cluster.client.patch(SCHEDULED_MACHINES, KEY, merge_patch({"metadata": {"annotations": None}}))
+        await asyncio.sleep(120)
+        assert (series(running), await one.condition("Late")) == ([], {})
+
+
+@pytest.mark.contract("B12.4")
+@pytest.mark.virtual_time
+async def test_a_deletion_that_is_refused_becomes_overdue_on_time(fivespot_cluster):
+    async with one_machine(fivespot_cluster, handback={"deadline": "10m"}) as (one, _):
+        one.fail(Fail(403), "delete", "machines")
+        await one.turn(on=False)
+        await asyncio.sleep(605)
+        assert (await one.condition("Late"))["reason"] == "HandbackOverdue"
+
+
+@pytest.mark.contract("B12.2")
+def test_a_paused_cluster_makes_a_start_late_and_a_turn_in_a_set_does_not():
+    paused = snapshot(UP, cluster=replace(CLUSTER, paused=True))
+    assert late(later(paused, 31)) == "NotReadyInTime"
+    member = replace(head(annotations={names.ANNOTATION_AWAIT_TURN: ""}), labels={names.LABEL_SET: "lab"})
+    assert late(later(snapshot(UP, head=member), 90)) is None
+
+
+@pytest.mark.contract("B12.4")
+def test_an_emergency_is_overdue_by_its_own_drain():
+    emergency = head(annotations={ANNOTATION_EMERGENCY: "{}"})
+    s = snapshot(UP, head=emergency, spec=spec(drain_timeout=180 * MINUTE), machine=ready_machine())
+    s = later(s, 10.9, machine=draining(0))
+    assert (late(s), late(later(s, 11))) == (None, "HandbackOverdue")
