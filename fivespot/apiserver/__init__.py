@@ -7,12 +7,12 @@ against it and against the real kube-apiserver. ``ApiServer.handle`` answers req
 
 from fivespot._deprecated import keep_old_names
 
-from .clock import ServerClock, WallClock
 from .http import HttpListener
 from .kubeconfig import kubeconfig, write_kubeconfig
-from .messages import ApiRequest, ApiResponse, DisconnectedError, Stream
+from .protocol.clock import ServerClock, WallClock
+from .protocol.messages import ApiRequest, ApiResponse, DisconnectedError, Stream
+from .protocol.status import StatusError
 from .server import VERSION, ApiServer, Handler, Middleware
-from .status import StatusError
 
 __all__ = [
     "VERSION",

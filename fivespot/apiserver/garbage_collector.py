@@ -6,10 +6,10 @@ import enum
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from .cluster import Cluster
-from .delete import FOREGROUND, ORPHAN, Deleter, is_held
-from .kinds import Served, ServedKind
-from .store import Entry, Event
+from .model.kinds import Served, ServedKind
+from .state.cluster import Cluster
+from .state.store import Entry, Event
+from .verbs.delete import FOREGROUND, ORPHAN, Deleter, is_held
 
 __all__ = ["GarbageCollector", "any_version"]
 

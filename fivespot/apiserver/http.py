@@ -14,11 +14,11 @@ from aiohttp import web
 from prometheus_async.aio import time, track_inprogress
 from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, Counter, Gauge, Histogram, generate_latest
 
-from .body import BODY_LIMIT
-from .messages import ApiRequest, ApiResponse, DisconnectedError, Stream, parse_query
-from .routes import resource_target
+from .protocol.messages import ApiRequest, ApiResponse, DisconnectedError, Stream, parse_query
+from .protocol.routes import resource_target
+from .protocol.status import too_large
 from .server import ApiServer
-from .status import too_large
+from .verbs.body import BODY_LIMIT
 
 __all__ = ["HttpListener"]
 

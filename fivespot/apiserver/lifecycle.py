@@ -10,12 +10,12 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any, Final
 
-from .cluster import Cluster, Object
-from .crds import CLEANUP, DEFINITIONS, kind_of, resource_of
-from .delete import Deleter, is_held
+from .builtin.crds import CLEANUP, DEFINITIONS, kind_of, resource_of
 from .garbage_collector import GarbageCollector, any_version
-from .kinds import Served, ServedKind
-from .store import Event, Notifier
+from .model.kinds import Served, ServedKind
+from .state.cluster import Cluster, Object
+from .state.store import Event, Notifier
+from .verbs.delete import Deleter, is_held
 
 __all__ = ["Lifecycle"]
 

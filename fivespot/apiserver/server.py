@@ -11,24 +11,24 @@ from typing import Any, Final, Self
 
 import msgspec
 
-from .body import BODY_LIMIT
-from .builtin_kinds import built_in_kinds
-from .clock import IdGenerator, ServerClock, WallClock
-from .cluster import Cluster
-from .crds import DefinitionStrategy
-from .discovery import DiscoveryDocuments
-from .json_codec import decode_json, encode_json
+from .builtin.crds import DefinitionStrategy
+from .builtin.kinds import built_in_kinds
 from .lifecycle import Lifecycle
-from .managed_fields import Owner
-from .messages import ApiRequest, ApiResponse, json_response, text_response
-from .negotiation import check_json
-from .openapi import OpenApi
-from .options import WriteOptions
-from .resources import Resources
-from .reviews import Reviews
-from .status import StatusError, too_large
-from .watch import BOOKMARK_SECONDS
-from .write import Writer
+from .model.managed_fields import Owner
+from .protocol.clock import IdGenerator, ServerClock, WallClock
+from .protocol.json_codec import decode_json, encode_json
+from .protocol.messages import ApiRequest, ApiResponse, json_response, text_response
+from .protocol.negotiation import check_json
+from .protocol.status import StatusError, too_large
+from .state.cluster import Cluster
+from .verbs.body import BODY_LIMIT
+from .verbs.discovery import DiscoveryDocuments
+from .verbs.openapi import OpenApi
+from .verbs.options import WriteOptions
+from .verbs.resources import Resources
+from .verbs.reviews import Reviews
+from .verbs.watch import BOOKMARK_SECONDS
+from .verbs.write import Writer
 
 __all__ = ["VERSION", "ApiServer", "Handler", "Middleware"]
 

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from fivespot.api import names
-from fivespot.apiserver.store import Entry, ObjectStore
+from fivespot.apiserver.state.store import Entry, ObjectStore
 from fivespot.runtime.clock import LoopClock
 
 from .answers import FALSE_NOT_FOUND

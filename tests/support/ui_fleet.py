@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
-from fivespot.apiserver.messages import json_response
+from fivespot.apiserver.protocol.messages import json_response
 from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
 from fivespot.providers.registry import shipped_provider, shipped_resource
 from fivespot.providers.sdk.decider import Decider

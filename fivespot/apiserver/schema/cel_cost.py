@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from fivespot.apiserver.status import FieldCause
+from fivespot.apiserver.protocol.status import FieldCause
 
 from .cel_syntax import Expression, parse
 from .node import Node, cel_name

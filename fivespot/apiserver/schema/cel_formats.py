@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Final
 
-from fivespot.apiserver.names import (
+from fivespot.apiserver.protocol.names import (
     label1035_problem,
     label_problem,
     qualified_problem,

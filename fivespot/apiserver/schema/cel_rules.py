@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, Final
 
-from fivespot.apiserver.json_codec import decode_json, encode_json, json_equal
-from fivespot.apiserver.status import FieldCause
+from fivespot.apiserver.protocol.json_codec import decode_json, encode_json, json_equal
+from fivespot.apiserver.protocol.status import FieldCause
 
 from .cel import CelError, Program, compile_expression
 from .cel_times import cel_time, conversion

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
-from fivespot.apiserver.wire import wire_fields
+from fivespot.apiserver.protocol.wire import wire_fields
 
 from .cel import serialized
 

@@ -12,7 +12,7 @@ from decimal import Decimal
 from typing import Any, Final
 from urllib.parse import SplitResult, parse_qs, quote, urlsplit
 
-from fivespot.apiserver.quantity import parse_quantity
+from fivespot.apiserver.protocol.quantity import parse_quantity
 
 from .cel_library import Function
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from fivespot.apiserver.json_codec import decode_json
+from fivespot.apiserver.protocol.json_codec import decode_json
 
 from .node import Node
 

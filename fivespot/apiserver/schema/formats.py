@@ -9,7 +9,7 @@ from collections.abc import Callable
 from datetime import date, datetime
 from typing import Final
 
-from fivespot.apiserver.names import label_problem, subdomain_problem
+from fivespot.apiserver.protocol.names import label_problem, subdomain_problem
 
 __all__ = ["FORMATS", "duration_seconds", "go_duration", "is_format"]
 

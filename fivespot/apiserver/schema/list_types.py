@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from fivespot.apiserver.status import FieldCause
+from fivespot.apiserver.protocol.status import FieldCause
 
 from .node import Node
 from .validation import ABSENT, format_value, identity

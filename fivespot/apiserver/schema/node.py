@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeAlias
 
-from fivespot.apiserver.json_codec import encode_json
+from fivespot.apiserver.protocol.json_codec import encode_json
 
 from .formats import FORMATS
 from .patterns import go_pattern

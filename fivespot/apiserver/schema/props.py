@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from fivespot.apiserver.status import bad_request
+from fivespot.apiserver.protocol.status import bad_request
 
 __all__ = ["decode_schema"]
 

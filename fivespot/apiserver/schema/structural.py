@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Any, Final
 
-from fivespot.apiserver.json_codec import decode_json, encode_json
-from fivespot.apiserver.status import FieldCause
+from fivespot.apiserver.protocol.json_codec import decode_json, encode_json
+from fivespot.apiserver.protocol.status import FieldCause
 
 from .cel_check import rule_problems
 from .cel_cost import cost_problems

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from types import NoneType
 from typing import Any, Final
 
-from fivespot.apiserver.json_codec import encode_json, json_equal
-from fivespot.apiserver.status import FieldCause
+from fivespot.apiserver.protocol.json_codec import encode_json, json_equal
+from fivespot.apiserver.protocol.status import FieldCause
 
 from .formats import FORMATS
 from .node import Node

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler, StatusError
-from fivespot.apiserver.owner_rights import Access, authorizer
+from fivespot.apiserver.verbs.owner_rights import Access, authorizer
 from fivespot.testing.faults import RequestInfo
 
 __all__ = ["Rights"]

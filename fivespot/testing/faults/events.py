@@ -9,7 +9,7 @@ from typing import Any, Literal
 import msgspec
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
-from fivespot.apiserver.json_codec import decode_json
+from fivespot.apiserver.protocol.json_codec import decode_json
 
 from .answers import Fail
 from .streams import EditedStream

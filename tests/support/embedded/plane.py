@@ -23,7 +23,7 @@ from controlplane.credentials import ADMIN
 from controlplane.server import KubectlFailed
 from controlplane.versions import NO_PROGRAMS
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler, HttpListener, kubeconfig, write_kubeconfig
-from fivespot.apiserver.messages import parse_query
+from fivespot.apiserver.protocol.messages import parse_query
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import core_definitions
 from harness import MANAGER_USER, MANIFESTS, SYSTEM_NAMESPACE

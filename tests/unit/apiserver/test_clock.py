@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-from fivespot.apiserver.clock import micro_time, timestamp
+from fivespot.apiserver.protocol.clock import micro_time, timestamp
 
 
 def test_a_timestamp_is_in_whole_seconds() -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fivespot.apiserver.columns import human_duration
+from fivespot.apiserver.model.columns import human_duration
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from typing import Any
 
 from hypothesis import given, settings
 
-from fivespot.apiserver.fieldsets import applied_set, compare, decode_fields, encode_fields
+from fivespot.apiserver.model.fieldsets import applied_set, compare, decode_fields, encode_fields
 
 from .values import OBJECTS, OPEN
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from fivespot.apiserver.jsonpath import JsonPathError, find
+from fivespot.apiserver.protocol.jsonpath import JsonPathError, find
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fivespot.apiserver.kinds import version_priority
+from fivespot.apiserver.model.kinds import version_priority
 
 
 def test_versions_are_preferred_as_kubernetes_prefers_them() -> None:

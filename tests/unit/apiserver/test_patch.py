@@ -11,8 +11,8 @@ import jsonpatch
 import jsonpointer
 from hypothesis import given, settings
 
-from fivespot.apiserver.patch import JSON_PATCH, apply_patch, merge
-from fivespot.apiserver.status import StatusError
+from fivespot.apiserver.protocol.status import StatusError
+from fivespot.apiserver.verbs.patch import JSON_PATCH, apply_patch, merge
 
 from .values import JSON, OBJECTS, OPEN
 

@@ -6,7 +6,7 @@ import hypothesis.strategies as st
 import pytest
 from hypothesis import given, settings
 
-from fivespot.apiserver.protobuf import ProtobufError, decode_protobuf
+from fivespot.apiserver.verbs.protobuf import ProtobufError, decode_protobuf
 
 
 def number(value: int) -> bytes:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fivespot.apiserver.routes import RequestTarget, resource_target
+from fivespot.apiserver.protocol.routes import RequestTarget, resource_target
 
 
 @pytest.mark.parametrize(

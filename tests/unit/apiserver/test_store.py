@@ -5,7 +5,7 @@ from __future__ import annotations
 import hypothesis.strategies as st
 from hypothesis import given, settings
 
-from fivespot.apiserver.store import Collection, Entry
+from fivespot.apiserver.state.store import Collection, Entry
 
 
 @settings(max_examples=40)

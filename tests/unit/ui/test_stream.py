@@ -14,7 +14,7 @@ from aiohttp.test_utils import make_mocked_request
 
 from fivespot.api import names
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
-from fivespot.apiserver.messages import json_response
+from fivespot.apiserver.protocol.messages import json_response
 from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
 from fivespot.explanation.document import to_json
 from fivespot.explanation.explain import explain

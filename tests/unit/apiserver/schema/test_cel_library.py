@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fivespot.apiserver.quantity import parse_quantity
+from fivespot.apiserver.protocol.quantity import parse_quantity
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,7 @@ from kubernetes_asyncio.client import V1Pod, V1Toleration
 from pydantic import BaseModel, SecretStr
 from pydantic.alias_generators import to_camel
 
-from fivespot.apiserver.json_patch import apply_operations
+from fivespot.apiserver.protocol.json_patch import apply_operations
 from fivespot.runtime import Resource
 from fivespot.runtime.models import Model
 from fivespot.runtime.webhooks import Webhooks

@@ -1,0 +1,1 @@
+"""The built-in kinds, each with its defaults and its validation."""

@@ -1,0 +1,1 @@
+"""What travels between client and server: messages, errors, paths, names and encodings."""

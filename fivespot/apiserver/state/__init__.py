@@ -1,0 +1,1 @@
+"""What one server holds: its objects, its kinds, and the webhooks that convert between versions."""
