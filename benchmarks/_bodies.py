@@ -6,8 +6,6 @@ from typing import Any
 
 import msgspec
 
-__all__ = ["encoded_machine", "machine"]
-
 Json = dict[str, Any]
 
 

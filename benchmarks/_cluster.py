@@ -14,8 +14,6 @@ from harness.manager import SERVICE_ACCOUNT, SYSTEM_NAMESPACE
 
 from ._manager import Account
 
-__all__ = ["SCHEDULED_MACHINE", "add_namespace", "installed", "scheduled_machine"]
-
 SCHEDULED_MACHINE = (names.API_VERSION, names.KIND)
 
 Json = dict[str, Any]

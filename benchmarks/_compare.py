@@ -13,8 +13,6 @@ from typing import Any
 
 from ._report import REPOSITORY, Row, report
 
-__all__ = ["compare"]
-
 Values = dict[tuple[str, str], list[float]]
 """(Row, column) -> one value per round."""
 

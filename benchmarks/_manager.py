@@ -20,8 +20,6 @@ from urllib.parse import urlsplit
 from ._process import PATIENCE, MeasuredProcess
 from ._report import REPOSITORY
 
-__all__ = ["Account", "Build", "MeasuredManager", "add_build_options", "builds", "pod", "running"]
-
 
 @dataclass(frozen=True)
 class Account:

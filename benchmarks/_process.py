@@ -8,8 +8,6 @@ from pathlib import Path
 
 from harness.wait import eventually
 
-__all__ = ["PATIENCE", "MeasuredProcess", "cpu_seconds"]
-
 PATIENCE = 900.0
 """Seconds for which a benchmark waits for anything."""
 _IDLE_WINDOW = 0.4

@@ -11,8 +11,6 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-__all__ = ["REPOSITORY", "Row", "cell", "parser", "positive", "progress", "report", "resident"]
-
 REPOSITORY = Path(__file__).resolve().parents[1]
 
 Row = Mapping[str, Any]

@@ -16,8 +16,6 @@ from fivespot.controllers.scheduledmachine.decide.children import build_embedded
 
 from ._bodies import encoded_machine
 
-__all__ = ["CREATED", "NAMESPACES", "SCENES", "Collection", "Make", "fleet"]
-
 CREATED = "2026-01-01T00:00:00Z"
 NAMESPACES = 50
 _NIGHT = ((-60, True, False, True), (-55, True, True, True), (600, False, False, True), (610, False, False, False))

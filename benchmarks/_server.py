@@ -30,8 +30,6 @@ from ._process import PATIENCE
 from ._report import REPOSITORY
 from ._scenes import CREATED, SCENES, Collection, Make
 
-__all__ = ["RENEWALS", "merged", "send", "serving", "serving_tls"]
-
 RENEWALS = "/renewals"
 """The path that returns the seconds between the writes of the Lease since it was last requested."""
 VERSION = 1_000_000_000

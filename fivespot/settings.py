@@ -16,24 +16,6 @@ from fivespot.runtime.manager import ElectionTimings
 from fivespot.runtime.manager.entrypoint import EventLoop
 from fivespot.schedule import durations
 
-__all__ = [
-    "ENABLE_LEADER_ELECTION",
-    "EVENT_LOOP",
-    "HEALTH_PORT",
-    "LEASE_DURATION",
-    "LEASE_NAME",
-    "LEASE_NAMESPACE",
-    "LEASE_RENEW_DEADLINE",
-    "LEASE_RETRY_PERIOD",
-    "METRICS_PORT",
-    "POD_NAME",
-    "ProcessSettings",
-    "Setting",
-    "in_pod",
-    "lease_name",
-    "program_settings",
-]
-
 _TRUE: Final = frozenset({"1", "true", "t", "yes", "y", "on"})
 _FALSE: Final = frozenset({"", "0", "false", "f", "no", "n", "off"})
 _MACHINE_CONTROLLER: Final = "scheduledmachine"

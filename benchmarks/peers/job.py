@@ -22,8 +22,6 @@ from controlplane import ControlPlane, select
 from controlplane.audit import WRITES
 from harness.wait import eventually
 
-__all__ = ["Job", "JobNotDone", "check_objects", "check_writes", "new_job"]
-
 Json = dict[str, Any]
 
 _GROUP = "peers.example.com"

@@ -23,8 +23,6 @@ from controlplane import BuildFailed, GoUnavailable, build_go_program
 from controlplane.build import build_once
 from controlplane.versions import cache_root
 
-__all__ = ["PEERS", "Program", "ToolchainMissing", "declared", "on_fivespot", "started"]
-
 _GO = Path(__file__).with_name("controller-runtime")
 _RUST = Path(__file__).with_name("kube-rs")
 _PINS = _RUST / "crates.lock"

@@ -9,8 +9,6 @@ from statistics import median
 
 from benchmarks._report import Row
 
-__all__ = ["FIRST_CREATE", "FLIP_CPU", "IDLE_MEMORY", "START", "Samples", "label", "new_samples", "rows"]
-
 START = "cold start (s)"
 IDLE_MEMORY = "memory, idle (MiB)"
 FLIP_CPU = "CPU time, {} (s)"

@@ -11,8 +11,6 @@ from typing import Final, NamedTuple
 from fivespot.contract.agent import AgentSettings, program_name
 from fivespot.runtime.errors import ConfigError
 
-__all__ = ["Match", "Processes"]
-
 _COMM_BYTES: Final = 15
 """The kernel cuts the name of a process to this length."""
 _FILE_BYTES: Final = 16_384

@@ -20,8 +20,6 @@ from fivespot.runtime.objects import Key, Object, Resource, Selector, merge_patc
 from .health import Health
 from .processes import Match
 
-__all__ = ["watch"]
-
 _NODES: Final = Resource("", "v1", "nodes", "Node", namespaced=False)
 _CONFIG_MAPS: Final = Resource("", "v1", "configmaps", "ConfigMap")
 _RETRY: Final = 2.0

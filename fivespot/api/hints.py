@@ -18,19 +18,8 @@ from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
 from fivespot.runtime.crd import Cel, Extra
 from fivespot.schedule import ScheduleError, UnknownZone, load_zone
-from fivespot.schedule.zone_hints import ABBREVIATIONS, OFFSET_HINT, abbreviation_hint
-
-__all__ = [
-    "DAY_HINTS",
-    "TIME_HINTS",
-    "ExplainedPattern",
-    "duration_hints",
-    "explain_zone",
-    "explained",
-    "hinted",
-    "list_hint",
-    "zone_message",
-]
+from fivespot.schedule._places import ABBREVIATIONS
+from fivespot.schedule.zone_hints import OFFSET_HINT, abbreviation_hint
 
 Hints = tuple[tuple[str, str], ...]
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from fivespot.api.types import ApiModel, Timestamp
 
-__all__ = ["StatusHistory"]
-
 
 class CurrentPeriod(ApiModel):
     """The period that has not ended yet."""

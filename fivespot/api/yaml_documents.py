@@ -15,8 +15,6 @@ import yaml
 from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.objects.yaml_syntax import YamlLoader
 
-__all__ = ["compose_documents", "decode_text", "load_documents"]
-
 _INT: Final = "tag:yaml.org,2002:int"
 _FLOAT: Final = "tag:yaml.org,2002:float"
 _BOOL: Final = "tag:yaml.org,2002:bool"

@@ -11,8 +11,6 @@ from .state.cluster import Cluster
 from .state.store import Entry, Event
 from .verbs.delete import FOREGROUND, ORPHAN, Deleter, is_held
 
-__all__ = ["GarbageCollector", "any_version"]
-
 _Found = tuple[ServedKind, Served, Entry]
 
 

@@ -20,8 +20,6 @@ from .protocol.status import too_large
 from .server import ApiServer
 from .verbs.body import BODY_LIMIT
 
-__all__ = ["HttpListener"]
-
 _LINE_LIMIT: Final = 256 * 1024
 """Bytes of the request line: label selectors grow long."""
 _KEEP_ALIVE: Final = 3600.0

@@ -7,8 +7,6 @@ from pathlib import Path
 
 import yaml
 
-__all__ = ["kubeconfig", "write_kubeconfig"]
-
 
 def kubeconfig(url: str, *, token: str = "", name: str = "fivespot", ca_file: str = "") -> str:
     """The text of a kubeconfig with one cluster, one user and one context.

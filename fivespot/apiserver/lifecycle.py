@@ -17,8 +17,6 @@ from .state.cluster import Cluster, Object
 from .state.store import Event, Notifier
 from .verbs.delete import Deleter, is_held
 
-__all__ = ["Lifecycle"]
-
 _TURN: Final = 100
 """Jobs between two turns of the event loop."""
 

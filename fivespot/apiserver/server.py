@@ -30,8 +30,6 @@ from .verbs.reviews import Reviews
 from .verbs.watch import BOOKMARK_SECONDS
 from .verbs.write import Writer
 
-__all__ = ["VERSION", "ApiServer", "Handler", "Middleware"]
-
 VERSION: Final = "v1.37.2"
 """The release of Kubernetes whose behaviour this server has."""
 _NAMESPACES: Final = ("default", "kube-node-lease", "kube-public", "kube-system")

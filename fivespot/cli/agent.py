@@ -15,8 +15,6 @@ from fivespot.runtime.clock import system_random
 from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped
 from fivespot.runtime.telemetry import configure_logging
 
-__all__ = ["agent"]
-
 
 @click.command(context_settings={"show_default": True})
 @click.option(

@@ -19,8 +19,6 @@ from fivespot.runtime.manager.entrypoint import stop_on_signals
 from .crds.definitions import definitions
 from .simulated_cluster import run_simulated_cluster_api
 
-__all__ = ["apiserver"]
-
 _TOKEN: Final = "anyone"  # noqa: S105 - it grants nothing
 """Accepted like any other token; without one, clients complain about missing credentials."""
 _SHOWN: Final = 300

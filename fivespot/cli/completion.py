@@ -11,8 +11,6 @@ from click.shell_completion import ShellComplete, get_completion_class
 
 from fivespot.cli.main import cli
 
-__all__ = ["complete_for_kubectl", "completion", "kubectl_completions"]
-
 _VARIABLE: Final = "_FIVESPOT_COMPLETE"
 # The last line of an answer to kubectl is a ShellCompDirective of Cobra.
 _FILES: Final = ":0"

@@ -43,8 +43,6 @@ from fivespot.testing.conformance import (
 
 from .provider_loader import load_providers
 
-__all__ = ["Command", "conformance"]
-
 _COMMAND_TIMEOUT = 120.0
 _OUTPUT_SHOWN = 300
 _STOPPED = 143

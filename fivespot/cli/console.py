@@ -16,22 +16,6 @@ import click
 
 from fivespot.runtime import ConfigError
 
-__all__ = [
-    "WIDEST",
-    "colours",
-    "count",
-    "echo_json",
-    "natural",
-    "printable",
-    "progress",
-    "shows",
-    "table",
-    "text_width",
-    "unusable",
-    "warn",
-    "write_file",
-]
-
 WIDEST: Final = 100
 """Columns beyond which prose is hard to read."""
 _DIGITS: Final = re.compile(r"([0-9]{1,64})")

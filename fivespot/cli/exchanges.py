@@ -16,8 +16,6 @@ from fivespot.schedule.market.exchange import Exchange, describe_withdrawals
 
 from .console import table
 
-__all__ = ["exchange_data_option", "exchanges", "read_catalog"]
-
 _MAX_BYTES: Final = 4 << 20
 _HEADER: Final = ("CODE", "NAME", "TIMEZONE", "LAST DATE", "HOURS")
 

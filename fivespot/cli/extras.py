@@ -6,8 +6,6 @@ from importlib import import_module
 
 from fivespot.runtime import ConfigError
 
-__all__ = ["require_modules"]
-
 
 def require_modules(*modules: str, extra: str = "testing", alternative: str = "") -> None:
     """Check that modules can be imported.

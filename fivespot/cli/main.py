@@ -15,8 +15,6 @@ from fivespot.runtime import ConfigError, FivespotError
 
 from .console import printable
 
-__all__ = ["cli", "complain", "kubectl_main", "leaf", "main"]
-
 EXIT_FAILED = 1
 EXIT_CONFIG = 2
 """Exit code for a flag, file or credential that cannot be used: a restart does not help."""

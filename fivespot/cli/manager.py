@@ -18,8 +18,6 @@ from fivespot.settings import Setting
 from .options import FLEET_CONTROLLERS, ManagerOptions
 from .process import run_process
 
-__all__ = ["manager"]
-
 
 class _Text(click.types.StringParamType):
     """A value that is read by the parser that all ways of starting a manager share."""

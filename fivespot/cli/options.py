@@ -23,18 +23,6 @@ from fivespot.settings import ProcessSettings, lease_name
 from .prometheus_options import prometheus_endpoints
 from .provider_loader import load_providers
 
-__all__ = [
-    "CONTROLLERS",
-    "FLEET_CONTROLLERS",
-    "MACHINE_CONTROLLER",
-    "ManagerOptions",
-    "admission_policies",
-    "api_version",
-    "controllers",
-    "namespaces",
-    "reconcilers",
-]
-
 MACHINE_CONTROLLER = "scheduledmachine"
 
 CONTROLLERS = tuple(sorted((MACHINE_CONTROLLER, *map(str.lower, SHIPPED))))

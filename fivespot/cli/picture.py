@@ -11,8 +11,6 @@ from matplotlib.axes import Axes
 from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.figure import Figure
 
-__all__ = ["ACTIVE", "DPI", "FAINT", "INK", "WARNING", "WIDTH", "label", "picture"]
-
 DPI: Final = 120
 WIDTH: Final = 11.0
 ACTIVE: Final = "#1b7f5c"

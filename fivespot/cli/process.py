@@ -44,9 +44,6 @@ from fivespot.schedule.zones import TZDATA_RELEASE
 from .main import complain
 from .options import ManagerOptions, admission_policies
 
-__all__ = ["assemble", "controller_factory", "machine_settings", "run_process"]
-
-
 FIELD_MANAGER = "5spot-controller"
 
 _log = structlog.get_logger(__name__)

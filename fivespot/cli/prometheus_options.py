@@ -12,8 +12,6 @@ from fivespot.providers.prometheus.credentials import load_access
 from fivespot.providers.settings import DNS_LABEL_PATTERN, PrometheusEndpoint
 from fivespot.runtime import ConfigError
 
-__all__ = ["prometheus_endpoints"]
-
 _HEADER_NAME: Final = re.compile(r"[0-9a-z!#$%&'*+.^_`|~-]+")
 """A token of RFC 9110, 5.6.2, in lower case."""
 _OWN_HEADERS: Final = frozenset(

@@ -19,8 +19,6 @@ from fivespot.runtime import ConfigError
 Providers: TypeAlias = tuple[Provider[Any], ...]
 
 
-__all__ = ["import_for", "load_providers", "provider_option", "refuse_duplicates"]
-
 _FORM = "write it as package.module:Object, or package.module:One,Another"
 
 provider_option = partial(click.option, "--provider", multiple=True, metavar="MODULE:OBJECT")

@@ -14,8 +14,6 @@ from fivespot.api.names import GROUP, PROVIDER_GROUP
 from fivespot.explanation.live import served_group
 from fivespot.runtime import ConfigError, Discovery, Resource, TransportError, connect
 
-__all__ = ["CHILD_GROUPS", "rbac", "roles"]
-
 _LIMIT: Final = 30.0
 """Seconds for all requests together: a person waits."""
 

@@ -17,8 +17,6 @@ from fivespot.runtime.errors import NotServedError
 from fivespot.testing.clusterapi import add_providers, cluster_bodies, create_cluster, install_definitions
 from fivespot.testing.clusterapi.core import add_core, install_core_definitions
 
-__all__ = ["run_simulated_cluster_api"]
-
 _NAMESPACE: Final = "default"
 _CLUSTER: Final = "prod"
 _ATTEMPTS, _PAUSE = 100, 0.05

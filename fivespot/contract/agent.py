@@ -11,24 +11,6 @@ from typing import Annotated, Final
 
 import msgspec
 
-__all__ = [
-    "ARMED",
-    "GIVEN",
-    "HEARTBEAT",
-    "NAMESPACE",
-    "REASON",
-    "REQUEST",
-    "REQUESTED",
-    "REQUESTED_AT",
-    "SCANNED_AT",
-    "SETTINGS_KEY",
-    "WATCHING",
-    "AgentSettings",
-    "config_map_name",
-    "program_name",
-    "why_unmatchable",
-]
-
 NAMESPACE: Final = "5spot-system"
 """Of the ConfigMaps, wherever the agent runs."""
 SETTINGS_KEY: Final = "reclaim.toml"

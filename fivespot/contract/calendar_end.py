@@ -5,8 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-__all__ = ["CalendarEnd"]
-
 
 @dataclass(frozen=True, slots=True)
 class CalendarEnd:

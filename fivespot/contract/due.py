@@ -14,8 +14,6 @@ from fivespot.runtime.objects import parse_rfc3339
 
 from .resolution import Resolution, Resolved
 
-__all__ = ["DUE_PATIENCE", "due_wait"]
-
 DUE_PATIENCE: Final = 30.0
 """Seconds for which a due change is awaited. After them the verdict counts as it stands: its provider has stopped."""
 

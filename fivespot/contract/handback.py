@@ -14,8 +14,6 @@ from datetime import datetime, timedelta
 
 from .resolution import Resolution, Resolved, Unresolved
 
-__all__ = ["Handback", "announced_close"]
-
 
 @dataclass(frozen=True, slots=True)
 class Handback:

@@ -21,8 +21,6 @@ import msgspec
 
 from .late import HANDBACK_OVERDUE, HELD_PAST_CLOSE, NOT_READY_IN_TIME
 
-__all__ = ["MONTHS", "PERIODS", "Facts", "History", "Period", "Totals", "added", "advance", "read_history"]
-
 MONTHS: Final = 13
 PERIODS: Final = 14
 _PERIODS_BYTES: Final = 720

@@ -8,8 +8,6 @@ from fivespot._deprecated import renamed, was_dataclass
 
 from .resolution import Reference, Resolution, Resolved, Unreadable
 
-__all__ = ["EffectiveVerdict", "HeldVerdict", "effective_verdict"]
-
 
 @was_dataclass
 class HeldVerdict(msgspec.Struct, frozen=True):

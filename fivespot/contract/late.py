@@ -8,17 +8,6 @@ from typing import Any, Final
 
 from fivespot.runtime.objects import find_condition
 
-__all__ = [
-    "HANDBACK_AT_RISK",
-    "HANDBACK_OVERDUE",
-    "HELD_PAST_CLOSE",
-    "LATE",
-    "NODE_LOST",
-    "NOT_READY_IN_TIME",
-    "READY_TIMEOUT",
-    "late_reason",
-]
-
 LATE: Final = "Late"
 
 NOT_READY_IN_TIME: Final = "NotReadyInTime"

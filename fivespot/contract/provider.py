@@ -17,8 +17,6 @@ from fivespot.runtime.objects import parse_rfc3339
 from .calendar_end import CalendarEnd
 from .resolution import PROVIDER_NOT_READY, STATUS_ACTIVE_MISSING, Display, Resolved, Unresolved
 
-__all__ = ["MESSAGE_BYTES", "REASON_BYTES", "clean", "cut_provider", "read_provider", "strict_instant"]
-
 # A reason and a message may appear three times (in two conditions and in status.spotSchedule); with the time that
 # stays under 1 KiB.
 REASON_BYTES: Final = 64

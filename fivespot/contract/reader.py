@@ -23,17 +23,6 @@ from .resolution import (
     object_missing,
 )
 
-__all__ = [
-    "SCHEDULE_PROJECTION",
-    "UNREADABLE_PATIENCE",
-    "UNRESOLVED_RETRY",
-    "UNRESOLVED_RETRY_JITTER",
-    "KindInfo",
-    "ScheduleCache",
-    "ScheduleKind",
-    "resolve_schedule",
-]
-
 SCHEDULE_PROJECTION: Final = Projection("provider", cut_provider, frozenset())
 """The parts of a schedule that are cached: the contract's fields of status. A projection has one value wherever it is
 used, so that all controllers of a process share one informer per kind."""

@@ -14,18 +14,6 @@ from fivespot.runtime.objects import UNDECODABLE, parse_rfc3339, rfc3339
 
 from .provider import clean
 
-__all__ = [
-    "ANNOTATION_EMERGENCY",
-    "ANNOTATION_RECLAIM",
-    "EMERGENCY_DRAIN",
-    "Emergency",
-    "Reclaim",
-    "read_emergency",
-    "read_ordinary_reclaim",
-    "read_reclaim",
-    "reclaim_in_force",
-]
-
 ANNOTATION_RECLAIM: Final = "5spot.finos.org/reclaim"
 ANNOTATION_EMERGENCY: Final = "5spot.finos.org/emergency-reclaim"
 EMERGENCY_DRAIN: Final = timedelta(seconds=60)

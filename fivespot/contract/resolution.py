@@ -8,25 +8,6 @@ from typing import Final
 
 from .calendar_end import CalendarEnd
 
-__all__ = [
-    "PROVIDER_CRD_NOT_INSTALLED",
-    "PROVIDER_NOT_FOUND",
-    "PROVIDER_NOT_READY",
-    "PROVIDER_UNREADABLE",
-    "RESOLVED",
-    "STATUS_ACTIVE_MISSING",
-    "UNRESOLVED_REASONS",
-    "Display",
-    "Reference",
-    "Resolution",
-    "Resolved",
-    "Unreadable",
-    "Unresolved",
-    "kind_missing",
-    "kind_unusable",
-    "object_missing",
-]
-
 RESOLVED: Final = "Resolved"
 
 # In the order in which they are checked: the first that holds is the one reported.

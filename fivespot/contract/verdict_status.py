@@ -9,8 +9,6 @@ from fivespot.runtime.objects import Condition
 from .hold import EffectiveVerdict, HeldVerdict
 from .resolution import PROVIDER_UNREADABLE, RESOLVED, Reference, Resolution, Resolved, Unreadable, Unresolved
 
-__all__ = ["held_verdict", "resolved_condition", "shown_verdict"]
-
 _CONDITION: Final = "SpotScheduleResolved"
 _MESSAGE_LIMIT: Final = 1024
 

@@ -13,8 +13,6 @@ from fivespot.contract.handback import announced_close
 from fivespot.controllers.scheduledmachine import Snapshot, Want, deletion_limit, grace_period, read_instant
 from fivespot.explanation.judge import Evaluated
 
-__all__ = ["Next", "coming"]
-
 
 @dataclass(frozen=True, slots=True)
 class Next:

@@ -10,8 +10,6 @@ from fivespot.explanation.remedies import right_to_read
 from fivespot.explanation.wording import stable_word
 from fivespot.runtime.objects import rfc3339
 
-__all__ = ["to_json"]
-
 
 def to_json(e: Explanation) -> dict[str, Any]:
     """Convert the explanation to plain values. Later releases may add fields and do not rename any."""

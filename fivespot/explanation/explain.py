@@ -34,8 +34,6 @@ from fivespot.explanation.remedies import Remedy, remedies
 from fivespot.explanation.wording import verdict_word
 from fivespot.runtime import find_condition
 
-__all__ = ["Explanation", "Rung", "Said", "ScheduleFacts", "Settled", "explain"]
-
 _TEXT: Final = 2048
 """Bytes of the longest text that is shown; a status message may have half of it."""
 

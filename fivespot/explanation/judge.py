@@ -54,8 +54,6 @@ from fivespot.runtime import (
 )
 from fivespot.runtime.objects import replace
 
-__all__ = ["REQUEST", "Evaluated", "ExplanationInputs", "judge", "judge_object"]
-
 REQUEST: Final = re.compile(r"(create|delete|patch) ([a-z0-9.-]+) ")
 """The beginning of a refusal's message: the verb and the resource of the request."""
 _HELD: Final = (

@@ -31,8 +31,6 @@ from fivespot.runtime.client.discovery import GroupServed
 from fivespot.runtime.errors import KindNotServedError, NotServedError, ProtocolError
 from fivespot.runtime.objects import KindState
 
-__all__ = ["LiveInputs", "LiveKind", "LiveKinds", "LiveObjects", "ReadRefused", "Unread", "served_group"]
-
 _NOT_YET = "it is not read yet"
 _CONTRACTS = ("v1beta2", "v1beta1")
 

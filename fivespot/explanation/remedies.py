@@ -26,8 +26,6 @@ from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import GroupKind, find_condition
 from fivespot.runtime.objects import rfc3339
 
-__all__ = ["Remedy", "remedies", "right_to_read"]
-
 _TAKEN_BY: Final = re.compile(rf" is taken back by {names.KIND} ([a-z0-9.-]+): ")
 
 _CLUSTERS: Final = "clusters.cluster.x-k8s.io"

@@ -6,8 +6,6 @@ from typing import Final
 
 from fivespot.api.names import ProviderReason
 
-__all__ = ["stable_word", "verdict_word"]
-
 _FROZEN: Final = "frozen"
 
 

@@ -16,18 +16,6 @@ from fivespot.providers.sdk import EventNote, Verdict
 from fivespot.runtime import ConfigError, FivespotError
 from fivespot.runtime.objects import rfc3339
 
-__all__ = [
-    "LIMIT",
-    "SIGHT",
-    "DecisionFailed",
-    "Forecast",
-    "HorizonReached",
-    "Interval",
-    "Period",
-    "TooManyChanges",
-    "Transition",
-]
-
 LIMIT: Final = 20_000
 """The most decisions for one schedule: some seconds of work. Hourly changes for two years need fewer."""
 

@@ -10,8 +10,6 @@ from typing import NamedTuple
 from fivespot.contract.handback import Handback
 from fivespot.forecast.forecast import Forecast, Period
 
-__all__ = ["Lending", "Shutdown", "ShutdownTerms", "lendings"]
-
 
 class Shutdown(NamedTuple):
     """The way down for one close.

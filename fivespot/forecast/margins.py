@@ -16,8 +16,6 @@ from fivespot.forecast.schedules import Schedule
 from fivespot.providers.registry import SHIPPED
 from fivespot.schedule.intervals import subtract
 
-__all__ = ["margins", "without_margins"]
-
 _FIELDS: Final = frozenset({"leadTime", "lagTime"})
 
 

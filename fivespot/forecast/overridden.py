@@ -13,8 +13,6 @@ from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.margins import margins
 from fivespot.forecast.schedules import Schedule
 
-__all__ = ["NOT_OVERRIDDEN", "OverriddenTimes", "overridden_times", "without_overrides"]
-
 
 @dataclass(frozen=True, slots=True)
 class OverriddenTimes:

@@ -11,8 +11,6 @@ import msgspec
 
 from fivespot.providers.prometheus.query import NOT_A_NUMBER, QUERY_NO_DATA, Failure, Reading, Sample
 
-__all__ = ["Recording"]
-
 
 class _Series(msgspec.Struct):
     values: list[tuple[float, str]]

@@ -20,20 +20,6 @@ from fivespot.runtime.objects import group_of
 from fivespot.schedule import ScheduleError
 from fivespot.schedule.market.catalog import Catalog
 
-__all__ = [
-    "ProviderKinds",
-    "Schedule",
-    "find",
-    "find_grants",
-    "find_object",
-    "find_schedules",
-    "followed_exchanges",
-    "listed",
-    "own_zone",
-    "select",
-    "zone_name",
-]
-
 _LISTED: Final = 10
 
 

@@ -15,11 +15,12 @@ from fivespot.contract import PROVIDER_NOT_READY, CalendarEnd, Display, Referenc
 from fivespot.forecast.forecast import LIMIT, SIGHT, DecisionFailed, Forecast, HorizonReached, Period
 from fivespot.forecast.schedules import Schedule, find
 from fivespot.forecast.spec_fields import unknown_fields, without_nulls
-from fivespot.providers.evaluator import DecisionFailure, Evaluator, Timer
+from fivespot.providers.evaluator import Evaluator, Timer
 from fivespot.providers.references import section
 from fivespot.providers.sdk import Almanac, Context, EventNote, OverrideRecord, Provider, Verdict, apply_overrides
 from fivespot.providers.sdk.calendar_end import with_calendar_end
 from fivespot.providers.sdk.context import Index, NoDependencies
+from fivespot.providers.sdk.decider import DecisionFailure
 from fivespot.providers.sdk.override_spec import read_records, write_records
 from fivespot.providers.sdk.status import SPEC_WARNINGS, stored_instant, stored_since
 from fivespot.runtime import ConfigError, Key, Resource
@@ -28,7 +29,6 @@ from fivespot.runtime.objects import rfc3339
 if TYPE_CHECKING:
     from fivespot.forecast.samples import Recording
 
-__all__ = ["Simulation", "prepare", "prepare_stored"]
 
 _DEEPEST: Final = 8
 """Schedules in a chain of bases (contract, C3)."""

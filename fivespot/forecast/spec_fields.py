@@ -9,8 +9,6 @@ from typing import Any, Final
 
 from fivespot.api.types import DNS_SUBDOMAIN_PATTERN
 
-__all__ = ["envelope_problems", "unknown_fields", "without_nulls"]
-
 _PRESERVE: Final = "x-kubernetes-preserve-unknown-fields"
 _TOP: Final = ("apiVersion", "kind", "metadata", "spec", "status")
 _METADATA: Final = (

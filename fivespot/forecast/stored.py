@@ -20,8 +20,6 @@ from fivespot.providers.sdk.context import NoDependencies
 from fivespot.providers.sdk.overrides import Rule
 from fivespot.runtime import Key, Resource
 
-__all__ = ["stored_rule"]
-
 
 def stored_rule(schedule: Schedule, others: Sequence[Mapping[str, Any]], now: datetime) -> Rule | None:
     """Return the verdicts of a schedule of a shipped kind, overrides left aside; None if it gives none here.

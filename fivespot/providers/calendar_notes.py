@@ -10,8 +10,6 @@ from fivespot.providers.sdk import EventNote
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Cause, Evaluation, SkippedWindow, Zone
 
-__all__ = ["both_times", "cause_text", "change_text", "skipped_around"]
-
 _A_DAY: Final = timedelta(days=1)
 """For how long after a clock change skipped windows are reported, and how far ahead the next change is searched: longer
 than a schedule ever sleeps."""

@@ -12,8 +12,6 @@ from fivespot.providers.sdk.decider import Decider, DecisionFailure
 from fivespot.providers.sdk.overrides import Rule
 from fivespot.schedule.work import SliceOver, work_slice
 
-__all__ = ["DecisionFailure", "Evaluator", "Timer"]
-
 Timer: TypeAlias = Callable[[], AbstractContextManager[object]]
 """Is entered around each piece of work, and raises an error of its own to give up."""
 

@@ -15,8 +15,6 @@ from fivespot.providers.sdk.context import DependencyReader
 from fivespot.providers.settings import DNS_LABEL_PATTERN
 from fivespot.runtime.crd import Column, CrdVersion, crd, list_map, matches
 
-__all__ = ["GRANTS", "ScheduleGrantSpec", "grant_definition", "is_granted"]
-
 GRANTS: Final = shipped_resource(GRANT_KIND)
 
 _EVERY_NAMESPACE: Final = "*"

@@ -12,8 +12,6 @@ from fivespot.providers.sdk import NoVerdict
 from fivespot.providers.sdk.context import DependencyReader
 from fivespot.runtime import Key
 
-__all__ = ["MOST_SCHEDULES", "TOO_MANY_SCHEDULES", "ReferenceGraph"]
-
 MOST_SCHEDULES: Final = 128
 """Different schedules that one may build on, all levels together."""
 TOO_MANY_SCHEDULES: Final = "TooManySchedules"

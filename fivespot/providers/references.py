@@ -15,18 +15,6 @@ from fivespot.providers.sdk import UNREADABLE_PATIENCE, NoVerdict, Unreadable, U
 from fivespot.providers.sdk.verdict import Doubt
 from fivespot.runtime.crd import matches
 
-__all__ = [
-    "LONGEST_CHAIN",
-    "KindName",
-    "LocalReference",
-    "ObjectName",
-    "Target",
-    "entries",
-    "no_verdict",
-    "section",
-    "targets_of",
-]
-
 LONGEST_CHAIN: Final = 8
 """The most references in a row from one schedule."""
 

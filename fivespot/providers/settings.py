@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from fivespot.schedule.market.catalog import Catalog
 
-__all__ = ["DNS_LABEL_PATTERN", "PrometheusEndpoint", "ProviderSettings"]
 
 DNS_LABEL_PATTERN: Final = "^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$"
 """The names of namespaces and of endpoints (RFC 1123)."""

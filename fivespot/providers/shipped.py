@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from typing import Final
 
-__all__ = ["REQUIRED", "SHIPPED"]
-
 SHIPPED: Final = {
     "CapitalMarketsSchedule": "fivespot.providers.capitalmarkets.provider",
     "ChangeFreezeSchedule": "fivespot.providers.changefreeze.provider",

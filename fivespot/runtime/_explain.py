@@ -7,8 +7,6 @@ from typing import Any, Final
 from fivespot.runtime.errors import FivespotError, ProtocolError
 from fivespot.runtime.telemetry.logs import error_text
 
-__all__ = ["MisuseError", "explain"]
-
 _LONGEST: Final = 1000
 
 

@@ -18,8 +18,6 @@ from .recurrence import Recurrence
 from .rules import DailyWindow, HourRule, RecurringWindow, SpanWindow, WeeklySchedule, window_length
 from .search import WEEK
 
-__all__ = ["advice_on", "day_gap_advice", "gap_advice", "hour_rule_advice", "unused_date", "week_of", "zone_advice"]
-
 _SHORT_GAP = 5 * MINUTE
 """A gap in which hardly any machine is drained and up again."""
 

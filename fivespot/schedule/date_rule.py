@@ -17,8 +17,6 @@ from typing import Final, Self
 
 from .civil import date_of, day_of, weekday_of
 
-__all__ = ["WEEKDAY_CODES", "DateRule", "Frequency"]
-
 WEEKDAY_CODES: Final = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
 
 

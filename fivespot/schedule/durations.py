@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from typing import Final
 
-__all__ = ["SECOND", "nanoseconds", "seconds", "whole_seconds"]
-
 SECOND: Final = 10**9
 """Nanoseconds in a second."""
 

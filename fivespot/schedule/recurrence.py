@@ -12,8 +12,6 @@ from .civil import day_of
 from .date_rule import WEEKDAY_CODES, DateRule, Frequency
 from .errors import GrammarError
 
-__all__ = ["MAX_INTERVALS", "Recurrence"]
-
 T = TypeVar("T")
 
 _HORIZON_YEARS: Final = 400

@@ -16,8 +16,6 @@ from typing import Final, NamedTuple
 
 from ._places import ABBREVIATIONS, PLACES, SEVERAL_ZONES
 
-__all__ = ["ABBREVIATIONS", "OFFSET_HINT", "ZoneHint", "abbreviation_hint", "squeezed", "zone_hint", "zone_names"]
-
 OFFSET_HINT: Final = (
     " is an offset, which does not follow summer time; write the IANA name of the place, such as Europe/Berlin or "
     "America/New_York"

@@ -16,8 +16,6 @@ from .errors import UnknownZone
 from .tzif import read_tzif
 from .zone_hints import zone_hint, zone_names
 
-__all__ = ["TZDATA_RELEASE", "load_zone", "zone_names"]
-
 TZDATA_RELEASE: str = str(import_module("tzdata").IANA_VERSION)
 """The release of the IANA zone data in use, such as ``2026f``."""
 

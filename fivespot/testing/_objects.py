@@ -10,8 +10,6 @@ from pydantic import BaseModel
 from fivespot.runtime import Client, Key, NotFoundError, Object, Resource
 from fivespot.runtime.crd import Column, CrdVersion, crd, preserve_unknown_fields
 
-__all__ = ["NAMESPACES", "SECRETS", "Anything", "delete_by_name", "schemaless_definition"]
-
 NAMESPACES: Final = Resource("", "v1", "namespaces", "Namespace", namespaced=False)
 SECRETS: Final = Resource("", "v1", "secrets", "Secret")
 

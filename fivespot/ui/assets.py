@@ -8,8 +8,6 @@ from typing import Final
 
 from aiohttp import web
 
-__all__ = ["GZIP_HEADERS", "HEADERS", "Assets", "accepts_gzip"]
-
 HEADERS: Final = {
     # With Trusted Types required and no policy allowed, the browser refuses to parse any string as markup.
     "Content-Security-Policy": (

@@ -22,8 +22,6 @@ from fivespot.runtime.objects import KindState
 
 from .definitions import Definitions
 
-__all__ = ["CachedInputs"]
-
 _PATIENCE: Final = 1.0
 """Seconds to wait for new informers. After that the explanation says what is not listed yet."""
 

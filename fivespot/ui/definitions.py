@@ -11,8 +11,6 @@ from fivespot.runtime import Cache, Client, GroupKind, KindAbsent, KindUnknown
 from fivespot.runtime.cache.informer import Subscription
 from fivespot.runtime.objects import KindState
 
-__all__ = ["Definitions"]
-
 _MOST_GROUPS: Final = 32
 """Groups of children that stay watched after they were last asked for. Users name them, so there may be any number."""
 

@@ -17,8 +17,6 @@ from fivespot.runtime.telemetry.events import EVENTS
 from .cached_inputs import CachedInputs
 from .rows import seconds, text
 
-__all__ = ["MachineDetail"]
-
 _LISTED_EVENTS: Final = 20
 _REFRESH: Final = 1.0
 _RETRY: Final = 30.0

@@ -15,8 +15,6 @@ import msgspec
 
 from .rows import MachineRow, Removed, Row, ScheduleRow
 
-__all__ = ["TOMBSTONES", "Feed", "FeedEntry", "Scope"]
-
 TOMBSTONES: Final = 1000
 """Deletions that are remembered. A reader that has missed more starts over."""
 _SEEN: Final = 32

@@ -22,8 +22,6 @@ from .feed import Feed, Scope
 from .outlook import no_outlook, outlook, outlook_id
 from .rows import RowOutlook, ScheduleRow, forecast_inputs, schedule_id
 
-__all__ = ["Forecaster"]
-
 _LIFETIME: Final = 6 * 3600.0
 """Seconds after which all outlooks are computed again, so that they keep reaching a month ahead."""
 _MOST_SOURCES: Final = 200

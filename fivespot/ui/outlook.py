@@ -24,8 +24,6 @@ from fivespot.schedule import load_zone
 
 from .rows import Mark, RowOutlook, ScheduleRow, text
 
-__all__ = ["no_outlook", "outlook", "outlook_id"]
-
 _DAYS: Final = 32
 _DAY: Final = 86_400
 _DECISIONS: Final = 2_000

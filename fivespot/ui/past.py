@@ -9,8 +9,6 @@ import msgspec
 
 from fivespot.contract.history import read_history
 
-__all__ = ["NO_PAST", "past"]
-
 NO_PAST: Final = msgspec.Raw(b"null")
 
 

@@ -26,22 +26,6 @@ from fivespot.runtime.objects import share
 
 from .past import NO_PAST, past
 
-__all__ = [
-    "STATUS_ONLY",
-    "MachineRow",
-    "Mark",
-    "Removed",
-    "Row",
-    "RowOutlook",
-    "ScheduleRow",
-    "forecast_inputs",
-    "machine_row",
-    "schedule_id",
-    "schedule_row",
-    "seconds",
-    "text",
-]
-
 State: TypeAlias = Literal[
     "unknown", "down", "starting", "up", "grace", "draining", "error",
     "active", "inactive", "forced-on", "forced-off", "unresolved",

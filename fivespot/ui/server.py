@@ -29,8 +29,6 @@ from .sources import Sources
 from .stream import Send, ViewerStream
 from .viewers import Denied, Viewers
 
-__all__ = ["STREAMS", "STREAMS_PER_VIEWER", "UiSettings", "WebUi"]
-
 STREAMS: Final = 64
 STREAMS_PER_VIEWER: Final = 16
 _HOUSEKEEPING: Final = 60.0

@@ -21,8 +21,6 @@ from .feed import Feed, Scope
 from .forecaster import Forecaster
 from .rows import STATUS_ONLY, Removed, machine_row, schedule_id, schedule_row
 
-__all__ = ["MACHINES", "Sources"]
-
 MACHINES: Final = SCHEDULED_MACHINES.qualified
 
 

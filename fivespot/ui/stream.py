@@ -25,8 +25,6 @@ from .rows import Removed
 from .sources import MACHINES, Sources
 from .viewers import Denied, Viewer, Viewers, covers
 
-__all__ = ["Send", "ViewerStream"]
-
 Send = Callable[[bytes], Awaitable[None]]
 """Sends a part of the body, and waits while the peer is behind."""
 

@@ -18,8 +18,6 @@ from fivespot.runtime.manager.access_review import AccessReview
 from .feed import Scope
 from .sources import MACHINES
 
-__all__ = ["Denied", "ReviewedViewers", "TokenViewers", "Viewer", "Viewers", "covers"]
-
 _LIFETIME: Final = 60.0
 """Seconds for which a review counts: a revoked right ends no later than this."""
 _REMEMBERED: Final = 128

@@ -13,8 +13,6 @@ from typing import Final
 
 import click
 
-__all__ = ["describe", "differences"]
-
 _METRIC: Final = re.compile(r"^\| `(\w+)` \| (counter|gauge|histogram)[^|]*\|([^|]*)\|", re.MULTILINE)
 
 

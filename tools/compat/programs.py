@@ -10,8 +10,6 @@ from typing import Final
 
 from . import read_record
 
-__all__ = ["collect", "write_programs"]
-
 _BLOCK: Final = re.compile(r"^```(?:python|yaml)\n# ([\w.-]+\.(?:py|yaml))\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _PAGES: Final = ("runtime/README.md", "runtime/tutorial.md", "testing.md", "write-a-provider.md")
 

@@ -21,8 +21,6 @@ from typing import Any, Final
 
 from .public import PUBLIC, UNDOCUMENTED, documented_names
 
-__all__ = ["describe", "differences"]
-
 _IMPORT: Final = re.compile(r"^ *from (fivespot[\w.]*) import (\([^)]*\)|.*)", re.MULTILINE)
 _SPECIAL: Final = re.compile(r"__(a?enter|a?exit|a?iter|anext|call|contains|getitem|len)__")
 _POSITIONAL: Final = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)

@@ -12,8 +12,6 @@ import yaml
 
 from . import Json
 
-__all__ = ["describe", "differences"]
-
 _LIMITS: Final = ("imum", "Length", "Items", "Properties")
 _DEMANDS: Final = ("pattern", "format", "x-kubernetes-list-type", "x-kubernetes-list-map-keys", "closed", "choices")
 """Keywords that may be dropped, but neither added nor changed."""

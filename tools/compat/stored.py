@@ -23,8 +23,6 @@ from fivespot.testing.system import EmbeddedSystem
 
 from . import Json
 
-__all__ = ["GROUP", "NAMESPACE", "record", "resource_of", "restored", "verdict_of"]
-
 GROUP: Final = "spotschedules.5spot.finos.org"
 NAMESPACE: Final = "stored"
 _ALWAYS_RUN: Final = ("TimeBasedSpotSchedule", "CapitalMarketsSchedule", "ManualSchedule")

@@ -13,8 +13,6 @@ from .clusterapi import linker_flags, replaces_api
 from .gotool import find_go
 from .versions import cluster_api_dir, cluster_api_version
 
-__all__ = ["ClusterctlFailed", "build_clusterctl", "clusterctl"]
-
 _MODULE = "sigs.k8s.io/cluster-api"
 _LIMIT_SECONDS = 300.0
 

@@ -17,8 +17,6 @@ from typing import NamedTuple
 from .build import Say, locked, say_to_stderr
 from .versions import cache_root
 
-__all__ = ["PackagedProgram", "ProgramUnavailable", "fetch_program"]
-
 _COMMAND_SECONDS = 300
 
 # The machine's hooks and caches belong to root.

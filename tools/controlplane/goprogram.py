@@ -12,8 +12,6 @@ from .build import MINIMUM_GO, Say, build_once, run_go, say_to_stderr
 from .gotool import find_go
 from .versions import cache_root
 
-__all__ = ["CONTROLLER_RUNTIME", "FLUX_SYNC", "build_go_program", "go_program"]
-
 CONTROLLER_RUNTIME = Path(__file__).resolve().parents[2] / "tests" / "apiserver" / "controllerruntime"
 """The source of the program on controller-runtime that runs against both API servers."""
 FLUX_SYNC = Path(__file__).resolve().with_name("fluxsync")

@@ -6,8 +6,6 @@ import contextlib
 import random
 import socket
 
-__all__ = ["free_ports"]
-
 # Below the range from which the kernel takes ports for outgoing connections, so that none of those takes ours.
 _PORTS = range(18000, 32000)
 

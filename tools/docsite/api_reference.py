@@ -11,8 +11,6 @@ from fivespot.cli.crds.definitions import definitions
 
 from .markup import prose, table
 
-__all__ = ["api_reference"]
-
 Schema = dict[str, Any]
 
 _LIMITS = {

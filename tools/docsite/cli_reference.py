@@ -11,8 +11,6 @@ from fivespot.cli.main import cli
 
 from .markup import prose, table
 
-__all__ = ["cli_reference"]
-
 
 def cli_reference() -> Iterator[str]:
     """Yield the blocks of the page: a section for each command and subcommand."""

@@ -10,8 +10,6 @@ import posixpath
 import re
 from pathlib import Path
 
-__all__ = ["DOCS", "ROOT", "BrokenLink", "site_content"]
-
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 

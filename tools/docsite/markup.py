@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Sequence
 
-__all__ = ["prose", "table"]
-
 
 def prose(text: str) -> str:
     """Put a description on one line, and escape what Markdown would take for markup outside of code spans."""

@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-__all__ = ["Entry", "llms_txt", "read_navigation"]
-
 _ITEM = re.compile(r"^- \[(.+?)\]\((\S+?\.md)\):? ?(.*(?:\n  .*)*)", re.MULTILINE)
 
 

@@ -16,8 +16,6 @@ from compat.public import PUBLIC, documented_names
 
 from .markup import prose, table
 
-__all__ = ["python_reference"]
-
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 _FIELD = re.compile(r"^:(param|ivar|raises|returns?) ?([^:\n]*): ", re.MULTILINE)
 _ROLE = re.compile(r":\w+:`(?:~[\w.]*\.)?([^`]+)`")

@@ -11,8 +11,6 @@ from .controls_reference import controls_reference
 from .python_reference import python_reference
 from .status_reference import status_reference
 
-__all__ = ["reference_pages"]
-
 _GENERATORS = {
     "api.md": api_reference,
     "cli.md": cli_reference,

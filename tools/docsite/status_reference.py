@@ -24,8 +24,6 @@ from fivespot.runtime.status_writer import ANOTHER_WRITER
 
 from .markup import table
 
-__all__ = ["meanings", "status_reference", "written_names"]
-
 _PACKAGE = Path(fivespot.__file__).parent
 _ANY_SCHEDULE = "Common to schedules"
 _CAMEL_CASE = re.compile("(?:[A-Z]+[a-z]+)+")

@@ -6,8 +6,6 @@ from controlplane import ControlPlane
 
 from .manager import MANIFESTS
 
-__all__ = ["AGENT", "AGENT_NAMESPACE", "agent_token", "install_agent"]
-
 AGENT = "5spot-reclaim-agent"
 AGENT_NAMESPACE = "5spot-agent"
 

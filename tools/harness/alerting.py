@@ -18,8 +18,6 @@ from controlplane import free_ports
 from controlplane.debian import fetch_program
 from controlplane.process import Child, Watchdog, answers, await_ready
 
-__all__ = ["ROUTING_KEY", "alerting"]
-
 ROUTING_KEY = "key-of-the-test"
 
 Json = dict[str, Any]

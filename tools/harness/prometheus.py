@@ -19,8 +19,6 @@ from controlplane import free_ports
 from controlplane.debian import fetch_program
 from controlplane.process import Child, Watchdog, await_ready
 
-__all__ = ["PrometheusServer", "prometheus_server"]
-
 _USER, _PASSWORD = "fivespot", "secret"
 _BCRYPT_HASH = "$2b$04$jgfitDWa3YglhSIM2AxDK.YtK.1nEJ1nGwTQ9buuFCnQcgR1Y6NLS"
 

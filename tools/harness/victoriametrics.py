@@ -13,8 +13,6 @@ from controlplane import free_ports
 from controlplane.debian import fetch_program
 from controlplane.process import Child, Watchdog, answers, await_ready
 
-__all__ = ["victoriametrics_server"]
-
 
 @contextlib.contextmanager
 def victoriametrics_server(samples: str) -> Iterator[str]:

@@ -11,8 +11,6 @@ from fivespot.api import Phase
 
 from .table import Metric, Panel, all_metrics, sections
 
-__all__ = ["dashboard"]
-
 Json = dict[str, Any]
 
 _GRID = 24

@@ -8,8 +8,6 @@ from fivespot.api import names
 
 from .table import Alert, Metric, all_metrics
 
-__all__ = ["prometheus_rule", "rule_file"]
-
 
 def rule_file() -> dict[str, Any]:
     """Return the rules in the format of Prometheus' ``rule_files``."""

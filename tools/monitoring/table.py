@@ -12,8 +12,6 @@ import msgspec
 
 from fivespot.providers.registry import shipped_providers
 
-__all__ = ["Alert", "Metric", "Panel", "all_metrics", "sections"]
-
 # A join, because the job label depends on how Prometheus finds the manager.
 _OURS = "and on (job, instance) fivespot_controller_info"
 _OWN_NAMESPACE = '"namespace", "$1", "exported_namespace", "(.+)"'

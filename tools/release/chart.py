@@ -18,8 +18,6 @@ from controlplane.versions import DEFAULT_KUBERNETES
 
 from .programs import HELM, REPOSITORY, run
 
-__all__ = ["CHART", "LAYOUTS", "layout_values", "outdated", "render", "update"]
-
 Json = dict[str, Any]
 
 MANIFESTS = REPOSITORY / "manifests"

@@ -17,8 +17,6 @@ from typing import Any
 
 from .programs import GRYPE, REPOSITORY, SYFT, ReleaseError, cache, require, run, say
 
-__all__ = ["Image", "build", "buildah", "native_architecture", "scan", "write_sboms"]
-
 Json = dict[str, Any]
 
 _SUITE = "trixie"

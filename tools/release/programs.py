@@ -14,8 +14,6 @@ from controlplane.build import MINIMUM_GO, locked
 from controlplane.gotool import GoUnavailable, find_go, go_environment
 from controlplane.versions import cache_root
 
-__all__ = ["FLUX", "GRYPE", "HELM", "REPOSITORY", "SYFT", "GoProgram", "ReleaseError", "cache", "require", "run", "say"]
-
 REPOSITORY = Path(__file__).resolve().parents[2]
 
 

@@ -14,8 +14,6 @@ from fivespot.apiserver.schema.validation import format_value
 
 from .strategies import StatusStrategy
 
-__all__ = ["SigningRequestStrategy"]
-
 Object = dict[str, Any]
 
 _USAGES: Final = (

@@ -10,8 +10,6 @@ from fivespot.apiserver.model.columns import AGE, NAME, age
 from fivespot.apiserver.model.kinds import TableColumn
 from fivespot.apiserver.model.label_selectors import selector_text
 
-__all__ = ["COLUMNS"]
-
 Object = dict[str, Any]
 
 

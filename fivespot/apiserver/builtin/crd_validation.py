@@ -14,8 +14,6 @@ from fivespot.apiserver.protocol.status import FieldCause
 from fivespot.apiserver.schema import ROOT, schema_problems
 from fivespot.apiserver.schema.validation import format_value
 
-__all__ = ["definition_problems", "versions_of"]
-
 Object = dict[str, Any]
 _COLUMN_TYPES: Final = ("boolean", "date", "integer", "number", "string")
 _COLUMN_FORMATS: Final = ("byte", "date", "date-time", "double", "float", "int32", "int64", "password")

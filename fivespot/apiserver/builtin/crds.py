@@ -13,8 +13,6 @@ from fivespot.apiserver.schema import decode_schema, schema_warnings
 
 from .crd_validation import definition_problems, versions_of
 
-__all__ = ["CLEANUP", "DEFINITIONS", "DefinitionStrategy", "kind_of", "resource_of"]
-
 Object = dict[str, Any]
 
 CLEANUP: Final = "customresourcecleanup.apiextensions.k8s.io"

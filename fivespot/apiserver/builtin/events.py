@@ -11,8 +11,6 @@ from fivespot.apiserver.model.kinds import Strategy
 from fivespot.apiserver.protocol.names import qualified_problem
 from fivespot.apiserver.protocol.status import FieldCause
 
-__all__ = ["EventStrategy", "NewEventStrategy", "from_core_event", "to_core_event"]
-
 Object = dict[str, Any]
 
 _RENAMED: Final = {

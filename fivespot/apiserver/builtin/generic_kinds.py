@@ -13,8 +13,6 @@ from fivespot.apiserver.protocol.status import FieldCause
 from .schemas import schema_of
 from .strategies import StatusStrategy
 
-__all__ = ["ADMISSION_GROUP", "generic_kinds"]
-
 ADMISSION_GROUP: Final = "admissionregistration.k8s.io"
 
 _TABLE: Final = """

@@ -26,8 +26,6 @@ from .strategies import (
 )
 from .workloads import DeploymentStrategy, ReplicaSetStrategy, StatefulSetStrategy
 
-__all__ = ["built_in_kinds"]
-
 _ALL: Final = ("all",)
 _SCALE: Final = {
     "specReplicasPath": ".spec.replicas",

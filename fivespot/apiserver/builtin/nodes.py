@@ -21,8 +21,6 @@ from fivespot.apiserver.schema.validation import format_value
 
 from .strategies import StatusStrategy
 
-__all__ = ["NodeStrategy"]
-
 Object = dict[str, Any]
 
 _EFFECTS: Final = ("NoSchedule", "PreferNoSchedule", "NoExecute")

@@ -20,8 +20,6 @@ from fivespot.apiserver.protocol.status import FieldCause
 
 from .strategies import StatusStrategy, restore
 
-__all__ = ["PodStrategy", "pod_defaults", "pod_spec_problems"]
-
 Object = dict[str, Any]
 
 _CONTAINERS: Final = ("containers", "initContainers")

@@ -10,8 +10,6 @@ from fivespot.apiserver.model.kinds import Strategy
 from fivespot.apiserver.protocol.names import is_path_segment, subdomain_problem
 from fivespot.apiserver.protocol.status import FieldCause
 
-__all__ = ["RBAC_GROUP", "RoleBindingStrategy", "RoleStrategy"]
-
 Object = dict[str, Any]
 
 RBAC_GROUP: Final = "rbac.authorization.k8s.io"

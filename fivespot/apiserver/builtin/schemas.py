@@ -9,8 +9,6 @@ from typing import Any, Final
 from fivespot.apiserver.model.go_types import GoField, members_of
 from fivespot.apiserver.model.metadata import METADATA_SCHEMA
 
-__all__ = ["DEFINITION_SCHEMA", "schema_of"]
-
 Schema = Mapping[str, Any]
 
 _TEXT: Final[Schema] = {"type": "string"}

@@ -15,8 +15,6 @@ from fivespot.apiserver.schema.validation import format_value
 
 from .strategies import StatusStrategy
 
-__all__ = ["ServiceStrategy"]
-
 Object = dict[str, Any]
 
 _TYPES: Final = ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")

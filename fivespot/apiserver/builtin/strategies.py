@@ -18,18 +18,6 @@ from fivespot.apiserver.protocol.names import qualified_problem
 from fivespot.apiserver.protocol.status import FieldCause
 from fivespot.apiserver.schema.validation import format_value
 
-__all__ = [
-    "DataStrategy",
-    "DisruptionBudgetStrategy",
-    "LeaseStrategy",
-    "NamespaceStrategy",
-    "SecretStrategy",
-    "ServiceAccountStrategy",
-    "StatusStrategy",
-    "amount_problem",
-    "restore",
-]
-
 Object = dict[str, Any]
 
 _KEY: Final = re.compile(r"[-._a-zA-Z0-9]+")

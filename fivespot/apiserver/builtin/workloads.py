@@ -13,8 +13,6 @@ from fivespot.apiserver.protocol.status import FieldCause
 from .pods import pod_defaults, pod_spec_problems
 from .strategies import StatusStrategy, amount_problem, restore
 
-__all__ = ["DeploymentStrategy", "ReplicaSetStrategy", "StatefulSetStrategy"]
-
 Object = dict[str, Any]
 
 _NOT_NEGATIVE: Final = "must be greater than or equal to 0"

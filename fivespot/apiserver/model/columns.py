@@ -11,8 +11,6 @@ from fivespot.apiserver.schema.validation import format_value
 
 from .kinds import TableColumn
 
-__all__ = ["AGE", "NAME", "age", "crd_columns", "human_duration", "path_column"]
-
 Object = dict[str, Any]
 
 _NAME_WORDS: Final = (

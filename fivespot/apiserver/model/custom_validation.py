@@ -25,8 +25,6 @@ from .embedded import embedded_problems
 from .field_errors import invalid_value
 from .kinds import Object, Served, content_of
 
-__all__ = ["custom_problems", "default_problems"]
-
 
 def custom_problems(new: Object, old: Object | None, served: Served, subresource: str) -> list[FieldCause]:
     """Validate a write of a custom resource, without its metadata."""

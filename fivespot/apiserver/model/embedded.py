@@ -13,8 +13,6 @@ from fivespot.apiserver.schema.validation import format_value
 
 from .metadata import decode_metadata, metadata_problems
 
-__all__ = ["decode_embedded", "embedded_problems"]
-
 _GROUP_VERSION: Final = re.compile("[^/]*(/[^/]*)?")
 
 

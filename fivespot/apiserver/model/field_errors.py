@@ -8,8 +8,6 @@ from typing import Any
 from fivespot.apiserver.protocol.status import FieldCause
 from fivespot.apiserver.schema.validation import format_value
 
-__all__ = ["duplicate_value", "forbidden_field", "invalid_value", "required_value", "unsupported_value"]
-
 
 def invalid_value(field: str, value: Any, detail: str) -> FieldCause:
     return FieldCause(field, "FieldValueInvalid", f"Invalid value: {format_value(value)}: {detail}")

@@ -17,19 +17,6 @@ from fivespot.apiserver.schema.validation import format_value
 
 from .metadata import NODE as METADATA
 
-__all__ = [
-    "LEVELS",
-    "Changes",
-    "FieldSet",
-    "Path",
-    "applied_set",
-    "compare",
-    "decode_fields",
-    "element",
-    "encode_fields",
-    "items_by_element",
-]
-
 Path = tuple[str, ...]
 FieldSet = AbstractSet[Path]
 

@@ -15,8 +15,6 @@ from fivespot.apiserver.protocol.quantity import canonical_quantity
 
 from .protobuf_fields import MESSAGES
 
-__all__ = ["ZERO", "GoField", "fields_of", "is_struct", "members_of", "normalize"]
-
 ZERO: Final[Mapping[str, Any]] = {"text": "", "int": 0, "long": 0, "flag": False}
 _SHOWN: Final[Mapping[str, Any]] = {"time": None, "micro": None, "choice": 0, "quantity": "0"}
 """Zero values of types that are structs in Go, which ``omitempty`` does not omit."""

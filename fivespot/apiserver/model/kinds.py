@@ -12,8 +12,6 @@ from typing import Any, ClassVar, Final
 from fivespot.apiserver.protocol.status import FieldCause
 from fivespot.apiserver.schema import Node, compile_schema
 
-__all__ = ["Object", "Registry", "Served", "ServedKind", "Strategy", "TableColumn", "content_of", "version_priority"]
-
 Object = dict[str, Any]
 
 _VERSION: Final = re.compile(r"v(\d+)(?:(alpha|beta)(\d+))?")

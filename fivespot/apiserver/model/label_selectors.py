@@ -11,8 +11,6 @@ from fivespot.apiserver.protocol.status import FieldCause
 from .field_errors import invalid_value
 from .metadata import label_problems
 
-__all__ = ["selector_matches", "selector_problems", "selector_text"]
-
 Object = dict[str, Any]
 
 _OPERATORS: Final = ("In", "NotIn", "Exists", "DoesNotExist")

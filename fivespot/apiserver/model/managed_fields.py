@@ -14,24 +14,6 @@ from .kinds import Served, ServedKind
 from .metadata import NODE as METADATA
 from .typed import misfit
 
-__all__ = [
-    "FieldManager",
-    "FieldManagers",
-    "Owner",
-    "Schemas",
-    "compare_versions",
-    "ignored_parts",
-    "read_managers",
-    "renew",
-    "schemas_of",
-    "strip",
-    "track_update",
-    "version_misfit",
-    "with_metadata",
-    "without_managed_fields",
-    "write_managers",
-]
-
 _STRIPPED: Final = frozenset(
     {("f:apiVersion",), ("f:kind",), ("f:metadata",)}
     | {

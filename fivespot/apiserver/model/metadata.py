@@ -19,21 +19,6 @@ from fivespot.apiserver.schema.validation import format_value
 
 from .field_errors import invalid_value
 
-__all__ = [
-    "CHECKED",
-    "EMPTY",
-    "METADATA_SCHEMA",
-    "decode_metadata",
-    "deduplicate_owners",
-    "finalizer_warnings",
-    "is_standard_finalizer",
-    "keep_system_fields",
-    "label_problems",
-    "metadata_problems",
-    "set_creation_fields",
-    "update_problems",
-]
-
 _TEXT: Final = {"type": "string"}
 _TEXTS: Final = {"type": "object", "additionalProperties": {"type": "string"}}
 _TIME: Final = {"type": "string", "format": "date-time"}

@@ -10,8 +10,6 @@ from __future__ import annotations
 
 from typing import Final
 
-__all__ = ["MESSAGES"]
-
 MESSAGES: Final = """
 AWSElasticBlockStoreVolumeSource 1:volumeID:!text 2:fsType:text 3:partition:int 4:readOnly:flag
 Affinity 1:nodeAffinity:*NodeAffinity 2:podAffinity:*PodAffinity 3:podAntiAffinity:*PodAntiAffinity

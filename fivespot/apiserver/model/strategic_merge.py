@@ -9,8 +9,6 @@ from fivespot.apiserver.protocol.status import bad_request, internal
 from fivespot.apiserver.schema import Node
 from fivespot.apiserver.schema.validation import format_value
 
-__all__ = ["strategic"]
-
 _DIRECTIVE: Final = "$patch"
 _RETAIN: Final = "$retainKeys"
 _DELETE: Final = "$deleteFromPrimitiveList/"

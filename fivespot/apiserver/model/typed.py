@@ -12,8 +12,6 @@ from fivespot.apiserver.schema.validation import format_value, json_type
 from .fieldsets import element
 from .metadata import NODE as METADATA
 
-__all__ = ["check_typed", "misfit"]
-
 
 def check_typed(config: Mapping[str, Any], node: Node, name: str) -> None:
     """Check a configuration against the schema.

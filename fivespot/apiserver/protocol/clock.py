@@ -8,8 +8,6 @@ from datetime import UTC, datetime
 from random import Random
 from typing import Final, Protocol
 
-__all__ = ["IdGenerator", "ServerClock", "WallClock", "micro_time", "timestamp"]
-
 _SUFFIX_LETTERS: Final = "bcdfghjklmnpqrstvwxz2456789"
 """Kubernetes' alphabet for generated names: without vowels, so that no words appear."""
 

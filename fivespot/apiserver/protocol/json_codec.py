@@ -14,8 +14,6 @@ from typing import Any, Final
 
 import msgspec
 
-__all__ = ["DepthError", "decode_json", "duplicate_members", "encode_json", "go_numbers", "json_equal"]
-
 _EXPONENT_FROM: Final = 1e21
 """From here on Go writes numbers with an exponent."""
 DEPTH_LIMIT: Final = 10_000

@@ -12,8 +12,6 @@ from typing import Any, Final
 
 from .json_codec import decode_json, encode_json, json_equal
 
-__all__ = ["JsonPatchError", "apply_operations"]
-
 _INDEX: Final = re.compile(r"[+-]?[0-9]+")
 
 

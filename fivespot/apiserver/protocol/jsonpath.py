@@ -7,8 +7,6 @@ from collections.abc import Callable, Iterable
 from functools import lru_cache
 from typing import Any, Final
 
-__all__ = ["JsonPathError", "find", "put"]
-
 Step = Callable[[Any], Iterable[Any]]
 
 _STEP: Final = re.compile(

@@ -9,8 +9,6 @@ from urllib.parse import parse_qsl, unquote
 
 from .json_codec import decode_json, encode_json
 
-__all__ = ["ApiRequest", "ApiResponse", "Body", "DisconnectedError", "Stream", "json_response", "text_response"]
-
 
 class DisconnectedError(Exception):
     """The connection is closed without a complete response.

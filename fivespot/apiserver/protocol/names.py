@@ -6,19 +6,6 @@ import re
 from functools import lru_cache
 from typing import Final
 
-__all__ = [
-    "LABEL",
-    "SUBDOMAIN",
-    "is_path_segment",
-    "label1035_problem",
-    "label_problem",
-    "no_name",
-    "port_problem",
-    "qualified_problem",
-    "subdomain_problem",
-    "value_problem",
-]
-
 _LABEL: Final = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 _SUBDOMAIN: Final = rf"{_LABEL}(\.{_LABEL})*"
 _NAME: Final = "([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]"

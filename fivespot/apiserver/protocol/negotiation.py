@@ -9,8 +9,6 @@ from typing import Final
 
 from .status import internal, not_acceptable
 
-__all__ = ["Form", "aggregated_discovery", "form_of"]
-
 _AVAILABLE: Final = "application/json"
 
 

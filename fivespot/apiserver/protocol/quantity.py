@@ -8,8 +8,6 @@ from decimal import Decimal, DecimalException
 from fractions import Fraction
 from typing import Final
 
-__all__ = ["canonical_quantity", "parse_quantity"]
-
 _DECIMAL: Final = {-9: "n", -6: "u", -3: "m", 0: "", 3: "k", 6: "M", 9: "G", 12: "T", 15: "P", 18: "E"}
 _BINARY: Final = ("", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei")
 _FACTORS: Final = {

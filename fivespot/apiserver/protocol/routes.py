@@ -9,8 +9,6 @@ from .messages import decode_segment
 from .names import is_path_segment
 from .status import bad_request
 
-__all__ = ["RequestTarget", "resource_target"]
-
 
 @dataclass(frozen=True, slots=True)
 class RequestTarget:

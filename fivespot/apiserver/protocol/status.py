@@ -9,28 +9,6 @@ from typing import Any, Final
 from .json_codec import encode_json
 from .messages import ApiResponse, json_response
 
-__all__ = [
-    "FieldCause",
-    "StatusError",
-    "already_exists",
-    "bad_request",
-    "conflict",
-    "expired",
-    "forbidden",
-    "internal",
-    "invalid",
-    "invalid_options",
-    "method_not_allowed",
-    "not_acceptable",
-    "not_found",
-    "not_implemented",
-    "nothing_served",
-    "too_large",
-    "unsupported_media",
-    "version_required",
-    "version_too_large",
-]
-
 _UNKNOWN: Final = "the server could not find the requested resource"
 
 

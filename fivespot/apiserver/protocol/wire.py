@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-__all__ = ["ProtobufError", "wire_fields"]
-
 
 class ProtobufError(ValueError):
     """The bytes are not the protobuf encoding of a supported message."""

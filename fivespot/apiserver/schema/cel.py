@@ -11,8 +11,6 @@ from .cel_formats import FORMAT_FUNCTIONS, with_optionals
 from .cel_library import FUNCTIONS
 from .cel_types import TYPE_FUNCTIONS
 
-__all__ = ["CelError", "Program", "compile_expression", "serialized"]
-
 _TYPES: Final = {"string": "STRING", "integer": "INT", "boolean": "BOOL"}
 """Numbers are dynamic, because kube-apiserver compares doubles with integers, and the library only at run time."""
 _OPTIONAL_OLD: Final = "cel.bind(oldSelf, size(before) == 0 ? optional.none() : optional.of(before[0]), {})"

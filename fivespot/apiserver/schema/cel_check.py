@@ -21,8 +21,6 @@ from .node import Node, ValidationRule, cel_name
 from .patterns import go_pattern
 from .validation import format_value
 
-__all__ = ["rule_problems"]
-
 _REASONS: Final = ("FieldValueDuplicate", "FieldValueForbidden", "FieldValueInvalid", "FieldValueRequired")
 _LITERAL: Final = re.compile(r"""[rRbB]{0,2}(?:\"(?:\\.|[^\"\\])*\"|'(?:\\.|[^'\\])*')""")
 _PATH: Final = re.compile(r"(?<![\w.])(self|oldSelf)((?:\.[A-Za-z_]\w*(?![\w(]))*)(?!\s*\.\s*\?)")

@@ -16,8 +16,6 @@ from fivespot.apiserver.protocol.status import FieldCause
 from .cel_syntax import Expression, parse
 from .node import Node, cel_name
 
-__all__ = ["cost_problems"]
-
 _RULE_LIMIT: Final = 10_000_000
 _SCHEMA_LIMIT: Final = 100_000_000
 _REQUEST: Final = 3 * 1024 * 1024

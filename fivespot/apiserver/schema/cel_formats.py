@@ -22,8 +22,6 @@ from fivespot.apiserver.protocol.names import (
 from .cel_library import Function
 from .formats import FORMATS
 
-__all__ = ["FORMAT_FUNCTIONS", "with_optionals"]
-
 _Check = Callable[[str], str]
 
 _TOKEN: Final = re.compile(

@@ -7,8 +7,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-__all__ = ["FUNCTIONS", "Function"]
-
 
 @dataclass(frozen=True, slots=True)
 class Function:

@@ -17,8 +17,6 @@ from .cel_times import cel_time, conversion
 from .node import Node, ValidationRule, cel_name
 from .validation import ABSENT, format_value, identity, lists_alike
 
-__all__ = ["check_rules"]
-
 _SELF: Final = re.compile(r"\bself\b(?:\.\??(\w+))?")
 _OLD: Final = re.compile(r"\boldSelf\b(?:\.\??(\w+))?")
 

@@ -11,8 +11,6 @@ from fivespot.apiserver.protocol.wire import wire_fields
 
 from .cel import serialized
 
-__all__ = ["Expression", "parse"]
-
 
 @dataclass(frozen=True, slots=True)
 class Expression:

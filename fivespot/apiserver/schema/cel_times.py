@@ -12,8 +12,6 @@ from typing import Final
 from .formats import duration_seconds
 from .node import Node, cel_name
 
-__all__ = ["cel_time", "conversion", "time_type"]
-
 _TYPES: Final[Mapping[str, str]] = {"date": "timestamp", "date-time": "timestamp", "duration": "duration"}
 
 

@@ -16,8 +16,6 @@ from fivespot.apiserver.protocol.quantity import parse_quantity
 
 from .cel_library import Function
 
-__all__ = ["TYPE_FUNCTIONS"]
-
 Boxed = dict[str, str]
 
 

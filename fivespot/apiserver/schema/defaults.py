@@ -8,8 +8,6 @@ from fivespot.apiserver.protocol.json_codec import decode_json
 
 from .node import Node
 
-__all__ = ["apply_defaults", "drop_nulls", "prune"]
-
 _TYPE_META: Final = frozenset({"apiVersion", "kind", "metadata"})
 _NO_MEMBERS: Final = Node(raw={}, type="object")
 """The items of a list in a place where the schema has none."""

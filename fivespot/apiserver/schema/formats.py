@@ -11,8 +11,6 @@ from typing import Final
 
 from fivespot.apiserver.protocol.names import label_problem, subdomain_problem
 
-__all__ = ["FORMATS", "duration_seconds", "go_duration", "is_format"]
-
 _DURATION: Final = re.compile(r"[-+]?(?:0|(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h)"
                               r"(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))*)")  # fmt: skip
 _COUNTED: Final = re.compile(r"(\d+)\s*([A-Za-zµ]+)")

@@ -9,8 +9,6 @@ from fivespot.apiserver.protocol.status import FieldCause
 from .node import Node
 from .validation import ABSENT, format_value, identity
 
-__all__ = ["list_problems"]
-
 
 def list_problems(value: Any, node: Node, old: Any = ABSENT) -> list[FieldCause]:
     """Find the duplicates in an object. They are tolerated if its old state had one anywhere."""

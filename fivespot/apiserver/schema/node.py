@@ -12,8 +12,6 @@ from fivespot.apiserver.protocol.json_codec import encode_json
 from .formats import FORMATS
 from .patterns import go_pattern
 
-__all__ = ["Node", "ValidationRule", "cel_name", "compile_schema"]
-
 PythonType: TypeAlias = type[Any]
 _NO_NODES: Final[Mapping[str, Node]] = {}
 

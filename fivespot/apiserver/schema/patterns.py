@@ -10,8 +10,6 @@ from functools import cache
 from itertools import groupby
 from typing import Final
 
-__all__ = ["go_pattern"]
-
 _PERL_ONLY: Final = re.compile(r"\(\?(?:[=!>]|<[=!]|P=|\()|\\[1-9Z]|(?<!\\)(?:[*+?]|\d,?\})\+")
 """Syntax of Python's engine that RE2 does not have: look-around, back-references, atomic and possessive forms."""
 _TOKEN: Final = re.compile(r"\\[pP](?:\{\w+\}|\w)|\\.?|\[:\w+:\]|\[\^?\]?|\{\d+(?:,\d*)?\}|.", re.DOTALL)

@@ -6,8 +6,6 @@ from typing import Any, Final
 
 from fivespot.apiserver.protocol.status import bad_request
 
-__all__ = ["decode_schema"]
-
 _TEXTS: Final = (
     "id", "$schema", "$ref", "description", "type", "format", "title", "pattern", "x-kubernetes-list-type",
     "x-kubernetes-map-type",

@@ -16,8 +16,6 @@ from .node import Node, compile_schema
 from .patterns import go_pattern
 from .validation import format_value
 
-__all__ = ["ROOT", "schema_problems", "schema_warnings"]
-
 ROOT: Final = "spec.validation.openAPIV3Schema"
 Raw = Mapping[str, Any]
 _TYPES: Final = ("array", "boolean", "integer", "number", "object", "string")

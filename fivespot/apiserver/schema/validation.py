@@ -12,8 +12,6 @@ from fivespot.apiserver.protocol.status import FieldCause
 from .formats import FORMATS
 from .node import Node
 
-__all__ = ["ABSENT", "BLOCKED", "is_blocking", "lists_alike", "validate"]
-
 _JSON_TYPES: Final[Mapping[type, str]] = {
     bool: "boolean",
     int: "integer",

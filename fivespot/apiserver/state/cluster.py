@@ -21,8 +21,6 @@ from .conversion import convert
 from .store import Collection, Emptied, Entry, ObjectStore, encode_tail
 from .webhooks import WebhookCalls
 
-__all__ = ["Cluster", "Object"]
-
 Object = dict[str, Any]
 
 _NOTHING: Final[Mapping[str, str]] = MappingProxyType({})

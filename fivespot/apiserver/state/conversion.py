@@ -10,8 +10,6 @@ from fivespot.apiserver.protocol.status import StatusError
 
 from .webhooks import CallFailedError, WebhookCalls
 
-__all__ = ["convert"]
-
 _SECONDS: Final = 30.0
 _IDENTITY: Final = ("name", "namespace", "uid")
 _EDITABLE: Final = ("labels", "annotations")

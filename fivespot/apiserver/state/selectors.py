@@ -12,8 +12,6 @@ from fivespot.apiserver.protocol.status import bad_request
 
 from .store import Entry
 
-__all__ = ["EVERYTHING", "ObjectSelector", "parse_fields", "parse_labels"]
-
 Labels = Mapping[str, str]
 Test = Callable[[Labels], bool]
 

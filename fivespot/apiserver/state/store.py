@@ -10,8 +10,6 @@ from typing import Any, Final
 
 from fivespot.apiserver.protocol.json_codec import decode_json, encode_json
 
-__all__ = ["Collection", "Emptied", "Entry", "Event", "Notifier", "ObjectStore", "encode_tail"]
-
 _OPENING: Final = len('{"metadata":{')
 
 

@@ -20,8 +20,6 @@ from fivespot.apiserver.protocol.clock import IdGenerator
 from fivespot.apiserver.protocol.json_codec import decode_json, encode_json
 from fivespot.apiserver.protocol.status import internal
 
-__all__ = ["CallFailedError", "Service", "WebhookCalls"]
-
 T = TypeVar("T")
 Object = dict[str, Any]
 

@@ -18,8 +18,6 @@ from fivespot.apiserver.state.webhooks import CallFailedError
 
 from .decode import convert_object
 
-__all__ = ["MUTATING", "VALIDATING", "Admission"]
-
 MUTATING: Final = "mutatingwebhookconfigurations"
 VALIDATING: Final = "validatingwebhookconfigurations"
 _OWN_TYPE: Final = frozenset({"scale", "binding"})

@@ -37,8 +37,6 @@ from fivespot.apiserver.schema import Node
 from fivespot.apiserver.schema.validation import format_value
 from fivespot.apiserver.state.cluster import Object
 
-__all__ = ["apply_configuration"]
-
 Convert = Callable[[Object, str, str], Object]
 """Converts an object without its type from one API version to another."""
 

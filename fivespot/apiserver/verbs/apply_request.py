@@ -22,8 +22,6 @@ from fivespot.apiserver.state.cluster import Object
 from .body import decode_patch
 from .options import WriteOptions
 
-__all__ = ["check_object_type", "decode_configuration"]
-
 
 def decode_configuration(
     request: ApiRequest, kind: ServedKind, served: Served, target: RequestTarget, options: WriteOptions

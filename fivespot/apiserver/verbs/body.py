@@ -10,10 +10,9 @@ import yaml
 
 from fivespot.apiserver.protocol.json_codec import decode_json, duplicate_members, encode_json, go_numbers
 from fivespot.apiserver.protocol.status import StatusError, bad_request, too_large, unsupported_media
+from fivespot.apiserver.protocol.wire import ProtobufError
 
-from .protobuf import MEDIA_TYPE, ProtobufError, decode_protobuf
-
-__all__ = ["BODY_LIMIT", "Document", "decode", "media_type"]
+from .protobuf import MEDIA_TYPE, decode_protobuf
 
 BODY_LIMIT: Final = 3 * 1024 * 1024
 _READABLE: Final = ("application/json", "application/yaml", "application/vnd.kubernetes.protobuf")

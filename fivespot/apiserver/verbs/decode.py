@@ -22,8 +22,6 @@ from fivespot.apiserver.state.cluster import Object
 
 from .body import Document, decode
 
-__all__ = ["Decoded", "convert_object", "read_object"]
-
 _NOTHING: Final[Mapping[str, Any]] = MappingProxyType({})
 _GO_TYPES = {"string": "string", "integer": "int32", "number": "float64", "boolean": "bool"}
 

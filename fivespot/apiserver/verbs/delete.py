@@ -12,8 +12,6 @@ from fivespot.apiserver.state.store import Entry
 
 from .options import DeleteOptions
 
-__all__ = ["FOREGROUND", "ORPHAN", "Deleter", "is_held"]
-
 FOREGROUND: Final = "foregroundDeletion"
 ORPHAN: Final = "orphan"
 _PROTECTED: Final = frozenset({"default", "kube-system", "kube-public"})

@@ -13,8 +13,6 @@ from fivespot.apiserver.protocol.messages import ApiResponse, json_response, tex
 from fivespot.apiserver.protocol.negotiation import aggregated_discovery
 from fivespot.apiserver.protocol.status import nothing_served
 
-__all__ = ["DiscoveryDocuments"]
-
 _VERBS: Final = ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"]
 _CUSTOM_VERBS: Final = ["delete", "deletecollection", "get", "list", "patch", "create", "update", "watch"]
 _SUB_VERBS: Final = ["get", "patch", "update"]

@@ -12,8 +12,6 @@ from fivespot.apiserver.model.kinds import Registry, Served, ServedKind
 from fivespot.apiserver.model.metadata import METADATA_SCHEMA
 from fivespot.apiserver.protocol.messages import ApiResponse, json_response, text_response
 
-__all__ = ["OpenApi"]
-
 _META: Final = "io.k8s.apimachinery.pkg.apis.meta.v1"
 _API_VERSION_WORDS: Final = (
     "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized "

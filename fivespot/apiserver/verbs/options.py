@@ -11,8 +11,6 @@ from fivespot.apiserver.model.field_errors import forbidden_field
 from fivespot.apiserver.protocol.messages import ApiRequest
 from fivespot.apiserver.protocol.status import FieldCause, bad_request, invalid_options
 
-__all__ = ["DeleteOptions", "ListOptions", "WriteOptions", "delete_options", "list_options", "write_options"]
-
 _MANAGER_LIMIT: Final = 128
 _GO_NAMES: Final = {list: "array", str: "string", int: "number", float: "number", bool: "bool"}
 _VERSION_DIGITS: Final = 1000

@@ -13,8 +13,6 @@ from fivespot.apiserver.state.cluster import Object
 
 from .body import Document, decode_patch, media_type
 
-__all__ = ["APPLY", "JSON_PATCH", "MERGE", "STRATEGIC", "apply_patch", "patch_kind"]
-
 JSON_PATCH: Final = "application/json-patch+json"
 MERGE: Final = "application/merge-patch+json"
 STRATEGIC: Final = "application/strategic-merge-patch+json"

@@ -19,8 +19,6 @@ from fivespot.apiserver.model.go_types import ZERO, fields_of
 from fivespot.apiserver.protocol.clock import micro_time, timestamp
 from fivespot.apiserver.protocol.wire import ProtobufError, wire_fields
 
-__all__ = ["MEDIA_TYPE", "ProtobufError", "decode_protobuf"]
-
 MEDIA_TYPE: Final = "application/vnd.kubernetes.protobuf"
 _MAGIC: Final = b"k8s\x00"
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)

@@ -26,7 +26,6 @@ from .views import ObjectView
 
 T = TypeVar("T")
 
-__all__ = ["get_object", "list_body", "list_objects", "list_page", "selector_of", "view_of"]
 
 _SLICE: Final = 500
 """Entries between two turns of the event loop when each is only copied."""

@@ -53,8 +53,6 @@ from .views import ObjectView
 from .watch import watch_objects
 from .write import Writer
 
-__all__ = ["Resources"]
-
 _CONTROL: Final = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 
 

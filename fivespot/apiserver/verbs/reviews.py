@@ -11,8 +11,6 @@ from fivespot.apiserver.protocol.status import FieldCause, bad_request, invalid,
 
 from .body import decode
 
-__all__ = ["REVIEWS", "Reviews"]
-
 Json = dict[str, Any]
 
 _AUTHORIZATION: Final = "authorization.k8s.io"

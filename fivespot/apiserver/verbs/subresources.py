@@ -34,8 +34,6 @@ from .options import WriteOptions, delete_options, write_options
 from .patch import APPLY, apply_patch, patch_kind
 from .write import Writer, check_uid
 
-__all__ = ["Subresources"]
-
 _HOUR: Final = 3600
 _SHORTEST_SECONDS: Final = 600
 _LONGEST_SECONDS: Final = 2**32

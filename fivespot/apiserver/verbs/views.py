@@ -12,8 +12,6 @@ from fivespot.apiserver.protocol.negotiation import Form
 from fivespot.apiserver.state.cluster import Cluster
 from fivespot.apiserver.state.store import Entry
 
-__all__ = ["ObjectView"]
-
 _META_HEAD: Final = b'{"kind":"PartialObjectMetadata","apiVersion":"meta.k8s.io/v1","metadata":{"resourceVersion":"'
 
 

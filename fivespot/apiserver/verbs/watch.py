@@ -19,8 +19,6 @@ from .options import ListOptions, parse_version
 from .read import selector_of, view_of
 from .views import ObjectView
 
-__all__ = ["BOOKMARK_SECONDS", "WatchStream", "watch_objects"]
-
 BOOKMARK_SECONDS: Final = 60.0
 """The usual interval of bookmarks."""
 _FAREWELL_SECONDS: Final = 2.0

@@ -55,8 +55,6 @@ from .write_parts import (
     zero_value,
 )
 
-__all__ = ["MODIFIED", "Change", "Writer", "check_uid"]
-
 Change = Callable[[Object], Object]
 """A function from a copy of the current object to the new one."""
 

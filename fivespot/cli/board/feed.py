@@ -16,8 +16,6 @@ import click
 from fivespot.cli.console import colours, unusable
 from fivespot.runtime import configure_logging
 
-__all__ = ["ActivityFeed", "JsonLines", "Line", "Lines", "logs_to"]
-
 _KEPT: Final = 200
 _ABOUT: Final = 38
 """Columns of the object of a line."""

@@ -21,8 +21,6 @@ from fivespot.runtime.objects.wire import decode, encode_exact
 
 from .model import Board
 
-__all__ = ["BoardInformers"]
-
 
 class _Status(msgspec.Struct):
     status: Any = None

@@ -12,8 +12,6 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import Final
 
-__all__ = ["DOWN", "ENTER", "PAGE_DOWN", "PAGE_UP", "UP", "on_keys", "split_keys"]
-
 UP: Final = "\x1b[A"
 DOWN: Final = "\x1b[B"
 PAGE_UP: Final = "\x1b[5~"

@@ -19,8 +19,6 @@ from fivespot.cli.cluster.summaries import (
 )
 from fivespot.runtime import Change, ChangeType, Key, Resource
 
-__all__ = ["Board", "in_one_zone", "short_time"]
-
 _INSTANT: Final = re.compile(
     r"(?:[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d [\w/+-]+(?: \([^)]*\))? = )?"
     r"(?P<instant>\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ)"

@@ -22,8 +22,6 @@ from .feed import ActivityFeed, Line
 from .keys import DOWN, PAGE_DOWN, PAGE_UP, UP
 from .model import Board, in_one_zone
 
-__all__ = ["BoardView", "Frame"]
-
 _FINE: Final = ("+", "green")
 _OFF: Final = ("-", "")
 _MOVING: Final = ("~", "yellow")

@@ -18,19 +18,6 @@ from fivespot.runtime.client.connection import CHECK_SECONDS
 
 from .session import Session
 
-__all__ = [
-    "FLEET_LIMIT",
-    "LIMIT",
-    "ClusterFlags",
-    "all_namespaces_option",
-    "cluster_options",
-    "complete_machines",
-    "complete_objects",
-    "complete_schedules",
-    "output_option",
-    "parse_duration",
-]
-
 T = TypeVar("T")
 
 LIMIT: Final = 30.0

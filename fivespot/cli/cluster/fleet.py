@@ -14,8 +14,6 @@ from .kinds import DiscoveredKind
 from .session import Session
 from .summaries import MachineSummary, ScheduleId, condition, items_at, summarize_machine, text_at, value_at
 
-__all__ = ["FLEET_KINDS", "REMARKS", "FleetObject", "fleet_objects", "read_fleet_object"]
-
 FLEET_KINDS: Final = {
     kind.resource: kind for kind in (DiscoveredKind(SCHEDULED_CAPACITIES, ("scap",)), DiscoveredKind(SETS, ("sms",)))
 }

@@ -13,16 +13,6 @@ from fivespot.api import names
 from fivespot.explanation.live import served_group
 from fivespot.runtime import Client, ConfigError, Discovery, GroupKind, Resource
 
-__all__ = [
-    "INSTALL",
-    "MACHINE",
-    "SCHEDULED_MACHINE",
-    "DiscoveredKind",
-    "find_kind",
-    "named_kind",
-    "schedule_kinds",
-]
-
 INSTALL: Final = "install fivespot with Helm or kustomize; see docs/install.md"
 MACHINE: Final = GroupKind(names.CLUSTER_API_GROUP, "Machine")
 

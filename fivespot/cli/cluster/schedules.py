@@ -10,8 +10,6 @@ from fivespot.runtime import ApiError, GroupKind, Object
 from .session import Session
 from .summaries import ScheduleId, summarize_schedule
 
-__all__ = ["ScheduleList", "find_schedule", "list_schedules", "schedule_state", "sources_of"]
-
 
 @dataclass(slots=True)
 class ScheduleList:

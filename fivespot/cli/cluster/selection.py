@@ -22,8 +22,6 @@ from .session import Session
 from .summaries import ScheduleId, summarize_machine
 from .targets import NamedObject, read_target
 
-__all__ = ["Chosen", "Selection", "parse_selector", "selection_options"]
-
 _COMMA: Final = re.compile(r",(?![^(]*\))")
 """A comma outside of parentheses."""
 _COMPARISON: Final = re.compile(r"([^\s=!]+)\s*(==?|!=)\s*(\S*)")

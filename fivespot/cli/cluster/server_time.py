@@ -10,8 +10,6 @@ from fivespot.runtime.client import REQUEST_LIMITS
 from fivespot.runtime.client.transport import Request
 from fivespot.runtime.clock import LoopClock
 
-__all__ = ["server_clock", "server_now"]
-
 
 async def server_clock(connection: Connection) -> Clock:
     """Return a clock that shows the server's time: the local one if it agrees, since it has fractions of a second."""

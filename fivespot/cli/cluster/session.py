@@ -23,9 +23,6 @@ from .kinds import INSTALL, SCHEDULED_MACHINE, DiscoveredKind, schedule_kinds
 from .server_time import server_now
 from .snapshot_client import SnapshotClient
 
-__all__ = ["NOT_INSTALLED", "Session"]
-
-
 NOT_INSTALLED: Final = f"the server does not serve ScheduledMachines: {INSTALL}"
 _NAMESPACES: Final = Resource("", "v1", "namespaces", "Namespace", namespaced=False)
 

@@ -19,8 +19,6 @@ from fivespot.runtime import (
 )
 from fivespot.runtime.objects import EVERYTHING
 
-__all__ = ["SnapshotClient"]
-
 T = TypeVar("T")
 
 

@@ -20,21 +20,6 @@ from fivespot.explanation.wording import verdict_word
 from fivespot.runtime import Key, Object, find_condition
 from fivespot.runtime.objects import group_of, rfc3339
 
-__all__ = [
-    "PATIENCE",
-    "ClusterMachineSummary",
-    "MachineSummary",
-    "ScheduleId",
-    "ScheduleSummary",
-    "condition",
-    "items_at",
-    "summarize_cluster_machine",
-    "summarize_machine",
-    "summarize_schedule",
-    "text_at",
-    "value_at",
-]
-
 PATIENCE: Final = timedelta(seconds=60)
 """The time that a working controller may take to report a change."""
 _WARNINGS: Final = (

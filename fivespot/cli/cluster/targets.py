@@ -17,8 +17,6 @@ from .fleet import FLEET_KINDS, read_fleet_object
 from .kinds import SCHEDULED_MACHINE, DiscoveredKind, find_kind, named_kind
 from .session import NOT_INSTALLED, Session
 
-__all__ = ["NamedObject", "parse_target", "read_target"]
-
 _PART: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,252}")
 
 

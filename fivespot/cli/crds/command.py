@@ -13,8 +13,6 @@ from fivespot.runtime.crd import SchemaError
 
 from .definitions import render, render_rbac, write
 
-__all__ = ["crds"]
-
 _ACCOUNT = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?/[a-z0-9]([-a-z0-9.]*[a-z0-9])?")
 
 

@@ -15,8 +15,6 @@ from fivespot.cli.extras import require_modules
 
 from .session import DemoOptions, run_demo
 
-__all__ = ["demo"]
-
 _FILE: Final = click.Path(dir_okay=False, path_type=Path)
 
 

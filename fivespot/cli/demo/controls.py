@@ -14,8 +14,6 @@ from fivespot.testing.virtual_time import PacedLoop
 
 from .sample import OperatorAction, acts, kill_switch
 
-__all__ = ["Controls"]
-
 _SPEEDS: Final = (1, 10, 30, 60, 120, 300, 600, 1200, 3600)
 _LEAD: Final = 2.0
 """Real seconds before an event at which a skip stops, so that the event itself can be watched."""

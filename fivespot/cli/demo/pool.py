@@ -7,8 +7,6 @@ from typing import Any, Final
 from fivespot.api import names
 from fivespot.runtime import DONE, Controller, Key, ManagerContext, Resource, Result, not_written_by
 
-__all__ = ["POOLS", "build_pools", "pool_definition"]
-
 POOLS: Final = Resource(names.CLUSTER_API_GROUP, "v1beta2", "machinedeployments", "MachineDeployment")
 
 _CONTROLLER: Final = "machinedeployment"

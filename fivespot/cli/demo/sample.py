@@ -18,21 +18,6 @@ from fivespot.testing.clusterapi.core import MACHINES
 
 from .pool import POOLS
 
-__all__ = [
-    "HOURS",
-    "MANUAL",
-    "MARKET",
-    "NAMESPACE",
-    "SCHEDULED_MACHINES",
-    "STAND_INS",
-    "START_OF_DAY",
-    "ZONE",
-    "OperatorAction",
-    "acts",
-    "bodies",
-    "kill_switch",
-]
-
 Json = dict[str, Any]
 
 NAMESPACE: Final = "default"

@@ -45,8 +45,6 @@ from .pool import build_pools, pool_definition
 from .sample import NAMESPACE, STAND_INS, START_OF_DAY, ZONE, bodies
 from .tour import FIRST_MACHINE, Tour
 
-__all__ = ["FAREWELL", "DemoOptions", "run_demo"]
-
 FAREWELL: Final = (
     "stopped; nothing is left behind\nnext: schedule a machine of your own in ten minutes with docs/tutorial.md"
 )

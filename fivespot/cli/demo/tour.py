@@ -13,8 +13,6 @@ from fivespot.runtime import Key
 
 from .sample import MARKET, NAMESPACE
 
-__all__ = ["FIRST_MACHINE", "STOPS", "Tour"]
-
 FIRST_MACHINE: Final = Key(NAMESPACE, "web-1")
 """The machine under the cursor at the start."""
 

@@ -20,8 +20,6 @@ from fivespot.runtime import CRDS, Client, ConfigError, ForbiddenError, Key, Res
 from .findings import Cause, CheckResult
 from .installation import DeployedManager, Installation, custom_kinds, user_of
 
-__all__ = ["Right", "check_policies", "check_rights", "review"]
-
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
 _APPLY_POLICIES: Final = "kubectl apply --server-side -f manifests/admission"
 _WATCH: Final = ("list", "watch")

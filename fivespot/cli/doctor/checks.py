@@ -22,8 +22,6 @@ from .leftovers import check_finalizers, check_orphans
 from .objects import check_machines, check_providers
 from .takeover import check_surplus, check_takeover
 
-__all__ = ["CHECK_NAMES", "run_checks"]
-
 _CHECKS: Final[dict[str, Callable[[Installation, CheckResult], Awaitable[None]]]] = {
     "versions": check_versions,
     "crds": check_crds,

@@ -19,8 +19,6 @@ from fivespot.cli.console import colours, count, echo_json, progress, text_width
 from .checks import CHECK_NAMES, run_checks
 from .findings import CheckResult, Severity
 
-__all__ = ["doctor"]
-
 _COLOURS: Final = {Severity.OK: "green", Severity.SKIPPED: "cyan", Severity.WARNING: "yellow", Severity.ERROR: "red"}
 _SHOWN: Final = 10
 """Findings of one check in the text."""

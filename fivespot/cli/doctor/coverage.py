@@ -11,8 +11,6 @@ from fivespot.providers.registry import SHIPPED
 from .findings import Cause, CheckResult
 from .installation import DeployedManager, Installation
 
-__all__ = ["check_namespaces"]
-
 
 async def check_namespaces(installation: Installation, result: CheckResult) -> None:
     """Compare the managers' ``--namespaces`` with each other, and with the namespaces that have objects."""

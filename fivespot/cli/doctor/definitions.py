@@ -23,8 +23,6 @@ from fivespot.runtime.errors import ProtocolError
 from .findings import Cause, CheckResult
 from .installation import Installation
 
-__all__ = ["check_crds", "check_versions", "is_installed"]
-
 _OLDEST_KUBERNETES: Final = (1, 31)
 _FIRST_MARKED: Final = (0, 4)
 """The definitions of earlier releases do not say which they are of."""

@@ -9,8 +9,6 @@ from typing import Any, NamedTuple
 
 from fivespot.runtime import FivespotError, ForbiddenError
 
-__all__ = ["Cause", "CheckResult", "Finding", "Severity"]
-
 
 class Severity(IntEnum):
     """The weight of a finding. With an error, machines do not follow their schedules or a safeguard is off."""

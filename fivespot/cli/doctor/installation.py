@@ -23,8 +23,6 @@ from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.runtime import ApiError, ForbiddenError, GroupKind, Key, Object, Resource, Selector
 from fivespot.settings import lease_name
 
-__all__ = ["DeployedManager", "Installation", "custom_kinds", "read_deployment", "user_of"]
-
 _DEPLOYMENTS: Final = Resource("apps", "v1", "deployments", "Deployment")
 _CLUSTER_ROLE_BINDINGS: Final = GroupKind("rbac.authorization.k8s.io", "ClusterRoleBinding")
 _OURS: Final = Selector.labels({"app.kubernetes.io/name": "fivespot"})

@@ -15,8 +15,6 @@ from fivespot.runtime.resources import SECRETS
 from .findings import Cause, CheckResult
 from .installation import Installation
 
-__all__ = ["check_keys"]
-
 
 async def check_keys(installation: Installation, result: CheckResult) -> None:
     """Look up each Secret that an ``sshKeyRef`` names, by its metadata alone.

@@ -19,8 +19,6 @@ from fivespot.runtime.manager.lease import ElectionTimings, Lease, read_lease
 from .findings import CheckResult
 from .installation import DeployedManager, Installation
 
-__all__ = ["check_clock", "check_manager"]
-
 _POLL: Final = 0.5
 _LONGEST_WAIT: Final = 30.0
 _DATE_RESOLUTION: Final = timedelta(seconds=1)

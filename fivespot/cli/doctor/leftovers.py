@@ -17,8 +17,6 @@ from fivespot.runtime.objects import Exists
 from .findings import Cause, CheckResult
 from .installation import Installation, custom_kinds
 
-__all__ = ["check_finalizers", "check_orphans"]
-
 
 async def check_orphans(installation: Installation, result: CheckResult) -> None:
     """Find Machines, bootstrap and infrastructure objects that carry our label and that nothing will delete."""

@@ -31,8 +31,6 @@ from .hosts import check_servers
 from .installation import Installation
 from .sets import check_members, check_set
 
-__all__ = ["check_machines", "check_providers"]
-
 _NOT_UP: Final = (NOT_READY_IN_TIME, NODE_LOST)
 _LISTED: Final = 3
 

@@ -11,8 +11,6 @@ from fivespot.runtime import Key, Object
 
 from .findings import Cause, CheckResult
 
-__all__ = ["check_members", "check_set"]
-
 
 def check_set(found: FleetObject, result: CheckResult) -> None:
     """Report the hosts that the set cannot write, or that differ from it."""

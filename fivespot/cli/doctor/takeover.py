@@ -18,8 +18,6 @@ from .access import Right, review
 from .findings import CheckResult
 from .installation import Installation
 
-__all__ = ["check_surplus", "check_takeover"]
-
 _GUIDE: Final = "docs/migrating-from-5-spot.md"
 _THEIRS: Final = Selector.labels({"app.kubernetes.io/name": "5spot"})
 _DEPLOYMENTS: Final = Resource("apps", "v1", "deployments", "Deployment")

@@ -23,8 +23,6 @@ from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import UnknownZone, Zone, load_zone
 
-__all__ = ["Annotator", "Outcome", "Terms"]
-
 _ATTEMPTS: Final = 5
 
 

@@ -20,8 +20,6 @@ from .annotation import Annotator, Outcome, Terms
 from .holds import set_holds
 from .reclaims import end_reclaims, set_reclaims
 
-__all__ = ["hold", "reclaim", "release"]
-
 _Work = Callable[[Annotator], Awaitable[list[Outcome]]]
 _FORCE: Final = {
     "hold": "Also change holds that somebody else has set.",

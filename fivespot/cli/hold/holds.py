@@ -14,8 +14,6 @@ from fivespot.runtime.objects import rfc3339
 
 from .annotation import Annotator, Outcome, Terms
 
-__all__ = ["set_holds"]
-
 _FIELD_MANAGER: Final = "fivespot-hold"
 
 

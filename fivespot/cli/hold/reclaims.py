@@ -35,8 +35,6 @@ from .annotation import Annotator, Outcome, Terms
 from .caveats import caveat
 from .other_names import LentServers
 
-__all__ = ["end_reclaims", "set_reclaims"]
-
 _FIELD_MANAGER: Final = "fivespot-reclaim"
 _LOOK_AHEAD: Final = 20.0
 _CONTROLLER: Final = 3.0

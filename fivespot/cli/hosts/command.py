@@ -20,8 +20,6 @@ from .columns import FIELDS, Titles
 from .inventory import Reading, read_inventory
 from .values import value_at
 
-__all__ = ["hosts"]
-
 _NAMED: Final = 10
 _IDENTITY: Final = ("hostID", "infrastructure.address", "infrastructure.port")
 _PARTS: Final = ("bootstrap", "infrastructure")

@@ -20,8 +20,6 @@ from .migration import MigratedObject, migrate_objects
 from .time_spans import Dialect
 from .yaml_text import dump, edit
 
-__all__ = ["migrate", "read_utf8", "write_atomically"]
-
 
 @click.command()
 @click.argument("files", metavar="FILE...", nargs=-1, required=True, type=click.Path(allow_dash=True))

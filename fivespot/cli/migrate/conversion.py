@@ -15,8 +15,6 @@ from fivespot.providers.sdk import SpecError
 from fivespot.providers.timebased.provider import PROVIDER
 from fivespot.providers.timebased.spec import TimeBasedSpotScheduleSpec
 
-__all__ = ["Conversion", "Json", "NotConvertible", "identity", "known_fields", "mapping", "schedule"]
-
 Json: TypeAlias = dict[str, Any]
 
 _NAME: Final = re.compile(r"[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?")

@@ -21,8 +21,6 @@ from .conversion import Conversion, Json, NotConvertible, identity, mapping, sch
 from .time_spans import FORCED, PREFIX, Dialect, InvalidAnnotation, SpanRule, read_instant, read_spans
 from .week import ALWAYS, NEVER, latched, windows, without_blips
 
-__all__ = ["convert", "matches", "needs_go"]
-
 _Settings: TypeAlias = Mapping[str, str]
 
 _PERIODS: Final = frozenset({"upscale-period", "downscale-period"})

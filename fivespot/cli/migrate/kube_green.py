@@ -12,8 +12,6 @@ from typing import Final
 from .conversion import Conversion, Json, NotConvertible, identity, mapping, schedule
 from .week import Week, daily, latched, windows, without_blips
 
-__all__ = ["convert", "matches"]
-
 _TIME_FIELDS: Final = frozenset({"weekdays", "sleepAt", "wakeUpAt", "timeZone"})
 _WORKLOAD_FIELDS: Final = frozenset(
     {"excludeRef", "includeRef", "patches", "suspendCronJobs", "suspendDeployments", "suspendStatefulSets"}

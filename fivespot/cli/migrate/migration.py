@@ -16,8 +16,6 @@ from . import downscaler, kube_green, v1alpha1
 from .conversion import Conversion, Json, NotConvertible, identity
 from .time_spans import Dialect
 
-__all__ = ["MigratedObject", "migrate_objects"]
-
 _API_VERSIONS: Final = {
     "Namespace": ("v1",),
     "SleepInfo": ("kube-green.com/v1alpha1",),

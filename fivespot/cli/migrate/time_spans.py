@@ -14,8 +14,6 @@ from fivespot.schedule.intervals import Interval, seconds_of
 from .conversion import NotConvertible
 from .week import ALWAYS, DAY, NEVER, Week, daily
 
-__all__ = ["FORCED", "PREFIX", "Dialect", "InvalidAnnotation", "SpanRule", "read_instant", "read_spans"]
-
 Dialect: TypeAlias = Literal["py", "go"]
 """py-kube-downscaler or GoKubeDownscaler."""
 

@@ -8,8 +8,6 @@ from fivespot.api import InvalidObject, names, validate_machine
 
 from .conversion import Conversion, Json, NotConvertible, identity, known_fields, mapping, schedule
 
-__all__ = ["convert", "matches"]
-
 _LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 _NODE_AGENT_FIELDS: Final = ("killIfCommands", "kubeconfigSecretRef", "kata")
 

@@ -9,8 +9,6 @@ from typing import Any, Final, TypeAlias
 
 from fivespot.schedule.grammar import DAYS
 
-__all__ = ["ALWAYS", "DAY", "NEVER", "Week", "daily", "latched", "windows", "without_blips"]
-
 Week: TypeAlias = int
 """A bit set: bit 0 is Monday 00:00, bit 1 is Monday 00:01."""
 

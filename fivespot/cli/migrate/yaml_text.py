@@ -16,8 +16,6 @@ from fivespot.runtime import ConfigError
 from .conversion import Json
 from .migration import MigratedObject
 
-__all__ = ["dump", "edit", "flow_line", "replace_list"]
-
 _AMBIGUOUS: Final = re.compile(r"[-+.0-9]+([:_bBeEoOxX].*)?|[yYnN]")
 """Strings that PyYAML may leave unquoted, and that another parser reads as a number or a boolean."""
 

@@ -8,8 +8,6 @@ import click
 
 from .project import name_project, write_project
 
-__all__ = ["new_provider"]
-
 
 @click.command()
 @click.argument("kind", metavar="NAME")

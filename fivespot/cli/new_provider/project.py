@@ -11,8 +11,6 @@ from fivespot.cli.scaffold import Names, names_of, template, write_files
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import ConfigError
 
-__all__ = ["Names", "name_project", "write_project"]
-
 _TAKEN: Final = frozenset({KIND, GRANT_KIND, *SHIPPED})
 
 _FILES: Final[Mapping[str, str]] = {

@@ -32,9 +32,6 @@ from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, ow
 from .instants import read_duration, read_until
 from .schedule import LiveSchedule, read_schedule
 
-__all__ = ["override"]
-
-
 _DEFAULT_NAME: Final = "by-hand"
 
 

@@ -13,8 +13,6 @@ from fivespot.schedule import Zone
 
 from .schedule import LiveSchedule, verdict_at
 
-__all__ = ["Effect", "describe", "predict"]
-
 _STEPS: Final = 32
 """Changes that are simulated where the override has no end."""
 

@@ -16,8 +16,6 @@ from fivespot.runtime.objects import rfc3339
 
 from .schedule import LiveSchedule, read_schedule
 
-__all__ = ["FIELD_MANAGER", "apply_entry", "client_side_owner", "entry_of", "owners", "remove_entries"]
-
 FIELD_MANAGER: Final = "fivespot-override"
 """Prefix of the field managers; the name of the entry follows, so that no apply removes an entry of another name."""
 _ATTEMPTS: Final = 5

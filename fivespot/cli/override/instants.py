@@ -15,8 +15,6 @@ from fivespot.schedule import Zone
 from fivespot.schedule.durations import whole_seconds
 from fivespot.schedule.grammar import DAYS
 
-__all__ = ["read_duration", "read_until"]
-
 _TIME: Final = re.compile(r"(?:([a-z]{3}) +)?([01]?[0-9]|2[0-3]):([0-5][0-9])", re.ASCII)
 _LONGEST: Final = timedelta(days=3660)
 _FORMS: Final = (

@@ -23,8 +23,6 @@ from fivespot.runtime import Client, ConfigError, Key, NotFoundError, Resource, 
 from fivespot.runtime.objects import parse_rfc3339
 from fivespot.schedule import UnknownZone, Zone, load_zone
 
-__all__ = ["LiveSchedule", "read_schedule", "verdict_at"]
-
 _DERIVED: Final = ("CompositeSchedule", "ManualSchedule", "MirroredSchedule")
 """Kinds that may change before the time that they announce, because a switch or a query below them does."""
 _WITHOUT_DATA: Final = (ProviderReason.CALENDAR_EXHAUSTED, ProviderReason.FEED_UNREADABLE)

@@ -17,8 +17,6 @@ from .formats import as_csv, as_json, as_text
 from .records import read_records
 from .rows import GROUPS, Report, build_report
 
-__all__ = ["report"]
-
 
 @click.command(context_settings={"show_default": True})
 @click.option("--month", metavar="YYYY-MM", help="A month in UTC, or all for the 13 that are kept; default this one.")

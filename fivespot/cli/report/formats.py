@@ -14,8 +14,6 @@ from fivespot.runtime.objects import rfc3339
 
 from .rows import Report, Row
 
-__all__ = ["as_csv", "as_json", "as_text", "on_time"]
-
 _HEADINGS: Final = (
     "HOURS",
     "REPLICA HOURS",

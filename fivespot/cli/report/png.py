@@ -13,8 +13,6 @@ from fivespot.runtime import ConfigError
 from .formats import on_time
 from .rows import Report, Row
 
-__all__ = ["draw"]
-
 _MOST_ROWS: Final = 200
 _MARGINS: Final = (3.0, 3.2, 1.3, 0.3)
 

@@ -23,8 +23,6 @@ from fivespot.runtime import ForbiddenError, Object, Resource
 from fivespot.runtime.errors import NotServedError, ProtocolError
 from fivespot.runtime.objects import Selector
 
-__all__ = ["KINDS", "Record", "read_records"]
-
 KINDS: Final[tuple[Resource, ...]] = (SCHEDULED_MACHINE.resource, SCHEDULED_CAPACITIES)
 """The kinds with ``spec.schedule`` and ``status.history``. All but the first may be missing from a cluster."""
 

@@ -17,8 +17,6 @@ from fivespot.contract.history import Totals
 
 from .records import Record
 
-__all__ = ["GROUPS", "Report", "Row", "build_report"]
-
 _ROW_NAMES: Final = {names.KIND: "{0.name}", names.SET_KIND: "former hosts of {0.name}"}
 
 GROUPS: Final[Mapping[str, Callable[[Record], str]]] = {

@@ -25,8 +25,6 @@ from fivespot.forecast.simulate import prepare
 from fivespot.runtime import ConfigError, SystemClock
 from fivespot.runtime.objects import rfc3339
 
-__all__ = ["timeline"]
-
 
 @click.command(context_settings={"show_default": True})
 @click.argument("target", metavar="[[NAMESPACE/]KIND/NAME]", required=False, shell_complete=complete_objects)

@@ -15,8 +15,6 @@ from typing import Final
 from fivespot.forecast.forecast import Interval, Period
 from fivespot.schedule import Zone
 
-__all__ = ["ClockChange", "Day", "DaySpan", "Piece", "days_of", "total"]
-
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _SECOND: Final = timedelta(seconds=1)
 

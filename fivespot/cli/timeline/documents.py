@@ -13,8 +13,6 @@ from fivespot.api.yaml_documents import decode_text, load_documents
 from fivespot.cli.console import unusable
 from fivespot.runtime import ConfigError
 
-__all__ = ["STDIN", "files_of", "objects_of", "read_file", "read_objects"]
-
 STDIN: Final = "-"
 _SUFFIXES: Final = (".json", ".yaml", ".yml")
 

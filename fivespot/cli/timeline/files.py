@@ -22,8 +22,6 @@ from fivespot.schedule.zone_hints import zone_names
 
 from .documents import STDIN, files_of, objects_of, read_file
 
-__all__ = ["read_files"]
-
 Json = dict[str, Any]
 
 _SILENT_SECONDS: Final = 30.0

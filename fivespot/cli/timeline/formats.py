@@ -9,8 +9,6 @@ from fivespot.cli.timeline.days import ClockChange, DaySpan
 from fivespot.cli.timeline.period import at_reading, local
 from fivespot.schedule import Zone
 
-__all__ = ["change_text", "clock", "length", "moment", "offset", "share", "span_text"]
-
 _SECOND: Final = timedelta(seconds=1)
 
 

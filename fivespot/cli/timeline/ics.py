@@ -14,8 +14,6 @@ from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.margins import margins
 from fivespot.runtime.objects import rfc3339
 
-__all__ = ["export"]
-
 
 def export(
     title: str, identity: str, forecast: Forecast, period: Period, now: datetime, *, core: Forecast | None = None

@@ -14,8 +14,6 @@ from fivespot.providers.grants import GRANTS
 from fivespot.runtime import ConfigError, ForbiddenError, GroupKind, Key, Object
 from fivespot.runtime.objects import rfc3339
 
-__all__ = ["FetchedSchedule", "read_live", "with_dependencies"]
-
 _MOST: Final = 1000
 _CONFIG_MAP: Final = GroupKind("", "ConfigMap")
 

@@ -24,8 +24,6 @@ from fivespot.runtime import ConfigError, find_condition
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.schedule import Zone
 
-__all__ = ["MachineTimeline", "machine_timelines"]
-
 _ROWS: Final = 31
 _NAMED: Final = 5
 _COLUMN: Final = 25

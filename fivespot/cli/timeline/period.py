@@ -13,8 +13,6 @@ from fivespot.schedule import UnknownZone, Zone, load_zone
 from fivespot.schedule.durations import whole_seconds
 from fivespot.schedule.intervals import seconds_of
 
-__all__ = ["LONGEST", "at_reading", "local", "read_period", "read_zone", "start_of"]
-
 LONGEST: Final = timedelta(days=3660)
 """Ten years; more does not make a readable table."""
 

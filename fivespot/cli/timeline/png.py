@@ -20,8 +20,6 @@ from fivespot.forecast.overridden import NOT_OVERRIDDEN, OverriddenTimes
 from fivespot.runtime import ConfigError
 from fivespot.schedule import Zone
 
-__all__ = ["MOST_DAYS", "draw", "size"]
-
 MOST_DAYS: Final = 400
 """The most rows that can be told apart in one picture."""
 

@@ -20,8 +20,6 @@ from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 
-__all__ = ["TimelineInputs", "TimelineReport"]
-
 
 class TimelineInputs:
     """The objects of the files or of the cluster, and what it takes to simulate them."""

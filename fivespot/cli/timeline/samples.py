@@ -9,8 +9,6 @@ from fivespot.api.yaml_documents import decode_text
 from fivespot.forecast.samples import Recording
 from fivespot.runtime import ConfigError
 
-__all__ = ["read_samples"]
-
 
 def read_samples(texts: Sequence[str]) -> dict[str, Recording]:
     """Return the recordings of ``NAME=FILE`` by the name of their schedule.

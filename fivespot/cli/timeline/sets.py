@@ -15,8 +15,6 @@ from fivespot.forecast.schedules import find_schedules
 from fivespot.forecast.spec_fields import unknown_fields
 from fivespot.runtime import ConfigError
 
-__all__ = ["with_members"]
-
 Json = dict[str, Any]
 
 _NAMED: Final = 5

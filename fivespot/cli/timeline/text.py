@@ -19,8 +19,6 @@ from fivespot.forecast.overridden import NOT_OVERRIDDEN, OverriddenTimes
 from fivespot.providers.sdk import Almanac, EventNote
 from fivespot.schedule import Zone
 
-__all__ = ["ASCII", "UNICODE", "Marks", "render"]
-
 _HOUR: Final = 3600.0
 _ALIKE: Final = 4
 """The number of consecutive days without a change that are folded into one line; more than a long weekend."""

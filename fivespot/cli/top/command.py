@@ -12,8 +12,6 @@ from fivespot.cli.timeline.period import read_zone
 
 from .monitor import Monitor
 
-__all__ = ["top"]
-
 
 @click.command()
 @all_namespaces_option

@@ -23,8 +23,6 @@ from fivespot.runtime.manager.entrypoint import stop_on_signals
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 
-__all__ = ["Monitor"]
-
 _FRAME: Final = 0.5
 _HEARTBEAT: Final = 5.0
 """Seconds between two readings of the server's clock, and the limit of one. A silent watch takes far longer to fail."""

@@ -36,8 +36,6 @@ from fivespot.controllers.scheduledmachine import (
 from fivespot.explanation.wording import stable_word
 from fivespot.runtime import ApiError, ForbiddenError, Key, Object
 
-__all__ = ["Branch", "read_tree"]
-
 
 @dataclass(slots=True)
 class Branch:

@@ -22,8 +22,6 @@ from fivespot.runtime import ConfigError
 
 from .branches import Branch, read_tree
 
-__all__ = ["tree"]
-
 _ASCII: Final = str.maketrans("├└│─", "|`|-")
 _SHORTEST_DETAIL: Final = 16
 

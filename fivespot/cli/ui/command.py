@@ -12,8 +12,6 @@ from fivespot.ui import UiSettings
 
 from .local import serve_locally
 
-__all__ = ["ui"]
-
 
 @click.command()
 @cluster_options

@@ -16,8 +16,6 @@ from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped
 from fivespot.runtime.objects import replace
 from fivespot.ui import TokenViewers, UiSettings, WebUi
 
-__all__ = ["serve_locally"]
-
 
 async def serve_locally(session: Session, settings: UiSettings, announce: Callable[[str], None]) -> None:
     """Serve until a signal arrives.

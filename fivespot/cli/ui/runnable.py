@@ -9,8 +9,6 @@ from fivespot.runtime import Manager
 from fivespot.runtime.manager.serving_certificate import ServingCertificate
 from fivespot.ui import ReviewedViewers, UiSettings, WebUi
 
-__all__ = ["add_ui"]
-
 _log = structlog.get_logger(__name__)
 
 

@@ -22,8 +22,6 @@ from fivespot.runtime.clock import system_random
 from .fleet import FleetExplanation, explain_fleet_object
 from .schedule import ScheduleExplanation, explain_schedule
 
-__all__ = ["Answer", "WhyQuery"]
-
 Answer = Explanation | ScheduleExplanation | FleetExplanation
 
 _RECHECK: Final = 30.0

@@ -26,8 +26,6 @@ from fivespot.runtime import ApiError, ConfigError
 from .ask import Answer, WhyQuery
 from .render import as_json, render, render_all, render_change
 
-__all__ = ["EXIT", "why"]
-
 EXIT: Final = {"AsWanted": 0, "NotAsWanted": 1, "CannotTell": 2}
 """Exit code for each verdict; 2 is also that of a mistake on the command line."""
 

@@ -16,8 +16,6 @@ from fivespot.explanation.remedies import Remedy
 from fivespot.explanation.wording import stable_word
 from fivespot.runtime.objects import rfc3339
 
-__all__ = ["FleetExplanation", "explain_fleet_object"]
-
 _FIELDS = ("type", "status", "reason", "message")
 
 

@@ -23,8 +23,6 @@ from .ask import Answer
 from .fleet import FleetExplanation
 from .schedule import ScheduleExplanation
 
-__all__ = ["as_json", "render", "render_all", "render_change"]
-
 _LABEL: Final = 11
 _NARROWEST: Final = 40
 _COLOURS: Final = {Settled.AS_WANTED: "green", Settled.NOT_AS_WANTED: "yellow", Settled.CANNOT_TELL: "red"}

@@ -26,8 +26,6 @@ from fivespot.explanation.wording import stable_word
 from fivespot.runtime import ApiError, ConfigError, Object, Resource
 from fivespot.runtime.objects import rfc3339
 
-__all__ = ["ScheduleExplanation", "explain_schedule"]
-
 
 @dataclass(frozen=True, slots=True)
 class ScheduleExplanation:

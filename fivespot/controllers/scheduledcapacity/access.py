@@ -42,8 +42,6 @@ from .target import (
     target_of,
 )
 
-__all__ = ["TargetAccess"]
-
 _ADOPTER: Final = "5spot-capacity-adoption"
 _SCALE: Final = {"apiVersion": "autoscaling/v1", "kind": "Scale"}
 _COUNT_READY: Final = (names.CLUSTER_API_GROUP, "apps", "")

@@ -40,8 +40,6 @@ from .status import build_status, invalid_status, status_events
 from .target import Target, Unusable
 from .timeliness import Timeliness, timeliness
 
-__all__ = ["build"]
-
 _CONTROLLER: Final = "scheduledcapacity"
 _POLL: Final = 60.0
 _POLL_IN_TRANSITION: Final = 10.0

@@ -24,8 +24,6 @@ from fivespot.runtime import Head, find_condition
 
 from .target import Target, Unusable, target_of
 
-__all__ = ["Obstacle", "Plan", "Snapshot", "decide", "refused"]
-
 _HANDED_OVER: Final = f"{names.GROUP}/scaled-by"
 """Nothing reads it: any visible change makes a GitOps tool apply the manifest."""
 _CORRECTIONS: Final = 2

@@ -15,8 +15,6 @@ from fivespot.runtime import Cache, Change, ChangeType, GroupKind, Informer, Key
 from fivespot.runtime.cache.dynamic_informers import DynamicInformers
 from fivespot.runtime.objects import group_of
 
-__all__ = ["CapacityInputs"]
-
 _USES: Final = "uses"
 """The one index: of ScheduledCapacities by the kinds and objects that they name, and of ScheduledMachines by Node."""
 _MACHINES: Final = SCHEDULED_MACHINES.group_kind

@@ -21,8 +21,6 @@ from .decide import Plan, Snapshot
 from .target import Target, target_of
 from .timeliness import Timeliness
 
-__all__ = ["build_status", "invalid_status", "status_events"]
-
 _MESSAGE_BYTES: Final = 1024
 _OPTIONAL: Final = (
     ConditionType.RECONCILING,

@@ -15,8 +15,6 @@ from fivespot.runtime import find_condition
 from .decide import Plan, Snapshot
 from .target import Unusable
 
-__all__ = ["Timeliness", "timeliness"]
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Timeliness:

@@ -4,6 +4,8 @@ Start reading at :mod:`.reconciler`. Other packages import from this module alon
 and ``why``, ``doctor`` and the UI observe and decide with its code. None of it is public API.
 """
 
+from fivespot.lending.controls import Want
+
 from .controller import build
 from .decide.decision import decide as decide_machine
 from .decide.down import deletion_limit, grace_period, is_limited
@@ -17,7 +19,6 @@ from .decide.plan import (
     PatchMachine,
     Plan,
     Step,
-    Want,
 )
 from .evaluation import MachineEvaluation, evaluate
 from .limits.holds import Holds

@@ -11,8 +11,6 @@ from .reconciler import MachineReconciler
 from .settings import MachineSettings
 from .timings import RETRIES, Timings
 
-__all__ = ["build"]
-
 
 def build(
     context: ManagerContext,

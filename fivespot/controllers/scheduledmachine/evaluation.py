@@ -19,8 +19,6 @@ from .observe.protocols import Inputs
 from .observe.snapshot import Answers, Snapshot
 from .observe.world import machine_resource
 
-__all__ = ["MachineEvaluation", "evaluate"]
-
 ROUNDS: Final = 12
 """Attempts at a stable snapshot before the run is given up: definitions, the Machine, and the kinds that it names."""
 

@@ -40,8 +40,6 @@ from .report.reporter import Reporter, sooner
 from .settings import MachineSettings
 from .timings import Timings
 
-__all__ = ["MachineReconciler"]
-
 _ROUNDS: Final = 4
 """The number of decisions with steps in one run: enough to delete leftovers and continue, too few to spin."""
 

@@ -7,8 +7,6 @@ from datetime import timedelta
 
 from fivespot.contract.late import READY_TIMEOUT
 
-__all__ = ["ActivationLimits", "MachineSettings"]
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ActivationLimits:

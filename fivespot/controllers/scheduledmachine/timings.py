@@ -9,8 +9,6 @@ from typing import Final
 from fivespot.contract import UNREADABLE_PATIENCE, UNRESOLVED_RETRY, UNRESOLVED_RETRY_JITTER
 from fivespot.runtime.backoff import Backoff, backoff_ceiling
 
-__all__ = ["RETRIES", "Timings"]
-
 RETRIES: Final = Backoff(base=0.1, cap=30.0)
 """Between tries after transient errors. While the API server cannot be reached, the waits stay at 3 seconds; the cap
 applies when the server answers with errors.

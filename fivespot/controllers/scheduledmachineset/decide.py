@@ -18,19 +18,6 @@ from .hosts import Host, SetSpec
 from .member import Member, Note
 from .turns import next_change, turns
 
-__all__ = [
-    "Action",
-    "Obstacle",
-    "Plan",
-    "Snapshot",
-    "Step",
-    "decide",
-    "ends_kill_switch",
-    "is_kept",
-    "is_over",
-    "is_pinned",
-]
-
 
 class Action(IntEnum):
     """A write to one ScheduledMachine, the most urgent first.

@@ -13,21 +13,6 @@ from fivespot.api.scheduledmachineset import PLURAL, VERSION
 from fivespot.lending.servers import server_at
 from fivespot.runtime.objects import Key, Object, Resource
 
-__all__ = [
-    "SETS",
-    "STOPS",
-    "Host",
-    "SetSpec",
-    "digest",
-    "expand",
-    "host_keys",
-    "may_set",
-    "read_set",
-    "server_keys",
-    "stops_of",
-    "without_stops",
-]
-
 SETS: Final = Resource(names.GROUP, VERSION, PLURAL, names.SET_KIND)
 
 STOPS: Final = {"enabled": False, "killSwitch": True}

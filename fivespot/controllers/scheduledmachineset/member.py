@@ -22,8 +22,6 @@ from fivespot.schedule.durations import whole_seconds
 from .health import Health, health_of
 from .hosts import digest, stops_of, without_stops
 
-__all__ = ["Applied", "Member", "Note", "Stage", "left_by_set", "read_member", "stopped_by_set"]
-
 _MESSAGE_BYTES: Final = 400
 _DOWN: Final = (Phase.DISABLED, Phase.TERMINATED, Phase.INACTIVE)
 

@@ -55,8 +55,6 @@ from .ledger import Account, Ledger, account_of, read_ledger
 from .member import Member, Note, Stage, left_by_set, read_member
 from .status import build_status
 
-__all__ = ["build"]
-
 CONTROLLER: Final = "scheduledmachineset"
 _BY_SET: Final = "set"
 _BY_HOST: Final = "host"

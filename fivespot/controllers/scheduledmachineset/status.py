@@ -14,8 +14,6 @@ from .health import Health
 from .hosts import Host
 from .member import Member, Note
 
-__all__ = ["build_status"]
-
 _NOTES: Final = 20
 _REASONS: Final[Mapping[Health, str]] = {
     Health.IN_GRACE: Reason.GRACE_PERIOD_ACTIVE,

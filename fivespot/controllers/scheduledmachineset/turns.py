@@ -13,8 +13,6 @@ from datetime import datetime
 from .hosts import Host, SetSpec
 from .member import Member, Stage
 
-__all__ = ["next_change", "turns"]
-
 
 def turns(spec: SetSpec, members: Mapping[str, Member], blocked: Container[str], now: datetime) -> set[str]:
     """Return the hosts that should be free to create a Machine.

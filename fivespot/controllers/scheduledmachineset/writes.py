@@ -12,8 +12,6 @@ from .decide import Action, Snapshot, Step, ends_kill_switch
 from .hosts import STOPS, Host, SetSpec, expand, may_set, without_stops
 from .member import Applied, Member
 
-__all__ = ["adoption", "creation", "patch", "why_not_adopted"]
-
 
 def creation(spec: SetSpec, step: Step) -> dict[str, Any]:
     """Return the ScheduledMachine of a host that has none."""

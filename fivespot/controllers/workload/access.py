@@ -52,8 +52,6 @@ from .nodes import node_spec
 from .settings import WorkloadSettings
 from .wishes import SecretRef
 
-__all__ = ["WorkloadAccess", "WorkloadNode"]
-
 _WORKERS: Final = 256
 """They start when needed. A cluster that hangs occupies four until its watch fails."""
 _RUN_SECONDS: Final = 30.0

@@ -21,8 +21,6 @@ from fivespot.runtime.errors import NotServedError
 
 from .conditions import Problem
 
-__all__ = ["TAKES_EFFECT", "Admission", "rule_id"]
-
 TAKES_EFFECT: Final = timedelta(seconds=5)
 """API servers load a new policy within about a second."""
 _INTERVAL: Final = 5.0

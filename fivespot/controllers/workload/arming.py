@@ -16,8 +16,6 @@ from fivespot.runtime import Condition, Head
 
 from .wishes import Wishes
 
-__all__ = ["Arming", "armed_condition", "is_left_over", "next_record", "plan_arming", "without_node"]
-
 _ARMED: Final = ConditionType.RECLAIM_ARMED
 _PATIENCE: Final = 300.0
 """Seconds in which a new Node is expected to get its network, pull the image and start the agent."""

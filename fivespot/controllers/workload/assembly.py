@@ -12,8 +12,6 @@ from .access import WorkloadAccess
 from .links import Connect
 from .settings import WorkloadSettings
 
-__all__ = ["add_controllers"]
-
 
 def add_controllers(manager: Manager, settings: WorkloadSettings, connect: Connect | None = None) -> WorkloadAccess:
     """Turn access on.

@@ -28,8 +28,6 @@ from fivespot.runtime.telemetry import EventNote
 
 from .wishes import Status
 
-__all__ = ["Problem", "Reporter", "describe"]
-
 _WRITERS: Final = 8
 
 

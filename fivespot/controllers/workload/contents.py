@@ -8,8 +8,6 @@ import msgspec
 
 from fivespot.runtime import Object, Projection, Resource
 
-__all__ = ["CONFIG_MAPS", "DATA", "SECRETS", "content_of"]
-
 SECRETS: Final = Resource("", "v1", "secrets", "Secret")
 CONFIG_MAPS: Final = Resource("", "v1", "configmaps", "ConfigMap")
 

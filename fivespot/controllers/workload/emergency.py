@@ -47,8 +47,6 @@ from .nodes import NODES
 from .observations import Heartbeat, Verdict, heard
 from .wishes import Wishes, read_wishes
 
-__all__ = ["build"]
-
 _LABELS: Final = {"app.kubernetes.io/name": "5spot", "app.kubernetes.io/component": "reclaim-agent"}
 _FIELD_MANAGER: Final = f"{names.FIELD_MANAGER}-reclaim-agent"
 _ARMED: Final = ConditionType.RECLAIM_ARMED

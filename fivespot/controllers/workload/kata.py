@@ -19,8 +19,6 @@ from .contents import CONFIG_MAPS, SECRETS, content_of
 from .links import Link
 from .wishes import Kata
 
-__all__ = ["KataCopies"]
-
 _SOURCES: Final = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS}
 _TYPE: Final = f"{names.GROUP}/kata"
 _HASH: Final = f"{names.GROUP}/kata-hash"

@@ -31,8 +31,6 @@ from .contents import DATA, SECRETS, content_of
 from .nodes import NODE, NODES
 from .wishes import SecretRef
 
-__all__ = ["Connect", "Link", "LinkId", "NoTurn", "Wake"]
-
 Connect: TypeAlias = Callable[[bytes], Awaitable[Connection]]
 Wake: TypeAlias = Callable[[], None]
 

@@ -10,8 +10,6 @@ from fivespot.api import names
 from fivespot.contract import agent
 from fivespot.runtime import Object, Projection, Resource
 
-__all__ = ["NODE", "NODES", "TAINTS_FROM_MACHINE", "NodeSpec", "is_ready", "node_spec"]
-
 NODES: Final = Resource("", "v1", "nodes", "Node", namespaced=False)
 TAINTS_FROM_MACHINE: Final = "cluster.x-k8s.io/taints-from-machine"
 """Cluster API's annotation with the taints that it keeps on a Node, as ``key:effect,...``."""

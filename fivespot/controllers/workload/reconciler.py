@@ -35,8 +35,6 @@ from .returns import LastNodes
 from .taints import plan_taints
 from .wishes import Kata, SecretRef, Spec, Wishes, read_wishes
 
-__all__ = ["build"]
-
 _REACHABLE: Final = ConditionType.CHILD_CLUSTER_REACHABLE
 _TAINTED: Final = ConditionType.NODE_TAINTED
 _KATA: Final = ConditionType.KATA_CONFIGURED

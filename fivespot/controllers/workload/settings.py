@@ -6,8 +6,6 @@ from dataclasses import dataclass
 
 from fivespot.api import names
 
-__all__ = ["WorkloadSettings"]
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WorkloadSettings:

@@ -17,8 +17,6 @@ from fivespot.runtime.objects import UNDECODABLE
 
 from .nodes import TAINTS_FROM_MACHINE
 
-__all__ = ["TaintPlan", "plan_taints"]
-
 Taint = Mapping[str, Any]
 
 

@@ -10,8 +10,6 @@ from fivespot.api import names
 from fivespot.contract.agent import AgentSettings
 from fivespot.runtime import Object
 
-__all__ = ["Kata", "SecretRef", "Spec", "Status", "Wishes", "read_wishes"]
-
 
 class SecretRef(msgspec.Struct, frozen=True):
     name: str = ""

@@ -25,8 +25,6 @@ from .remarks import remark_on
 from .spec import CALENDAR_PROVISIONAL
 from .updates import review_update
 
-__all__ = ["Coverage"]
-
 WARNING: Final = timedelta(days=60)
 """Time before the horizon from which condition CalendarEnding or CalendarProvisional is True."""
 

@@ -28,8 +28,6 @@ from .spec import (
     CapitalMarketsScheduleStatus,
 )
 
-__all__ = ["PROVIDER", "Market", "configure", "decide", "prepare"]
-
 
 class Market:
     """A compiled calendar, for verdicts and for messages about changes."""

@@ -12,7 +12,6 @@ from fivespot.schedule.market import MarketCalendar
 if TYPE_CHECKING:
     from fivespot.schedule.market.exchange import Exchange
 
-__all__ = ["Remarks", "remark_on"]
 
 _DAY: Final = timedelta(days=1)
 _SHOWN: Final = 3

@@ -25,8 +25,6 @@ from fivespot.schedule.market.exchange import Exchange, read_exchange, withdrawn
 
 from .spec import CALENDAR_CHANGED
 
-__all__ = ["NOTICE", "is_packaged", "recorded_exchange", "review_update"]
-
 NOTICE: Final = timedelta(minutes=30)
 """The least time between an update of the data and a closing that it adds to a running session."""
 

@@ -18,8 +18,6 @@ from fivespot.schedule.work import Steps, Work
 
 from .spec import ChangeFreezeScheduleSpec, EventFilter, FeedReference
 
-__all__ = ["CONFIG_MAPS", "feed_texts", "select_events", "unreadable"]
-
 CONFIG_MAPS: Final = Resource("", "v1", "configmaps", "ConfigMap")
 
 _MAX_FEEDS: Final = 8

@@ -45,7 +45,6 @@ from .spec import KIND, ChangeFreezeScheduleSpec
 if TYPE_CHECKING:
     from fivespot.providers.settings import ProviderSettings
 
-__all__ = ["PROVIDER", "FreezeCalendar", "configure", "decide"]
 
 FEED_WARNINGS: Final = "FeedWarnings"
 """The condition on parts of a feed that are readable but probably not meant."""

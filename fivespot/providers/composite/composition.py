@@ -11,8 +11,6 @@ from fivespot.providers.sdk.status import stored_instant
 
 from .outlook import UNKNOWN, Outlook, StateSpan, shifted
 
-__all__ = ["Clause", "CompositeEvaluation", "Composition"]
-
 _BLIP: Final = timedelta(minutes=5)
 """The time for which the end of a lag after an unforeseen closing is not announced: the members may come back, and a
 machine with a deadline that has begun its drain cannot."""

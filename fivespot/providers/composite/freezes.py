@@ -13,8 +13,6 @@ from fivespot.runtime import Condition
 
 from .composition import Composition
 
-__all__ = ["MEMBER_WARNINGS", "frozen_members", "inverted_freezes"]
-
 MEMBER_WARNINGS: Final = "MemberWarnings"
 """The condition on members that are probably not used as meant."""
 

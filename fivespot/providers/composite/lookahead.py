@@ -18,13 +18,12 @@ from fivespot.providers.references import Target, section
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import Context, NoVerdict, Verdict
 from fivespot.providers.sdk.override_spec import read_records
+from fivespot.providers.sdk.verdict import NEVER
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime.turn_budget import TURN_SECONDS
 
 from .composition import Composition
-from .outlook import NEVER, UNKNOWN, FinalSpan, Outlook, StateSpan, constant, overridden
-
-__all__ = ["MEMBER_LATE", "Lookahead", "Specs"]
+from .outlook import UNKNOWN, FinalSpan, Outlook, StateSpan, constant, overridden
 
 MEMBER_LATE: Final = "MemberLate"
 """The reason of a decision that is put off. It never lasts long enough to be reported."""

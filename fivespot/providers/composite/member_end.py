@@ -9,11 +9,10 @@ from typing import Final
 
 from fivespot.contract import CalendarEnd, Reference
 from fivespot.providers.sdk import Context, Resolved
+from fivespot.providers.sdk.verdict import NEVER
 
 from .composition import Composition
-from .outlook import NEVER, UNKNOWN, Outlook, StateSpan
-
-__all__ = ["calendar_end"]
+from .outlook import UNKNOWN, Outlook, StateSpan
 
 _JUST: Final = timedelta(seconds=1)
 _STEPS: Final = 8

@@ -19,13 +19,11 @@ from fivespot.contract import DUE_PATIENCE, due_wait
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.references import Target, section
 from fivespot.providers.sdk import Context, NoVerdict, Resolved, Unreadable, Unresolved, Verdict
-from fivespot.providers.sdk.verdict import Doubt
+from fivespot.providers.sdk.verdict import NEVER, Doubt
 from fivespot.runtime.objects import parse_rfc3339
 
 from .lookahead import MEMBER_LATE, Lookahead, Specs
-from .outlook import NEVER, Outlook, StateSpan, announced, constant, verdict_at
-
-__all__ = ["LATE_SECONDS", "Member", "Members", "doubt_of", "follow", "wait_for"]
+from .outlook import Outlook, StateSpan, announced, constant, verdict_at
 
 LATE_SECONDS: Final = 120.0
 """The longest wait for late members of shipped kinds, enough for several retries of their writes. After it their status

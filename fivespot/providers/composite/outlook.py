@@ -15,19 +15,6 @@ from fivespot.providers.sdk import OverrideRecord, Verdict
 from fivespot.providers.sdk.overrides import OverrideState
 from fivespot.providers.sdk.verdict import NEVER
 
-__all__ = [
-    "NEVER",
-    "UNKNOWN",
-    "FinalSpan",
-    "Outlook",
-    "StateSpan",
-    "announced",
-    "constant",
-    "overridden",
-    "shifted",
-    "verdict_at",
-]
-
 _STEPS: Final = 32
 """Spans that a search for the next change looks at. Members may alternate forever without changing the result."""
 

@@ -12,7 +12,7 @@ from fivespot.contract import Reference
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.references import Target, no_verdict
 from fivespot.providers.sdk import SCHEDULES, Context, NoVerdict, Provider, Resolved, Unreadable, Unresolved, Verdict
-from fivespot.providers.sdk.verdict import Doubt
+from fivespot.providers.sdk.verdict import NEVER, Doubt
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime.objects import Key, rfc3339
 
@@ -21,10 +21,8 @@ from .freezes import MEMBER_WARNINGS, frozen_members, inverted_freezes
 from .lookahead import MEMBER_LATE, Lookahead, Specs
 from .member_end import calendar_end
 from .members import LATE_SECONDS, Member, Members, wait_for
-from .outlook import NEVER, Outlook, verdict_at
+from .outlook import Outlook, verdict_at
 from .spec import CompositeScheduleSpec, CompositeScheduleStatus, prepare
-
-__all__ = ["COMPOSITE_CYCLE", "KIND", "MEMBER_UNRESOLVED", "PROVIDER", "configure", "decide"]
 
 KIND: Final = "CompositeSchedule"
 

@@ -15,8 +15,6 @@ from fivespot.runtime.crd import Cel, list_map
 
 from .composition import Clause, Composition
 
-__all__ = ["MOST_MEMBERS", "CompositeScheduleSpec", "CompositeScheduleStatus", "prepare"]
-
 MOST_MEMBERS: Final = 32
 """Entries in each list of members."""
 

@@ -26,18 +26,6 @@ from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime import Resource
 from fivespot.runtime.crd import Cel
 
-__all__ = [
-    "BASE_CYCLE",
-    "BASE_UNRESOLVED",
-    "KIND",
-    "LONGEST_CHAIN",
-    "MANUAL_SCHEDULES",
-    "PROVIDER",
-    "ManualScheduleSpec",
-    "configure",
-    "decide",
-]
-
 KIND: Final = "ManualSchedule"
 
 MANUAL_SCHEDULES: Final = Resource(PROVIDER_GROUP, PROVIDER_VERSION, "manualschedules", KIND)

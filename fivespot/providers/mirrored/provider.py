@@ -19,8 +19,6 @@ from fivespot.providers.sdk import SCHEDULES, ApiModel, Column, Context, NoVerdi
 from fivespot.providers.settings import DNS_LABEL_PATTERN, ProviderSettings
 from fivespot.runtime.crd import matches
 
-__all__ = ["KIND", "MIRROR_CYCLE", "NOT_GRANTED", "PROVIDER", "SOURCE_UNRESOLVED", "configure", "decide"]
-
 KIND: Final = "MirroredSchedule"
 
 NOT_GRANTED: Final = "NotGranted"

@@ -20,8 +20,6 @@ from fivespot.runtime.errors import ConnectError, DeadlineError, ProtocolError, 
 from .credentials import load_access, trusts_system
 from .query import LARGEST_RESPONSE, QUERY_FAILED, QUERY_SECONDS, Failure, Query, Reading, parameters, read_response
 
-__all__ = ["PrometheusClient", "QueryClient"]
-
 _SECONDS: Final = QUERY_SECONDS + 2
 """Longer than the server's limit, whose error says more than our own."""
 _LIMITS: Final = Limits(connect=5, read=_SECONDS, total=_SECONDS)

@@ -13,8 +13,6 @@ from fivespot.runtime.client.auth import Access, digest_files
 from fivespot.runtime.client.proxy import proxy_from_environment
 from fivespot.runtime.client.tls import client_context
 
-__all__ = ["load_access", "trusts_system"]
-
 _TLS_FILES: Final = ("ca.crt", "tls.crt", "tls.key")
 _FILES: Final = (*_TLS_FILES, "token", "username", "password")
 

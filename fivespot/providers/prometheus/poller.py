@@ -19,8 +19,6 @@ from fivespot.runtime.telemetry.logs import traceback_text
 from .client import PrometheusClient, QueryClient
 from .query import JITTER, QUERY_FAILED, Failure, Poll, Query, Reading, Sample
 
-__all__ = ["ENDPOINT_NOT_FOUND", "QUERY_LIMIT_EXCEEDED", "QueryPoller"]
-
 ENDPOINT_NOT_FOUND: Final = "EndpointNotFound"
 QUERY_LIMIT_EXCEEDED: Final = "QueryLimitExceeded"
 """Reasons of a Ready that is False."""

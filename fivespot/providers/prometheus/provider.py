@@ -22,7 +22,6 @@ from .spec import PrometheusScheduleSpec, PrometheusScheduleStatus
 if TYPE_CHECKING:
     from fivespot.runtime import ManagerContext
 
-__all__ = ["KIND", "PROVIDER", "Thresholds", "configure", "decide", "prepare"]
 
 KIND: Final = "PrometheusSchedule"
 

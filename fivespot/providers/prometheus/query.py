@@ -11,23 +11,6 @@ import msgspec
 
 from fivespot.contract.provider import clean
 
-__all__ = [
-    "JITTER",
-    "LARGEST_RESPONSE",
-    "NOT_A_NUMBER",
-    "QUERY_AMBIGUOUS",
-    "QUERY_FAILED",
-    "QUERY_NO_DATA",
-    "QUERY_SECONDS",
-    "Failure",
-    "Poll",
-    "Query",
-    "Reading",
-    "Sample",
-    "parameters",
-    "read_response",
-]
-
 QUERY_FAILED: Final = "QueryFailed"
 QUERY_NO_DATA: Final = "QueryNoData"
 QUERY_AMBIGUOUS: Final = "QueryAmbiguous"

@@ -12,8 +12,6 @@ from fivespot.providers.settings import DNS_LABEL_PATTERN
 from fivespot.runtime.crd import Cel, matches
 from fivespot.schedule.durations import SECOND, nanoseconds
 
-__all__ = ["PrometheusScheduleSpec", "PrometheusScheduleStatus"]
-
 _Period = Annotated[
     Duration,
     Cel(

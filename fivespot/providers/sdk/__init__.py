@@ -16,6 +16,7 @@ from fivespot._deprecated import keep_old_names
 from fivespot.api import ApiModel
 from fivespot.contract import UNREADABLE_PATIENCE, CalendarEnd, Resolution, Resolved, Unreadable, Unresolved
 from fivespot.runtime.crd import Column
+from fivespot.runtime.telemetry import EventNote
 
 from .almanac import Almanac
 from .context import SCHEDULES, Context, Index, Poller, Selection
@@ -27,7 +28,7 @@ from .overrides import OVERRIDDEN, Override, OverrideOutcome, OverrideRecord, ap
 from .rbac import rbac_manifests, rbac_rules
 from .spec_types import Instant
 from .status import DECISION_FAILED, INVALID_SPEC, broken_status, decided_status
-from .verdict import EventNote, NoVerdict, SpecError, Verdict
+from .verdict import NoVerdict, SpecError, Verdict
 
 __all__ = [
     "DECISION_FAILED",

@@ -7,8 +7,6 @@ from typing import Protocol
 
 from fivespot.schedule import Zone
 
-__all__ = ["Almanac"]
-
 
 class Almanac(Protocol):
     """A calendar that comes from data instead of the spec, for timelines and for the metric of its end."""

@@ -12,8 +12,6 @@ from fivespot.runtime.objects import rfc3339
 from .overrides import OverrideRecord
 from .verdict import Verdict
 
-__all__ = ["with_calendar_end"]
-
 
 def with_calendar_end(verdict: Verdict, records: Iterable[OverrideRecord]) -> Verdict:
     """Return a schedule's own verdict with the status field and the condition that its ``calendar_end`` calls for."""

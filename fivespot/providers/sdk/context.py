@@ -12,18 +12,6 @@ from fivespot.contract import Reference, Resolution
 from fivespot.runtime import Key, Resource
 from fivespot.runtime.objects import EVERYTHING, Selector
 
-__all__ = [
-    "SCHEDULES",
-    "Context",
-    "DependencyReader",
-    "Index",
-    "NoDependencies",
-    "Poller",
-    "Readable",
-    "Schedules",
-    "Selection",
-]
-
 
 class Schedules:
     """The type of :data:`SCHEDULES`."""

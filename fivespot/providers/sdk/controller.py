@@ -30,8 +30,6 @@ from .long_turns import LongTurns
 from .object_state import ObjectState
 from .reconciler import ProviderReconciler
 
-__all__ = ["build_controller", "build_optional_controller"]
-
 RETRIES: Final = Backoff(base=0.1, cap=30.0)
 """Between retries after transient errors. While the API server cannot be reached, the waits stay at 3 seconds; the cap
 is how late a boundary may be while the server answers with errors."""

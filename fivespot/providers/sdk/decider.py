@@ -14,6 +14,7 @@ from pydantic import BaseModel
 
 from fivespot.api import validate
 from fivespot.runtime import Condition
+from fivespot.runtime.telemetry import EventNote
 from fivespot.runtime.telemetry.logs import traceback_text
 
 from .almanac import Almanac
@@ -23,9 +24,7 @@ from .long_turns import TurnAwaited
 from .override_spec import read_overrides
 from .overrides import Override, Rule
 from .status import DECISION_FAILED, INVALID_SPEC
-from .verdict import Doubt, EventNote, NoVerdict, Verdict
-
-__all__ = ["DECISION_TIMED_OUT", "Decider", "DecisionFailure", "PreparedSpec"]
+from .verdict import Doubt, NoVerdict, Verdict
 
 DECISION_TIMED_OUT: Final = "DecisionTimedOut"
 

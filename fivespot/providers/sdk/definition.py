@@ -26,7 +26,6 @@ from .verdict import Verdict
 if TYPE_CHECKING:
     from fivespot.runtime import ManagerContext
 
-__all__ = ["Provider", "metric_prefix", "plural", "short_names"]
 
 _WORD: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z][a-z0-9]*|[0-9]+")
 _SUFFIX: Final = re.compile(r"(?<=.)(Spot)?Schedule$")

@@ -19,8 +19,6 @@ from fivespot.runtime.objects import FULL, KindState, KindUnknown
 from .context import SCHEDULES, DependencyReader, Index, NoDependencies, Poller, Readable, Schedules, Selection
 from .verdict import NoVerdict
 
-__all__ = ["NAMESPACE_NOT_WATCHED", "UNREADABLE", "Dependencies", "Dependency", "DependencyIndex"]
-
 UNREADABLE: Final = "Unreadable"
 """Reason of a Ready that is Unknown because an object that a decision reads cannot be read."""
 NAMESPACE_NOT_WATCHED: Final = "NamespaceNotWatched"

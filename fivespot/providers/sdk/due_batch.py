@@ -8,8 +8,6 @@ from datetime import datetime
 
 from fivespot.runtime import Clock, Key
 
-__all__ = ["DueBatch"]
-
 
 class DueBatch:
     """Schedules by the instant of their next change; for decisions that are pure.

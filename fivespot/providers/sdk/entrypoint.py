@@ -14,8 +14,6 @@ from fivespot.runtime.telemetry import LogFormat
 from .controller import build_controller
 from .definition import Provider
 
-__all__ = ["run"]
-
 
 def run(
     *providers: Provider[Any],

@@ -10,11 +10,9 @@ from typing import Final
 
 from fivespot.runtime import EventRecorder, Object, ObjectRef, Resource
 from fivespot.runtime.objects import field_writer, parse_rfc3339, replace
+from fivespot.runtime.telemetry import EventNote
 
 from .overrides import OVERRIDE_STARTED
-from .verdict import EventNote
-
-__all__ = ["ScheduleEvents", "with_setter", "with_switch"]
 
 _BACKLOG: Final = 4096
 """The most events that are kept back."""

@@ -6,8 +6,6 @@ import math
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-__all__ = ["Dwell", "dwell", "hysteresis"]
-
 _NONE = timedelta(0)
 
 

@@ -6,8 +6,6 @@ from collections.abc import Awaitable, Callable
 
 from fivespot.runtime import DONE, Key, Result
 
-__all__ = ["LongTurns", "TurnAwaited"]
-
 
 class TurnAwaited(Exception):
     """A decision has proved long and was abandoned, because another one has the turn."""

@@ -11,8 +11,6 @@ from fivespot.runtime.status_writer import StatusRecord
 from .decider import DecisionFailure, PreparedSpec
 from .verdict import Verdict
 
-__all__ = ["Decision", "ObjectState"]
-
 DECISION_SECONDS: Final = 60.0
 """Seconds for which a decision serves later runs, such as those that a write by somebody else causes."""
 _UNPREPARED: Final = PreparedSpec("", 0, failure=DecisionFailure("", "the spec has not been read yet"))

@@ -16,20 +16,6 @@ from fivespot.runtime.objects import parse_rfc3339, rfc3339
 
 from .overrides import Override, OverrideRecord, OverrideState, Until, starts_unseen
 
-__all__ = [
-    "FOREVER",
-    "MAX_OVERRIDES",
-    "NEXT_TRANSITION",
-    "OverrideEntry",
-    "OverrideStatus",
-    "OverrideStatuses",
-    "Overrides",
-    "read_overrides",
-    "read_records",
-    "unseen_starts",
-    "write_records",
-]
-
 NEXT_TRANSITION: Final = "nextTransition"
 FOREVER: Final = "forever"
 MAX_OVERRIDES: Final = 32

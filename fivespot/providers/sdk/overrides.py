@@ -24,21 +24,9 @@ from typing import Final, Literal, TypeAlias
 from fivespot._deprecated import renamed
 from fivespot.contract import clean
 from fivespot.runtime.objects import rfc3339
+from fivespot.runtime.telemetry import EventNote
 
-from .verdict import EventNote, Verdict
-
-__all__ = [
-    "OVERRIDDEN",
-    "OVERRIDE_STARTED",
-    "Override",
-    "OverrideOutcome",
-    "OverrideRecord",
-    "OverrideState",
-    "Rule",
-    "Until",
-    "apply_overrides",
-    "starts_unseen",
-]
+from .verdict import Verdict
 
 OVERRIDDEN: Final = "Overridden"
 """Reason of condition Ready while an override decides."""

@@ -10,8 +10,6 @@ from fivespot.runtime import Resource
 from .context import Selection
 from .definition import Provider
 
-__all__ = ["rbac_manifests", "rbac_rules"]
-
 Rule = dict[str, list[str]]
 
 _READ: Final = ("get", "list", "watch")

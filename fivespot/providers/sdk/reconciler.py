@@ -28,6 +28,7 @@ from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.errors import ProtocolError, StaleReadError
 from fivespot.runtime.objects import decode, members, rfc3339
 from fivespot.runtime.status_writer import StatusRules, StatusWriter, Written
+from fivespot.runtime.telemetry import EventNote
 from fivespot.runtime.turn_budget import TurnBudget
 from fivespot.schedule.work import SliceOver, work_slice
 
@@ -57,9 +58,7 @@ from .status import (
     summary,
     with_conditions,
 )
-from .verdict import EventNote, Verdict
-
-__all__ = ["ProviderReconciler"]
+from .verdict import Verdict
 
 _TURN_BYTES: Final = 65_536
 """Bytes of objects that are evaluated in one turn of the loop: some tens of ordinary schedules, or one of the largest

@@ -13,8 +13,6 @@ from .object_state import ObjectState
 from .overrides import OverrideOutcome
 from .verdict import Verdict
 
-__all__ = ["RequeueDelays"]
-
 LONGEST_SLEEP: Final = 43_200.0
 """Seconds after which even a quiet schedule is decided again. A change of the wall clock is noticed elsewhere; this is
 for events of decisions, which may look back for a day."""

@@ -14,8 +14,6 @@ from fivespot.runtime.crd import Column, CrdVersion, crd
 
 from .override_spec import Overrides, OverrideStatuses
 
-__all__ = ["Kind", "kind_definition", "spec_model"]
-
 _READY: Final = '.status.conditions[?(@.type=="Ready")]'
 
 _OVERRIDES: Final = "Decisions for a time, over what the schedule says. Of those that have started and not ended, the \

@@ -12,8 +12,6 @@ from fivespot.api.types import INSTANT_PATTERN, instant_message
 from fivespot.runtime.crd import Cel
 from fivespot.runtime.objects import parse_rfc3339
 
-__all__ = ["Instant"]
-
 _LONGEST: Final = 64
 _PATTERN: Final = re.compile(INSTANT_PATTERN[1:-1], re.ASCII)
 

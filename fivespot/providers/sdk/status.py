@@ -22,25 +22,6 @@ from .override_spec import read_records, write_records
 from .overrides import OVERRIDDEN, Override, OverrideOutcome, OverrideRecord, OverrideState, starts_unseen
 from .verdict import Verdict
 
-__all__ = [
-    "DECISION_FAILED",
-    "INVALID_SPEC",
-    "OVERRIDE_HELD",
-    "SPEC_WARNINGS",
-    "advice_text",
-    "broken_status",
-    "decided_status",
-    "only_generations_differ",
-    "only_messages_differ",
-    "override_patience",
-    "stored_active",
-    "stored_instant",
-    "stored_overridden",
-    "stored_since",
-    "summary",
-    "with_conditions",
-]
-
 INVALID_SPEC: Final = "InvalidSpec"
 DECISION_FAILED: Final = "DecisionFailed"
 """Reasons of a Ready that is False."""

@@ -11,8 +11,6 @@ from fivespot.contract import CalendarEnd
 from fivespot.runtime import Condition
 from fivespot.runtime.telemetry import EventNote
 
-__all__ = ["EventNote", "NoVerdict", "SpecError", "Verdict"]
-
 NEVER: Final = datetime(9000, 1, 1, tzinfo=UTC)
 """The end of a span that does not end: after every instant that a spec can name, with room to add a lag time."""
 

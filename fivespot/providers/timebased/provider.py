@@ -13,8 +13,6 @@ from fivespot.schedule.advice import advice_on
 
 from .spec import KIND, PLURAL, TimeBasedSpotScheduleSpec, TimeBasedSpotScheduleStatus
 
-__all__ = ["PROVIDER", "decide", "prepare"]
-
 
 def prepare(spec: TimeBasedSpotScheduleSpec) -> Timeline:
     """Compile the calendar of a spec.

@@ -12,7 +12,8 @@ from pydantic_core import CoreSchema, core_schema
 
 from fivespot.runtime._crd.annotations import INT_OR_STRING, PRESERVE
 from fivespot.runtime.errors import ProtocolError
-from fivespot.runtime.objects.models import CONTAINER, fields_of, generated_library, is_generated, read_generated
+from fivespot.runtime.objects.model_members import is_generated
+from fivespot.runtime.objects.models import CONTAINER, fields_of, generated_library, read_generated
 
 Schema = dict[str, Any]
 

@@ -22,8 +22,6 @@ from .reflector import Reflector
 from .reflector_settings import ReflectorSettings
 from .shared_informer import SharedInformer
 
-__all__ = ["Cache", "namespace_names"]
-
 _log = structlog.get_logger(__name__)
 
 _ANONYMOUS = Write()

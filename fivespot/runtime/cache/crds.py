@@ -9,8 +9,6 @@ import msgspec
 
 from fivespot.runtime.objects import KindState, Object
 
-__all__ = ["by_priority", "read_definition"]
-
 
 class _Names(msgspec.Struct, gc=False):
     kind: str = ""

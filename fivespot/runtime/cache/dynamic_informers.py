@@ -11,8 +11,6 @@ from fivespot.runtime.objects import Change, GroupKind, KindState, KindUnknown, 
 from .cache import Cache
 from .informer import Informer, Subscription
 
-__all__ = ["DynamicInformers", "Opened"]
-
 
 class Opened(msgspec.Struct):
     """One running informer of a named kind."""

@@ -8,8 +8,6 @@ from functools import lru_cache
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.objects import Change, ChangeType, Key, Object
 
-__all__ = ["IndexFunction", "Report", "StoreIndex"]
-
 IndexFunction = Callable[[Change], Iterable[str] | None]
 """Computes the values under which an object is found. Pure; given a change so that a decoded body is shared.
 

@@ -14,8 +14,6 @@ from .listener import Handler
 from .shared_informer import SharedInformer
 from .store import Keys, Objects
 
-__all__ = ["Informer", "Subscription", "with_unwatched"]
-
 T = TypeVar("T")
 
 _building: Final = threading.local()

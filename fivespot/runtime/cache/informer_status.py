@@ -13,8 +13,6 @@ from fivespot.runtime.objects import (
     replace,
 )
 
-__all__ = ["InformerStatus", "merged_status"]
-
 
 @was_dataclass
 class InformerStatus(msgspec.Struct, frozen=True):

@@ -39,8 +39,6 @@ from fivespot.runtime.telemetry.logs import traceback_text
 from .crds import read_definition
 from .informer import Informer, Subscription
 
-__all__ = ["Kinds"]
-
 _log = structlog.get_logger(__name__)
 
 _AT_ONCE = 4

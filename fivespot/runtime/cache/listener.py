@@ -14,8 +14,6 @@ from fivespot.runtime.objects import (
 
 from .index import Report
 
-__all__ = ["Handler", "Listener", "name_of"]
-
 Handler = Callable[[Change], None]
 
 

@@ -37,8 +37,6 @@ from .reflector_events import (
 from .reflector_state import BackingOff, State, Watching, is_idle_cut, step
 from .shared_informer import SharedInformer
 
-__all__ = ["Reflector"]
-
 _log = structlog.get_logger(__name__)
 
 _ORDINARY = frozenset({WatchEnd.CLEAN, WatchEnd.EXPIRED})

@@ -8,28 +8,6 @@ import msgspec
 
 from fivespot.runtime.client import WatchEnd
 
-__all__ = [
-    "Begin",
-    "Commit",
-    "Effect",
-    "Event",
-    "FetchPage",
-    "Follow",
-    "HistoryRewound",
-    "InitialEnd",
-    "KindChanged",
-    "ListFailed",
-    "OpenWatch",
-    "PageRead",
-    "ReadVersion",
-    "Rest",
-    "StopAsked",
-    "StreamStalled",
-    "TimerFired",
-    "VersionRead",
-    "WatchOver",
-]
-
 
 class Begin(msgspec.Struct, frozen=True):
     """The reflector was started."""

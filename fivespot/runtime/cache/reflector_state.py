@@ -60,21 +60,6 @@ from .reflector_events import (
 )
 from .reflector_settings import ReflectorSettings
 
-__all__ = [
-    "BackingOff",
-    "Empty",
-    "Listing",
-    "Phase",
-    "State",
-    "Stopped",
-    "Syncing",
-    "Transition",
-    "Watching",
-    "backoff",
-    "is_idle_cut",
-    "step",
-]
-
 
 class Empty(msgspec.Struct, frozen=True):
     """Before the first request."""

@@ -39,8 +39,6 @@ from .reflector_settings import ReflectorSettings
 from .staged_list import Swap
 from .store import Changes, Store
 
-__all__ = ["SharedInformer", "Spawn"]
-
 Spawn = Callable[[Coroutine[Any, Any, None], str], None]
 """Starts a named task in the caller's task group."""
 

@@ -8,8 +8,6 @@ from fivespot.runtime.objects import Change, ChangeType, Head, Key, Object
 
 from .index import StoreIndex
 
-__all__ = ["Staging", "Swap"]
-
 
 class Staging:
     """The objects of a list that is still being read.

@@ -26,13 +26,6 @@ from fivespot.runtime.objects import Change, ChangeType, Head, Key, Object, Wire
 from .index import IndexFunction, Report, StoreIndex
 from .staged_list import Staging, Swap
 
-__all__ = [
-    "Changes",
-    "Keys",
-    "Objects",
-    "Store",
-]
-
 Changes = tuple[Change, ...]
 # Named here because a method called `list` hides the type inside a class.
 Keys = list[Key]

@@ -19,8 +19,6 @@ from fivespot.runtime.clock import Clock, Offload
 from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.telemetry.logs import ClientLogger
 
-__all__ = ["Access", "Credentials", "Load", "digest_files"]
-
 CHECK_SECONDS: Final = 60.0
 """Interval between checks of the files: kubelet replaces a token long before it expires, CAs overlap for hours."""
 FORCED_SECONDS: Final = 10.0

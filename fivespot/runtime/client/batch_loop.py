@@ -14,8 +14,6 @@ from typing import Final
 
 from fivespot.runtime.clock import block_thread
 
-__all__ = ["BatchLoop", "RequestLoad", "request_load"]
-
 _BURST: Final = 4
 """Concurrent requests that make a burst. The change of one machine needs fewer, and is not delayed."""
 _SHARE: Final = 1 / 3

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-__all__ = ["apply_mutation", "has_values"]
-
 _IDENTITY: Final = ("name", "namespace", "uid")
 
 

@@ -30,7 +30,6 @@ from .transport import Limits, Request, Transport
 if TYPE_CHECKING:
     from kubernetes_asyncio.client import ApiClient
 
-__all__ = ["Client", "Getter", "RunWrites", "WriteResult", "run_writes"]
 
 _APPLY: Final = "application/apply-patch+yaml"
 _JSON: Final = "application/json"

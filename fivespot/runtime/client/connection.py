@@ -34,8 +34,6 @@ from .sender import succeeded
 from .tls import client_context
 from .transport import Request, Transport
 
-__all__ = ["Connection", "connect", "load_incluster", "select_source"]
-
 CHECK_SECONDS: Final = 10.0
 """Time limit of :meth:`Connection.check`, for which a person waits."""
 SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")

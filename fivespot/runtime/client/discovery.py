@@ -15,8 +15,6 @@ from fivespot.runtime.telemetry.logs import ClientLogger
 
 from .client import Client
 
-__all__ = ["Discovery", "GroupServed"]
-
 T = TypeVar("T")
 
 _log = ClientLogger(__name__)

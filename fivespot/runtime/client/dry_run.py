@@ -7,8 +7,6 @@ import msgspec
 from fivespot.runtime.client.identity import SELF_REVIEWS
 from fivespot.runtime.client.transport import ByteStream, Request, Response, Transport
 
-__all__ = ["DryRunTransport"]
-
 _REVIEWS = frozenset(
     {"/apis/authentication.k8s.io/v1/tokenreviews", "/apis/authorization.k8s.io/v1/subjectaccessreviews", SELF_REVIEWS}
 )

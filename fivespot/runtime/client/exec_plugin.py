@@ -18,8 +18,6 @@ from anyio.abc import Process
 from fivespot.runtime.clock import Offload
 from fivespot.runtime.errors import ConfigError
 
-__all__ = ["run_plugin"]
-
 _EXEC_VERSIONS: Final = ("client.authentication.k8s.io/v1", "client.authentication.k8s.io/v1beta1")
 _INTERACTIVE_MODES: Final = ("Never", "IfAvailable", "Always")
 _EXEC_EXTENSION: Final = "client.authentication.k8s.io/exec"

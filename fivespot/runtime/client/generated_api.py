@@ -11,11 +11,10 @@ from kubernetes_asyncio.client import ApiClient, ApiException, Configuration
 from kubernetes_asyncio.client.rest import RESTResponse
 
 from fivespot.runtime.errors import DeadlineError
-from fivespot.runtime.objects.models import encode_json, fields_of, is_generated
+from fivespot.runtime.objects.model_members import is_generated
+from fivespot.runtime.objects.models import encode_json, fields_of
 
 from .transport import ByteStream, Limits, Request, Transport
-
-__all__ = ["TransportApiClient"]
 
 _FAILURE_BYTES: Final = 1024 * 1024
 

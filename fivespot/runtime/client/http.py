@@ -27,8 +27,6 @@ from .lines import LineStream
 from .pool import Pool, Route, proxy_authorization, route_of
 from .transport import ByteStream, Limits, Request, Response
 
-__all__ = ["HttpTransport"]
-
 _READS: Final = frozenset({"GET", "HEAD"})
 _PROBE_AFTER: Final = 4.0
 """Seconds that a read waits on a reused connection before the server is probed on a new one."""

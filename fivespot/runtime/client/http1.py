@@ -23,8 +23,6 @@ from .response_parser import MalformedResponseError, ResponseParser
 from .tls_layers import TlsLayers
 from .transport import Limits
 
-__all__ = ["Http1Connection", "ReceiveBuffer"]
-
 _RECEIVE_BYTES: Final = 64 * 1024
 _PAUSE_BYTES: Final = 512 * 1024
 """Undelivered bytes of a streamed response at which the connection stops reading."""

@@ -11,7 +11,6 @@ from fivespot.runtime.errors import ProtocolError
 if TYPE_CHECKING:
     from .client import Client
 
-__all__ = ["SELF_REVIEWS", "user_name"]
 
 SELF_REVIEWS: Final = "/apis/authentication.k8s.io/v1/selfsubjectreviews"
 _REVIEW: Final = b'{"apiVersion":"authentication.k8s.io/v1","kind":"SelfSubjectReview"}'

@@ -31,8 +31,6 @@ from .proxy import check_proxy
 from .responses import one_line
 from .tls import client_context, not_after
 
-__all__ = ["authenticated", "impersonation_headers", "load_kubeconfig"]
-
 _PLUGIN_SECONDS: Final = 60.0
 """Time limit of an exec plugin or an identity provider: some plugins prompt a person."""
 _NEEDS_ESCAPE: Final = re.compile(rb"[^0-9A-Za-z!#$&'*+.^_`|~-]")

@@ -17,15 +17,6 @@ from fivespot.runtime.objects.yaml_syntax import YamlLoader
 
 from .responses import one_line
 
-__all__ = [
-    "INLINE_FIELDS",
-    "PATH_FIELDS",
-    "KubeconfigContext",
-    "read_kubeconfig",
-    "select_context",
-    "selected_names",
-]
-
 INLINE_FIELDS: Final = {"cluster": ("certificate-authority",), "user": ("client-certificate", "client-key")}
 """Fields with a file, which have a ``-data`` twin with the file's content in base64."""
 PATH_FIELDS: Final = {**INLINE_FIELDS, "user": (*INLINE_FIELDS["user"], "tokenFile")}

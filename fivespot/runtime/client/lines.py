@@ -6,8 +6,6 @@ from collections import deque
 
 from fivespot.runtime.errors import BrokenStreamError, ProtocolError
 
-__all__ = ["LineSplitter", "LineStream"]
-
 
 class LineSplitter:
     """Accepts blocks from the network and returns whole lines without their newline.

@@ -20,8 +20,6 @@ from fivespot.runtime.telemetry.logs import ClientLogger
 from .kubeconfig_context import KubeconfigContext, read_kubeconfig
 from .tls import trusting
 
-__all__ = ["id_token", "token_expiry"]
-
 _EARLY: Final = timedelta(seconds=60)
 """A token that ends this soon is renewed; credentials are loaded again as early."""
 

@@ -24,8 +24,6 @@ from .http1 import Http1Connection, ReceiveBuffer
 from .tls import trusting
 from .transport import SendPermit
 
-__all__ = ["Pool", "Route", "keepalive_socket", "proxy_authorization", "route_of"]
-
 _KEEPALIVE_SECONDS: Final = 30.0
 """Seconds for which an idle connection is kept: well below the 90 s after which kube-apiserver closes one, because a
 request sent at that moment is lost, and a patch or create then must not be repeated."""

@@ -8,8 +8,6 @@ from urllib.parse import urlsplit
 
 from fivespot.runtime.errors import ConfigError
 
-__all__ = ["check_proxy", "is_local", "proxy_from_environment"]
-
 
 def proxy_from_environment(server: str, environ: Mapping[str, str]) -> str:
     """Select the proxy for a server by ``HTTPS_PROXY``, ``HTTP_PROXY`` and ``NO_PROXY``; "" for none.

@@ -15,8 +15,6 @@ from .sender import Sender
 from .transport import Limits
 from .watch import Watch, WatchEnd, WatchEnded, refused_watch
 
-__all__ = ["REQUEST_LIMITS", "WATCH_LIMITS", "Reader"]
-
 REQUEST_LIMITS: Final = Limits(connect=10.0, read=35.0, total=60.0)
 """A response may take as long as the slowest admission webhook (30 s); the server itself times out after 60 s."""
 WATCH_LIMITS: Final = Limits(connect=5.0, read=90.0, total=None)

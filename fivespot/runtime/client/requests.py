@@ -16,18 +16,6 @@ from fivespot.runtime.objects.readings import Purpose
 from .responses import Propagation
 from .transport import Limits, Request
 
-__all__ = [
-    "create_request",
-    "delete_request",
-    "demanded_version",
-    "encode_body",
-    "get_request",
-    "json_headers",
-    "page_request",
-    "update_request",
-    "watch_request",
-]
-
 _JSON: Final = "application/json"
 JSON_PATCH: Final = "application/json-patch+json"
 _METADATA: Final = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1"

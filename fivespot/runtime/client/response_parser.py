@@ -7,8 +7,6 @@ from typing import Any, Final
 
 import httptools
 
-__all__ = ["HEAD_LIMIT", "MalformedResponseError", "ResponseParser"]
-
 HEAD_LIMIT: Final = 1024 * 1024
 """Bytes of a response before its body, and after it: each unknown field of an object may add a Warning."""
 _GZIP: Final = 16 + zlib.MAX_WBITS

@@ -33,24 +33,6 @@ from fivespot.runtime.objects import (
     replace,
 )
 
-__all__ = [
-    "Page",
-    "Propagation",
-    "Status",
-    "WriteObserver",
-    "decode_object",
-    "decode_page",
-    "decode_status",
-    "failure",
-    "is_kind",
-    "is_removed",
-    "one_line",
-    "parse_read",
-    "parse_retry_after",
-    "status_error",
-    "warning_texts",
-]
-
 _MESSAGE_LIMIT: Final = 1000
 """Characters of a server's message that are kept: enough for every field error, too few to flood a log."""
 _REASON_LIMIT: Final = 128

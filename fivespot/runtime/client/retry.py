@@ -10,8 +10,6 @@ from fivespot.runtime.backoff import backoff_ceiling
 from fivespot.runtime.clock import Random
 from fivespot.runtime.errors import ApiError, ConnectError, DeadlineError, FivespotError, TransportError
 
-__all__ = ["NO_RETRY", "Repeat", "RetryPolicy"]
-
 _TRANSIENT = frozenset({429, 503, 504})
 
 

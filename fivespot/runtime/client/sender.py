@@ -17,8 +17,6 @@ from .responses import failure, warning_texts
 from .retry import Repeat, RetryPolicy
 from .transport import ByteStream, Request, Response, Transport
 
-__all__ = ["Sender", "succeeded"]
-
 _LOGGED_WARNINGS: Final = 1000
 
 _logger = ClientLogger(__name__)

@@ -8,8 +8,6 @@ from pathlib import Path
 
 from fivespot.runtime.errors import ConfigError
 
-__all__ = ["client_context", "not_after", "trusting"]
-
 _SEQUENCE = 0x30
 _EXPLICIT_VERSION = 0xA0
 _UTC_TIME = 0x17

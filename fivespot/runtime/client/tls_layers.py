@@ -7,8 +7,6 @@ import ssl
 from collections.abc import Iterator
 from typing import Final
 
-__all__ = ["TlsLayers"]
-
 _UNIT: Final = 16 * 1024
 """Bytes of the largest TLS record (RFC 8446 5.1), so that one read returns a whole record."""
 

@@ -10,9 +10,6 @@ import msgspec
 
 from fivespot._deprecated import deprecated, renamed, was_dataclass
 
-__all__ = ["ByteStream", "Limits", "Request", "Response", "SendPermit", "Transport"]
-
-
 OBJECT_SIZE: Final = 32 * 1024 * 1024
 """Bytes of the largest response about one object: etcd's limit is 1.5 MB, other stores and discovery may need more."""
 

@@ -24,8 +24,6 @@ from .http import HttpTransport
 from .kubeconfig import authenticated
 from .proxy import proxy_from_environment
 
-__all__ = ["connect_untrusted", "server_url"]
-
 _LARGEST: Final = 128 * 1024
 _MOST_EVENTS: Final = 5000
 _HOST_NAME: Final = re.compile(r"([\w:-]{1,63}\.)*[\w:-]{1,63}\.?", re.ASCII)

@@ -23,8 +23,6 @@ from fivespot.runtime.objects import UNDECODABLE, Head, WireMeta, decode, decode
 from .responses import decode_status, one_line, status_error
 from .transport import ByteStream
 
-__all__ = ["Watch", "WatchEnd", "WatchEnded", "WatchEvent", "refused_watch"]
-
 _OPENING_BRACE: Final = ord("{")
 _STATUS_PREFIX: Final = 160
 """Bytes at the start of an event that contain ``"Status"`` if its object is one."""

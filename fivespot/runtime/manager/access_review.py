@@ -20,8 +20,6 @@ from fivespot.runtime.clock import Clock
 from fivespot.runtime.errors import ApiError, ForbiddenError, ProtocolError, TransportError
 from fivespot.runtime.telemetry import LogLimiter
 
-__all__ = ["AccessDecision", "AccessReview"]
-
 _TOKENS: Final = "/apis/authentication.k8s.io/v1/tokenreviews"
 _RIGHTS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
 

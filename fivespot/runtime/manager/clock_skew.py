@@ -13,8 +13,6 @@ import structlog
 from fivespot.runtime.client import ByteStream, Request, Response, Transport
 from fivespot.runtime.clock import Clock
 
-__all__ = ["SKEW_LIMIT", "ClockSkew", "DatedTransport"]
-
 SKEW_LIMIT: Final = 2.0
 """Seconds from which on a difference is reported."""
 _RESOLUTION: Final = 1.0

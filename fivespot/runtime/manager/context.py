@@ -19,8 +19,6 @@ from fivespot.runtime.workqueue import Backoff
 
 from .debug import PlanBook
 
-__all__ = ["ControllerFactory", "ControllerSettings", "ManagerContext"]
-
 
 @reordered(
     "namespaces, dry_run, force_finalizer_on_timeout, capi_version, max_deletions_per_minute, instance",

@@ -14,7 +14,6 @@ from fivespot.runtime.objects import Key
 if TYPE_CHECKING:
     from fivespot.runtime.cache import Cache
     from fivespot.runtime.reconcile import Controller
-__all__ = ["PlanBook", "informers", "queues", "tasks"]
 
 
 class PlanBook:

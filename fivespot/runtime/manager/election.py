@@ -31,8 +31,6 @@ from .leader_gate import LeaderGate, Term
 from .lease import Candidate, ElectionTimings, claim, read_lease, released
 from .runnable_group import RunnableGroup
 
-__all__ = ["LEASES", "Election", "ElectionSettings", "LeaderWork", "LeaseClient"]
-
 LEASES = Resource("coordination.k8s.io", "v1", "leases", "Lease")
 
 LeaderWork = Mapping[str, Callable[[], Coroutine[Any, Any, None]]]

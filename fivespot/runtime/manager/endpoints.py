@@ -23,7 +23,6 @@ from .serving_certificate import ServingCertificate
 if TYPE_CHECKING:
     from .listener import Listener
 
-__all__ = ["DebugView", "Serving", "ServingSettings", "raise_descriptor_limit"]
 
 DebugView = Callable[[], Any]
 """Returns something that JSON can hold. Called on the loop."""

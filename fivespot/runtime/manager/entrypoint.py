@@ -41,8 +41,6 @@ from .health import Connectivity
 from .leader_gate import LeaderGate
 from .manager import Manager, ManagerSettings
 
-__all__ = ["EventLoop", "assemble", "loop_factory", "open_manager", "run", "stop_on_signals", "unless_stopped"]
-
 EventLoop: TypeAlias = Literal["asyncio", "uvloop", "auto"]
 
 T = TypeVar("T")

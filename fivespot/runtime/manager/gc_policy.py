@@ -16,8 +16,6 @@ from fivespot.runtime.telemetry.metrics import Metrics
 
 from .heap import trim_heap
 
-__all__ = ["CollectorPolicy"]
-
 _THRESHOLDS = (50_000, 20, 100)
 _FULL_INTERVAL = 120.0
 """Seconds between full collections. With these thresholds none would come by itself, and the cycles left by errors and

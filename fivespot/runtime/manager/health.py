@@ -11,8 +11,6 @@ from fivespot._deprecated import renamed, was_dataclass
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.telemetry.logs import error_text
 
-__all__ = ["Check", "Connectivity", "Health", "HealthReport"]
-
 Check: TypeAlias = Callable[[], str]
 """Returns the reason why something is not healthy, in one line; "" when it is. Must not block the loop."""
 

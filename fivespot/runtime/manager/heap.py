@@ -12,8 +12,6 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
-__all__ = ["resident_bytes", "trim_heap"]
-
 _SMALL: Final = 64 * 2**20
 """Resident bytes below which there is less to gain than importing ctypes costs."""
 

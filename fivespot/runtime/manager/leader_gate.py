@@ -23,8 +23,6 @@ from fivespot.runtime.errors import NotLeaderError
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry.logs import LogLimiter
 
-__all__ = ["LeaderGate", "Term"]
-
 _READS: Final = frozenset({"GET", "HEAD", "OPTIONS"})
 _LOG_INTERVAL: Final = 60.0
 

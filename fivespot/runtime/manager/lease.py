@@ -18,8 +18,6 @@ import msgspec
 
 from fivespot.runtime.objects import Object, rfc3339_micro
 
-__all__ = ["Candidate", "ElectionTimings", "Lease", "claim", "read_lease", "released"]
-
 _INT32_END = 2**31
 _RELEASED_SECONDS = 1
 

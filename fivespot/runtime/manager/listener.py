@@ -19,8 +19,6 @@ from aiohttp.typedefs import Handler
 from fivespot.runtime.telemetry import LogLimiter, Metrics
 from fivespot.runtime.telemetry.timing import RequestMetrics
 
-__all__ = ["Listener"]
-
 MAX_CONNECTIONS: Final = 256
 """The most connections to one port. Prometheus and kubelet hold a handful."""
 HEAD_SECONDS: Final = 5.0

@@ -10,8 +10,6 @@ from .context import ManagerContext
 from .gc_policy import CollectorPolicy
 from .health import Health
 
-__all__ = ["Lookout"]
-
 _FIRST_LOOK = 0.25
 """Seconds between two readiness checks until the manager is ready for the first time."""
 

@@ -33,7 +33,6 @@ if TYPE_CHECKING:
     from fivespot.runtime.objects import GroupKind, Object
     from fivespot.runtime.reconcile import Controller
 
-__all__ = ["Manager", "ManagerSettings"]
 
 Run = Callable[[], Coroutine[Any, Any, None]]
 

@@ -17,8 +17,6 @@ from .context import ManagerContext
 from .health import Health
 from .leader_gate import LeaderGate
 
-__all__ = ["RemoteCluster", "RemoteClusters"]
-
 _REFLECTOR: Final = ReflectorSettings(connect_cap=10.0)
 """Many clusters may be away for days, so they are tried less often than the manager's own."""
 _FIRST_ANSWER: Final = 15.0

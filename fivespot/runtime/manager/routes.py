@@ -16,8 +16,6 @@ from .access_review import AccessReview
 from .health import Connectivity, Health, HealthReport
 from .serving_certificate import ServingCertificate
 
-__all__ = ["health_routes", "is_loopback", "metrics_routes"]
-
 
 def metrics_routes(
     metrics: Metrics, offload: Offload, certificate: ServingCertificate | None, reviews: AccessReview | None

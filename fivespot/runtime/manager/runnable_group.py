@@ -18,8 +18,6 @@ from fivespot.runtime.clock import Clock
 from fivespot.runtime.errors import FivespotError, StopError
 from fivespot.runtime.telemetry.logs import traceback_text
 
-__all__ = ["MemberEndedError", "RunnableGroup", "leaf_error"]
-
 _log = structlog.get_logger(__name__)
 
 _RESERVE = 0.5

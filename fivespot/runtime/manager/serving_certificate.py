@@ -13,8 +13,6 @@ import structlog
 
 from fivespot.runtime.errors import ConfigError
 
-__all__ = ["ServingCertificate"]
-
 _CERTIFICATE, _KEY = "tls.crt", "tls.key"
 _SECONDS: Final = 60.0
 """For the making of a certificate, in a process of its own."""

@@ -5,8 +5,6 @@ from __future__ import annotations
 from functools import partial
 from types import FunctionType, MethodType
 
-__all__ = ["same_function"]
-
 
 def same_function(a: object, b: object) -> bool:
     """Tell whether two callables are known to do the same.

@@ -13,8 +13,6 @@ from fivespot._deprecated import was_dataclass
 
 from .timestamps import rfc3339
 
-__all__ = ["Condition", "ConditionStatus", "StoredCondition", "find_condition", "set_conditions"]
-
 ConditionStatus = Literal["True", "False", "Unknown"]
 
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-__all__ = ["is_deeper_than"]
-
 
 def is_deeper_than(value: object, levels: int) -> bool:
     """Whether decoded JSON is nested more than so many levels deep; it does not recurse."""

@@ -12,8 +12,6 @@ from fivespot.runtime.errors import KindNotServedError
 
 from .resource import Resource
 
-__all__ = ["KindAbsent", "KindState", "KindUnknown"]
-
 
 @renamed(problem="unusable_reason")
 @dataclass(frozen=True, slots=True)

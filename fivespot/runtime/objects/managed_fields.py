@@ -11,8 +11,6 @@ from typing import Any, Final
 
 import msgspec
 
-__all__ = ["FieldWriter", "field_writer"]
-
 _LONGEST: Final = 128
 """Characters of a field manager, which the server limits to as many."""
 

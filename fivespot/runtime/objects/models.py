@@ -16,8 +16,6 @@ from .model_members import dump_pydantic, is_generated, is_secret, revealed
 from .readings import Purpose, Reading, reading_of, rewrite, warn_of_removals
 from .timestamps import parse_rfc3339, rfc3339_micro
 
-__all__ = ["CONTAINER", "Body", "encode_json", "fields_of", "generated_library", "is_generated", "read_generated"]
-
 
 class _PydanticModel(Protocol):
     def model_dump(self) -> Any: ...

@@ -11,24 +11,12 @@ import msgspec
 
 from fivespot.runtime.errors import ProtocolError, UndecodableObjectError
 
-from .models import is_generated, read_generated
+from .model_members import is_generated
+from .models import read_generated
 from .readings import remember
 from .resource import Key, Resource
 from .shared_values import share, share_map
 from .wire import Json, OwnerReference, WireMeta, decode, decode_meta, parse_version, reason_of
-
-__all__ = [
-    "Change",
-    "ChangeType",
-    "Head",
-    "Object",
-    "Write",
-    "current_writer",
-    "decode_head",
-    "head_of",
-    "owner_reference",
-    "with_annotations",
-]
 
 T = TypeVar("T")
 

@@ -13,8 +13,6 @@ from .models import Body, encode_json, encode_merge, fields_of
 from .object import Head
 from .readings import Purpose
 
-__all__ = ["Patch", "finalizer_patch", "json_patch", "merge_diff", "merge_patch"]
-
 JSON_PATCH = "application/json-patch+json"
 MERGE_PATCH = "application/merge-patch+json"
 

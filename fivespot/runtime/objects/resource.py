@@ -11,8 +11,6 @@ import msgspec
 
 from fivespot._deprecated import was_dataclass
 
-__all__ = ["CRDS", "GroupKind", "Key", "Resource", "group_of", "version_of"]
-
 _PLAIN = re.compile("[a-z0-9.-]+").fullmatch
 
 

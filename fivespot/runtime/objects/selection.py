@@ -16,19 +16,6 @@ from fivespot.runtime.errors import ProtocolError
 from .callables import same_function
 from .wire import UNDECODABLE, WireMeta, decode, decode_meta, encode_exact, join_members, members, reason_of
 
-__all__ = [
-    "EVERYTHING",
-    "FULL",
-    "METADATA",
-    "DoesNotExist",
-    "Exists",
-    "In",
-    "NotIn",
-    "Projection",
-    "Requirement",
-    "Selector",
-]
-
 _NAME = re.compile(r"([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?")
 _VALUE = re.compile(r"([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?")
 _LONGEST_NAME: Final = 253 + 1 + 63

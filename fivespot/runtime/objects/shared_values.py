@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-__all__ = ["share", "share_map"]
-
 _STRINGS: Final = 1 << 17
 _MAPS: Final = 1 << 15
 """Entries of the two tables: enough for some ten thousand objects with their children."""

@@ -11,8 +11,6 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct, structs
 
-__all__ = ["replace"]
-
 if TYPE_CHECKING:
     # mypy checks the names and types of the fields for this function only, and takes a Struct for a dataclass.
     from dataclasses import replace

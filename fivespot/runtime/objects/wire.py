@@ -19,21 +19,6 @@ import msgspec
 
 from fivespot.runtime.errors import ProtocolError, UndecodableObjectError
 
-__all__ = [
-    "UNDECODABLE",
-    "OwnerReference",
-    "PartialMeta",
-    "WireMeta",
-    "decode",
-    "decode_meta",
-    "elements",
-    "encode_exact",
-    "join_members",
-    "members",
-    "parse_version",
-    "reason_of",
-]
-
 T = TypeVar("T")
 Json = bytes | bytearray | memoryview | msgspec.Raw
 

@@ -7,8 +7,6 @@ from typing import TYPE_CHECKING, Any
 import yaml
 from yaml.composer import Composer
 
-__all__ = ["YamlLoader"]
-
 if TYPE_CHECKING or not yaml.__with_libyaml__:
     _Base = yaml.SafeLoader
 else:

@@ -18,8 +18,6 @@ from fivespot.runtime.telemetry import ObjectRef
 from .children import apply_child, mark_for_pruning
 from .inputs import Inputs
 
-__all__ = ["ReconcileContext", "Shared"]
-
 _BY_CONTROLLER: Final = "controller uid"
 
 

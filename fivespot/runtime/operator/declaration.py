@@ -18,8 +18,6 @@ from .reports import status_model
 from .rights import with_rules
 from .steps import Declared
 
-__all__ = ["controller_for"]
-
 T = TypeVar("T")
 
 _STEPS: Final = 120.0

@@ -9,8 +9,6 @@ from typing import TypeAlias
 from fivespot.runtime.objects import Change, Key, Resource
 from fivespot.runtime.reconcile import Records
 
-__all__ = ["Input", "Inputs", "Memory"]
-
 Input: TypeAlias = tuple[Resource, str, str, str]
 """A resource, and ``"key"`` with namespace and name, ``"label"`` with name and value, or ``"all"`` with a namespace."""
 

@@ -21,8 +21,6 @@ from fivespot.runtime.errors import FivespotError, ProtocolError, TerminalError
 from fivespot.runtime.objects import Key, Object
 from fivespot.runtime.telemetry.logs import error_text, traceback_text
 
-__all__ = ["Background"]
-
 _RESTARTS: Final = Backoff(base=1.0, cap=60.0)
 """Between two starts. Work that lasted longer than the cap begins at the base again."""
 _ECHO: Final = 10.0

@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     from .background import Background
     from .lifespan import Lifespan
 
-__all__ = ["Controller"]
-
 
 _log = structlog.get_logger(__name__)
 

@@ -17,8 +17,6 @@ from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key
 
 from .triggers import Predicate, dropped_writers, generation_or_metadata_changed
 
-__all__ = ["Echoes"]
-
 _MOST: Final = 16
 """Changes that are told apart in one run. Further ones cause another run even if they are its own."""
 

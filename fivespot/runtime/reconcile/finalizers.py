@@ -8,8 +8,6 @@ from fivespot.runtime.client.responses import is_removed
 from fivespot.runtime.errors import InvalidError, NotFoundError, StaleReadError
 from fivespot.runtime.objects import Key, Object, Patch, Resource, finalizer_patch
 
-__all__ = ["Patches", "ensure_finalizer", "remove_finalizer"]
-
 
 class Patches(Protocol):
     """The client verb used here; :class:`~fivespot.runtime.client.Client` implements it."""

@@ -14,8 +14,6 @@ from fivespot._deprecated import was_dataclass
 from fivespot.runtime.clock import Random
 from fivespot.runtime.objects import Key
 
-__all__ = ["DONE", "AnyReconciler", "Reconciler", "Result", "as_reconciler", "new_reconcile_id", "reconcile_id"]
-
 reconcile_id: ContextVar[str] = ContextVar("reconcile_id", default="")
 """Id of the run that the current task belongs to, for logs and traces; "" outside of runs. Tasks that a run starts
 inherit it."""

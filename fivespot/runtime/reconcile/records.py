@@ -11,8 +11,6 @@ from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.objects import Key, Object
 from fivespot.runtime.telemetry.logs import traceback_text
 
-__all__ = ["Records"]
-
 R = TypeVar("R")
 
 _log = structlog.get_logger(__name__)

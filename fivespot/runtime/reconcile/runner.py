@@ -26,8 +26,6 @@ from fivespot.runtime.workqueue import WorkQueue
 
 from .reconciler import DONE, Reconciler, Result, new_reconcile_id, reconcile_id
 
-__all__ = ["ControllerMetrics", "ReconcileRunner"]
-
 _log = structlog.get_logger(__name__)
 
 

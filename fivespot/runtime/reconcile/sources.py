@@ -18,8 +18,6 @@ from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, KindAbsent, KindState, KindUnknown, Object, Resource
 from fivespot.runtime.telemetry.logs import traceback_text
 
-__all__ = ["Closable", "InformerSource", "KindSource", "Source", "SourceInformer", "SourceKinds"]
-
 Deliver = Callable[[Change], None]
 Callback = Callable[[], None]
 

@@ -8,20 +8,6 @@ from typing import TypeAlias
 
 from fivespot.runtime.objects import Change, GroupKind, Head, Key, group_of
 
-__all__ = [
-    "DropsWrites",
-    "Mapper",
-    "Predicate",
-    "all_of",
-    "any_of",
-    "by_label",
-    "dropped_writers",
-    "enqueue_self",
-    "generation_or_metadata_changed",
-    "not_written_by",
-    "owner_of",
-]
-
 Mapper: TypeAlias = Callable[[Change], Iterable[Key]]
 """Called for every change that passed the predicate, synchronously: quick, without waiting. A key that it names twice
 is queued once. It should look at ``change.old`` too: whoever an object used to point to wants to know as well."""

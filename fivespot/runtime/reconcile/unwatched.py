@@ -15,8 +15,6 @@ from fivespot.runtime.errors import ForbiddenError, NotServedError
 
 from .sources import SourceInformer
 
-__all__ = ["wait_for_unwatched"]
-
 _PATIENCE: Final = 30.0
 """Seconds for which one may fail. Nobody asked for the wait, so it must not keep a controller from ever starting."""
 _LOOK: Final = 1.0

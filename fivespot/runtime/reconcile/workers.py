@@ -13,8 +13,6 @@ from fivespot.runtime.errors import QueueShutDownError
 from fivespot.runtime.objects import Key, current_writer
 from fivespot.runtime.workqueue import WorkQueue
 
-__all__ = ["Workers"]
-
 
 class Workers:
     """The workers of one term of a controller. The keys that are ready when it is made are its first pass."""

@@ -15,8 +15,6 @@ from prometheus_client.registry import Collector
 
 from .families import CounterFamily, HistogramFamily, MetricFamily, ReadingFamily, readings_of
 
-__all__ = ["Scrape", "registry_of"]
-
 
 class MetricSource(Protocol):
     """The families to expose; ``Metrics`` is one."""

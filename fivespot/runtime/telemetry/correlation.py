@@ -22,17 +22,6 @@ import msgspec
 from fivespot._deprecated import was_dataclass
 from fivespot.runtime.objects import Head, Object, Resource, replace, rfc3339_micro, share
 
-__all__ = [
-    "Correlation",
-    "Correlator",
-    "EventLimits",
-    "EventNote",
-    "EventRecord",
-    "EventType",
-    "Fresh",
-    "ObjectRef",
-]
-
 EventType = Literal["Normal", "Warning"]
 
 _NOTE_BYTES = 1024

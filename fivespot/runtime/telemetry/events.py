@@ -30,8 +30,6 @@ from .correlation import Correlation, Correlator, EventLimits, EventNote, EventR
 from .logs import LogLimiter
 from .metrics import Metrics
 
-__all__ = ["EVENTS", "EventRecorder", "EventWriter"]
-
 EVENTS = Resource("events.k8s.io", "v1", "events", "Event")
 
 _LEAST_WAIT: Final = 0.001

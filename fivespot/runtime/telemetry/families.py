@@ -18,18 +18,6 @@ from fivespot.runtime.cancellation import CALLBACK_ERRORS
 
 from .logs import traceback_text
 
-__all__ = [
-    "Buckets",
-    "Cell",
-    "CounterFamily",
-    "GaugeFamily",
-    "HistogramFamily",
-    "MetricFamily",
-    "Reading",
-    "ReadingFamily",
-    "readings_of",
-]
-
 _log = structlog.get_logger(__name__)
 
 Reading = tuple[tuple[str, ...], float]

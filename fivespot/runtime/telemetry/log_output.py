@@ -14,8 +14,6 @@ from typing import BinaryIO, Final
 
 from fivespot.runtime.clock import start_thread
 
-__all__ = ["line_writer"]
-
 _BACKLOG_BYTES: Final = 1 << 20
 """The most bytes that wait for the reader; further lines are dropped."""
 _EXIT_SECONDS: Final = 2.0

@@ -22,12 +22,6 @@ from fivespot.runtime.objects import rfc3339_micro
 
 from .log_output import line_writer
 
-__all__ = [
-    "LogFormat",
-    "LogLimiter",
-    "configure_logging",
-]
-
 LogFormat = Literal["json", "text"]
 
 _SECRET_KEY = re.compile(r"token|passw|secret|authorization|credential|private_?key|client_?key|cookie", re.IGNORECASE)

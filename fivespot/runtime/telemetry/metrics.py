@@ -17,7 +17,6 @@ if TYPE_CHECKING:
 
     from .collectors import Scrape
 
-__all__ = ["CONTENT_TYPE", "InformerFacts", "Metrics", "PrometheusControllerMetrics", "PrometheusQueueMetrics"]
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 """The text format that :meth:`Metrics.render` writes (Prometheus exposition formats)."""

@@ -13,7 +13,6 @@ from .metrics import Metrics, PrometheusControllerMetrics
 if TYPE_CHECKING:
     from prometheus_client import Gauge
 
-__all__ = ["RequestMetrics", "TimedControllerMetrics"]
 
 T = TypeVar("T")
 

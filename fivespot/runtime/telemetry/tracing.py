@@ -9,8 +9,6 @@ from typing import Final, Protocol
 
 import structlog
 
-__all__ = ["NULL_TRACER", "Span", "Tracer", "tracer_from"]
-
 _log = structlog.get_logger(__name__)
 
 

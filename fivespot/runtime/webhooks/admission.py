@@ -18,8 +18,6 @@ from fivespot.runtime.objects.readings import is_untouched, remember
 from .calls import REFUSALS, call, read, refusal
 from .patches import operations
 
-__all__ = ["AdmissionHook", "AdmissionRequest"]
-
 T = TypeVar("T")
 
 _NULL: Final = msgspec.Raw(b"null")

@@ -15,8 +15,6 @@ from fivespot.runtime.objects import Head, Object
 from fivespot.runtime.objects.object import read_view
 from fivespot.runtime.telemetry.logs import traceback_text
 
-__all__ = ["REFUSALS", "call", "read", "refusal"]
-
 T = TypeVar("T")
 
 REFUSALS: Final = (ValueError, TerminalError, ProtocolError)

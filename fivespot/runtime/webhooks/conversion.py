@@ -19,8 +19,6 @@ from fivespot.runtime.objects.readings import Purpose, remember
 from .calls import call, read, refusal
 from .samples import common, completed, copies, with_other_defaults, without_added
 
-__all__ = ["Conversions"]
-
 _EDITABLE: Final = ("labels", "annotations")
 """The parts of the metadata that a conversion may change."""
 _BATCH: Final = 50

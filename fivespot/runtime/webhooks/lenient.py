@@ -9,8 +9,6 @@ from typing import Any, get_args
 import msgspec
 from pydantic import BaseModel, TypeAdapter, ValidationError
 
-__all__ = ["broken_rules", "read_leniently"]
-
 
 def broken_rules(raw: bytes, model: type[BaseModel]) -> set[tuple[object, ...]]:
     """Return the place and the type of each error."""

@@ -7,8 +7,6 @@ from typing import Any
 
 import msgspec
 
-__all__ = ["operations"]
-
 
 def _same(one: Any, other: Any) -> bool:
     # For Python, true equals 1.

@@ -17,7 +17,6 @@ from .conversion import Conversions
 if TYPE_CHECKING:
     from fivespot.runtime.manager import Manager
 
-__all__ = ["Webhooks"]
 
 T = TypeVar("T")
 

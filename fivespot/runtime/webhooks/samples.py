@@ -14,9 +14,7 @@ from typing import Any, Final
 
 import msgspec
 
-from fivespot.runtime.objects.models import is_generated
-
-__all__ = ["common", "completed", "copies", "with_other_defaults", "without_added"]
+from fivespot.runtime.objects.model_members import is_generated
 
 Schema = dict[str, Any]
 Path = tuple[str, ...]

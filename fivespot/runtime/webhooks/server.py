@@ -17,8 +17,6 @@ from fivespot.runtime.telemetry import Metrics
 
 from .conversion import Conversions
 
-__all__ = ["serve"]
-
 _ADMISSION_BYTES: Final = 7 * 1024 * 1024
 """An object and its old state, each at the API server's limit of 3 MiB, and the rest of the review."""
 _CONVERSION_BYTES: Final = 32 * 1024 * 1024

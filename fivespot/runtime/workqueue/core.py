@@ -23,8 +23,6 @@ from typing import Generic, TypeVar
 
 import msgspec
 
-__all__ = ["EntryState", "QueueCore", "QueueEntry"]
-
 K = TypeVar("K", bound=Hashable)
 
 _SLACK = 16

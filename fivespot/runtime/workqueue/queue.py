@@ -16,8 +16,6 @@ from fivespot.runtime.errors import QueueShutDownError
 
 from .core import QueueCore, QueueEntry
 
-__all__ = ["ObservableQueue", "QueueMetrics", "WorkQueue", "by_namespace"]
-
 
 class ObservableQueue(Protocol):
     """The values that are computed from a queue when metrics are scraped."""

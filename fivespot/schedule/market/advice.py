@@ -13,8 +13,6 @@ from fivespot.schedule.rules import HourRule, SpanWindow
 
 from .rules import MarketCalendar
 
-__all__ = ["WHOLE_DAY", "advice_on_calendar"]
-
 WHOLE_DAY = "write a holiday if that is meant"
 
 

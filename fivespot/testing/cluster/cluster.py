@@ -39,8 +39,6 @@ from fivespot.testing.faults import Faults
 from .rights import Rights
 from .transport import ServerTransport
 
-__all__ = ["EmbeddedCluster", "RunningManager"]
-
 START: Final = datetime(2026, 1, 5, tzinfo=UTC)
 """A Monday, at midnight."""
 _NOT_YET: Final = (AssertionError, LookupError, NotFoundError, NotServedError, KindNotServedError)

@@ -12,8 +12,6 @@ from fivespot.apiserver import ApiRequest, ApiResponse, Handler, StatusError
 from fivespot.apiserver.verbs.owner_rights import Access, authorizer
 from fivespot.testing.faults import RequestInfo
 
-__all__ = ["Rights"]
-
 Manifest = Mapping[str, Any]
 
 

@@ -15,8 +15,6 @@ from fivespot.runtime.client import ByteStream, Limits, Request, Response
 from fivespot.runtime.client.lines import LineStream
 from fivespot.runtime.errors import BrokenStreamError, ConnectError, DeadlineError
 
-__all__ = ["ServerTransport", "continued"]
-
 T = TypeVar("T")
 
 

@@ -16,23 +16,6 @@ from fivespot.runtime import Resource
 from fivespot.runtime.crd import CrdVersion, crd, preserve_unknown_fields
 from fivespot.testing._objects import Anything
 
-__all__ = [
-    "CORE_GROUP",
-    "SIMULATED",
-    "SIMULATED_EARLIER",
-    "SIMULATED_REMOTE",
-    "BootstrapScript",
-    "ClusterScript",
-    "Contract",
-    "KindFamily",
-    "LifeScript",
-    "MachineScript",
-    "NodeScript",
-    "Outcome",
-    "PooledHost",
-    "RemoteScript",
-]
-
 Outcome = Literal["Succeed", "Fail", "Never"]
 """The end of an operation: success, failure with a message, or never."""
 

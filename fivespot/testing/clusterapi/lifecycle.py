@@ -13,20 +13,6 @@ from fivespot.runtime.reconcile import Records
 
 from .kinds import LifeScript, Outcome
 
-__all__ = [
-    "BOOTSTRAP",
-    "CONTROL_PLANE",
-    "CREATED",
-    "FAILED",
-    "INFRASTRUCTURE",
-    "LifecycleAction",
-    "LifecycleDecision",
-    "Provisioned",
-    "Waits",
-    "decide",
-    "with_ready",
-]
-
 Json = dict[str, Any]
 
 CREATED: Final = "Created"

@@ -46,9 +46,6 @@ from .workload import (
     set_node_ready,
 )
 
-__all__ = ["MachineProvider", "build_bootstraps", "build_clusters", "build_control_planes", "build_machines"]
-
-
 _NODE = "node"
 _NODE_READY = "nodeReady"
 

@@ -48,8 +48,6 @@ from .views import (
     read_machine,
 )
 
-__all__ = ["SimulatedProvider"]
-
 _BY_CLUSTER = "cluster"
 
 Script = TypeVar("Script", bound=LifeScript)

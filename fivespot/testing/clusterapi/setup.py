@@ -15,16 +15,6 @@ from .remote import build_remote_machines
 from .views import CLUSTER_LABEL
 from .workload import Workload, build_kubelet
 
-__all__ = [
-    "CoreVersion",
-    "add_providers",
-    "cluster_bodies",
-    "cluster_resource",
-    "create_cluster",
-    "install_definitions",
-    "is_usable",
-]
-
 CoreVersion = Literal["v1beta1", "v1beta2"]
 """API version of Cluster API's own kinds; 1.11 and newer serve both."""
 Json = dict[str, Any]

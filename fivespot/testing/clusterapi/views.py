@@ -12,20 +12,6 @@ from fivespot.runtime.objects import group_of
 
 from .kinds import CORE_GROUP
 
-__all__ = [
-    "CLUSTER_KIND",
-    "CLUSTER_LABEL",
-    "MACHINE_KIND",
-    "PAUSED_ANNOTATION",
-    "ClusterState",
-    "MachineState",
-    "cluster_names",
-    "cluster_of",
-    "machine_owner",
-    "read_cluster",
-    "read_machine",
-]
-
 MACHINE_KIND: Final = GroupKind(CORE_GROUP, "Machine")
 CLUSTER_KIND: Final = GroupKind(CORE_GROUP, "Cluster")
 CLUSTER_LABEL: Final = f"{CORE_GROUP}/cluster-name"

@@ -34,24 +34,6 @@ from fivespot.runtime.objects import Exists, rfc3339
 from .kinds import NodeScript
 from .lifecycle import Waits
 
-__all__ = [
-    "NODES",
-    "PODS",
-    "SIMULATED_LABEL",
-    "TERMINATE_AFTER",
-    "Kubelet",
-    "Workload",
-    "build_kubelet",
-    "node_addresses",
-    "node_body",
-    "node_name",
-    "node_of",
-    "provider_id",
-    "register_node",
-    "running_status",
-    "set_node_ready",
-]
-
 NODES: Final = Resource("", "v1", "nodes", "Node", namespaced=False)
 SIMULATED_LABEL: Final = "testing.5spot.finos.org/simulated"
 """Label of Nodes that simulated machines became; the simulated kubelet handles only those."""

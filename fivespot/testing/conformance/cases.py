@@ -21,8 +21,6 @@ from .rules import RULES
 from .runner import check_provider
 from .subject import Restart, Subject, Timing
 
-__all__ = ["ProviderConformance"]
-
 
 class ProviderConformance:
     """Base class of the conformance tests of a provider. Subclass it under a name that pytest collects::

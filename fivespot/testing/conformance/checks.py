@@ -19,24 +19,6 @@ from .harness import FINALIZER, Harness, InconclusiveError, NoVerdictError, Viol
 from .history import ObjectHistory, Observation, StatusWrite, brief
 from .subject import BoundarySpec
 
-__all__ = [
-    "check_boundary",
-    "check_deletion",
-    "check_flip",
-    "check_foreign_conditions",
-    "check_invalid_spec",
-    "check_isolation",
-    "check_ready",
-    "check_recovers",
-    "check_recreated",
-    "check_restart",
-    "check_status_restored",
-    "check_steady",
-    "check_verdict",
-    "check_verdict_held",
-    "check_write_loop",
-]
-
 _SECOND: Final = 1.1
 """Seconds after which a timestamp with whole seconds differs."""
 _GRACE: Final = 1.0

@@ -11,8 +11,6 @@ from fivespot.runtime import find_condition
 
 from .harness import Harness, InconclusiveError, ViolationError
 
-__all__ = ["check_active_required", "check_move_label", "check_served", "check_status_subresource"]
-
 _DEFAULTED_KINDS: Final = frozenset({"TimeBasedSpotSchedule", "CapitalMarketsSchedule"})
 """Kinds that keep the default of status.active for compatibility with 5-Spot."""
 

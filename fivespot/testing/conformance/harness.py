@@ -29,17 +29,6 @@ from .history import Episode, ObjectHistory, Observation, brief
 from .recorder import Recorder
 from .subject import Spec, Subject, Timing
 
-__all__ = [
-    "ANNOTATION",
-    "FINALIZER",
-    "Harness",
-    "InconclusiveError",
-    "NoVerdictError",
-    "ViolationError",
-    "single_error",
-]
-
-
 ANNOTATION = "conformance.5spot.finos.org/touched"
 FINALIZER = "conformance.5spot.finos.org/hold"
 """The kit's finalizer, which keeps a deleted object so that it can be observed."""

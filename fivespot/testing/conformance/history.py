@@ -11,8 +11,6 @@ from typing import Any, NamedTuple
 from fivespot.api.types import UNOBSERVED_STATUS
 from fivespot.runtime import Key, find_condition
 
-__all__ = ["CLOCK_SKEW", "MANAGER", "Episode", "ObjectHistory", "Observation", "StatusWrite", "brief"]
-
 MANAGER = "fivespot-conformance"
 """Field manager of the kit's own writes."""
 

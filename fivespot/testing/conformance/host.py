@@ -23,8 +23,6 @@ from .harness import single_error
 from .installation import apply_definition, remove_definition
 from .subject import Restart
 
-__all__ = ["with_provider"]
-
 T = TypeVar("T")
 
 _LIMIT = 30.0

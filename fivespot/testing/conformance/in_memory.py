@@ -18,8 +18,6 @@ from .report import ConformanceReport
 from .runner import check_provider
 from .subject import Subject, Timing
 
-__all__ = ["check_in_memory"]
-
 
 def check_in_memory(
     provider: Provider[Any], subject: Subject, timing: Timing, skip: Collection[str]

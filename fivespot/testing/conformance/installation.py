@@ -12,8 +12,6 @@ from fivespot.runtime.cache.crds import read_definition
 from fivespot.runtime.errors import FivespotError, KindNotServedError, NotServedError
 from fivespot.testing._objects import delete_by_name
 
-__all__ = ["SERVED_LIMIT", "apply_definition", "remove_definition"]
-
 SERVED_LIMIT: Final = 30.0
 """Seconds within which an installed kind has to be served."""
 _POLL: Final = 0.1

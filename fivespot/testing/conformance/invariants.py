@@ -13,22 +13,6 @@ from fivespot.runtime.objects import rfc3339
 from .harness import Harness, InconclusiveError, ViolationError
 from .history import CLOCK_SKEW, Episode, ObjectHistory, Observation, brief
 
-__all__ = [
-    "HistoryCheck",
-    "active_in_every_write",
-    "check_histories",
-    "condition_shape",
-    "first_write",
-    "flip_once",
-    "next_transition",
-    "observed_generation",
-    "observed_generation_present",
-    "spec_untouched",
-    "texts",
-    "timestamps",
-    "transition_time",
-]
-
 HistoryCheck: TypeAlias = Callable[[ObjectHistory], Iterator[str]]
 """Yields a description of each violation in the history of one object."""
 

@@ -14,8 +14,6 @@ from fivespot.runtime.objects import parse_version
 
 from .history import ObjectHistory, Observation
 
-__all__ = ["Recorder", "RecordingLostError"]
-
 T = TypeVar("T")
 
 _SERVER_TIMEOUT = 600.0

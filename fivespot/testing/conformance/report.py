@@ -10,8 +10,6 @@ from xml.etree import ElementTree as ET  # written, never parsed
 
 from .rules import ConformanceRule
 
-__all__ = ["NOT_SELECTED", "ConformanceReport", "RuleOutcome", "RuleResult"]
-
 NOT_SELECTED = "not selected"
 
 _MARKS = {"passed": "ok  ", "failed": "FAIL", "warning": "warn", "skipped": "skip"}

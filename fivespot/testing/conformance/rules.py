@@ -12,8 +12,6 @@ from .harness import Harness
 from .history import Observation
 from .invariants import check_histories
 
-__all__ = ["RULES", "Check", "CheckPhase", "ConformanceRule"]
-
 Check: TypeAlias = Callable[[Harness], Awaitable[str | None]]
 """Checks one provider; returns a remark or None, raises ViolationError or InconclusiveError."""
 

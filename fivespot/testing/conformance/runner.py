@@ -36,8 +36,6 @@ from .report import NOT_SELECTED, ConformanceReport, RuleOutcome, RuleResult
 from .rules import RULES, CheckPhase, ConformanceRule
 from .subject import Spec, Subject, Timing
 
-__all__ = ["Progress", "check_provider"]
-
 Progress: TypeAlias = Callable[[RuleResult, int, int], None]
 """``progress(result, done, total)`` is called after each rule."""
 

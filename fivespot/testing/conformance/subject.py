@@ -14,20 +14,6 @@ from fivespot.api.yaml_documents import load_documents
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 
-__all__ = [
-    "SHIPPED",
-    "BoundarySpec",
-    "Flip",
-    "Restart",
-    "Samples",
-    "Spec",
-    "Subject",
-    "Timing",
-    "read_samples",
-    "read_spec",
-    "soon",
-]
-
 Spec: TypeAlias = Mapping[str, Any]
 """The ``spec`` of a manifest."""
 

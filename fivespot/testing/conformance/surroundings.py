@@ -15,8 +15,6 @@ from .harness import Harness, InconclusiveError, ViolationError
 from .history import MANAGER, brief
 from .installation import apply_definition, remove_definition
 
-__all__ = ["check_other_kinds", "check_redundant_writes"]
-
 _WATCHED: Final = 3.0
 """Seconds for which a write to another kind, or one that changes nothing, is waited for."""
 _REQUESTS: Final = "apiserver_request_total{"

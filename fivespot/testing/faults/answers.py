@@ -11,8 +11,6 @@ from fivespot.apiserver import ApiRequest, ApiResponse, DisconnectedError, Handl
 
 from .streams import BlockStream, close
 
-__all__ = ["Fail", "Gone", "Refuse", "Reset", "StaleList", "Throttle"]
-
 _JSON = "application/json"
 _REASONS = {
     400: "BadRequest",

@@ -14,8 +14,6 @@ from fivespot.apiserver.protocol.json_codec import decode_json
 from .answers import Fail
 from .streams import EditedStream
 
-__all__ = ["Duplicate", "EndMarker", "LoseEvents", "NoBookmarks", "Stale"]
-
 _INITIAL_END = "k8s.io/initial-events-end"
 
 

@@ -9,8 +9,6 @@ from typing import Protocol
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 
-__all__ = ["Fault", "Faults", "InjectedFault", "RequestInfo", "Rule"]
-
 _PATCHES = {"PATCH": "patch", "PUT": "update", "POST": "create", "DELETE": "delete"}
 
 

@@ -8,8 +8,6 @@ from dataclasses import dataclass
 
 from fivespot.apiserver import ApiRequest, ApiResponse, DisconnectedError, Handler, Stream
 
-__all__ = ["BlockStream", "Cut", "Drip", "EditedStream", "HalfOpen", "Latency", "close"]
-
 
 class BlockStream:
     """A stream of given blocks."""

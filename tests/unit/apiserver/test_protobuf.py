@@ -6,7 +6,8 @@ import hypothesis.strategies as st
 import pytest
 from hypothesis import given, settings
 
-from fivespot.apiserver.verbs.protobuf import ProtobufError, decode_protobuf
+from fivespot.apiserver.protocol.wire import ProtobufError
+from fivespot.apiserver.verbs.protobuf import decode_protobuf
 
 
 def number(value: int) -> bytes:

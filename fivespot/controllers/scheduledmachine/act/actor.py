@@ -7,6 +7,7 @@ from contextlib import suppress
 from datetime import timedelta
 from typing import Final
 
+from fivespot.lending.controls import Want
 from fivespot.runtime import (
     ApiError,
     FivespotError,
@@ -19,7 +20,7 @@ from fivespot.runtime import (
 from fivespot.runtime.errors import StaleReadError
 from fivespot.runtime.objects import replace
 
-from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, DropFinalizer, Plan, Want
+from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, DropFinalizer, Plan
 from ..decide.run import Run, after_failure, after_refusal, with_created
 from ..limits.creations import begin_attempt, confirm_attempt
 from ..limits.limits import MachineLimits
@@ -33,8 +34,6 @@ from ..observe.stored_status import stored_status_of
 from ..observe.world import machine_resource, template_resources
 from ..report.reporter import Reporter
 from .steps import StepRunner, changed_world
-
-__all__ = ["Actor"]
 
 _SLOW: Final = 40.0
 """Seconds after which status reports a request that has not been answered."""

@@ -22,8 +22,6 @@ from ..observe.ownership import child_is_ours, machine_is_ours
 from ..observe.redact import conceal
 from ..observe.snapshot import Child, Slot, Snapshot
 
-__all__ = ["Creation", "Refused", "together"]
-
 T = TypeVar("T")
 
 _TAKEN: Final = "is taken"

@@ -13,8 +13,6 @@ from ..observe.informers import MachineInformers
 from ..timings import Timings
 from .orphans import OrphanSearch
 
-__all__ = ["HOUSEKEEPING", "Housekeeper"]
-
 HOUSEKEEPING: Final = Key("", "housekeeping")
 """The key under which this work runs in the controller's queue."""
 

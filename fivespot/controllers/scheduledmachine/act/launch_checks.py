@@ -39,8 +39,6 @@ from ..observe.stored_status import LaunchCheck
 from ..observe.world import machine_resource, template_resources
 from .create import together
 
-__all__ = ["LANES", "LaunchChecks"]
-
 LANES: Final = (Key("", "launch-check-1"), Key("", "launch-check-2"))
 """The keys under which checks run, one at a time each."""
 

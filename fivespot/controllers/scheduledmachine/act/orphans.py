@@ -37,8 +37,6 @@ from ..observe.spec import SCHEDULED_MACHINES
 from ..observe.world import CLUSTER_KIND, MACHINE_KIND
 from ..timings import Timings
 
-__all__ = ["OrphanSearch"]
-
 _SLICE: Final = 500
 """The number of cached objects that are examined before other tasks run."""
 _OURS: Final = Selector(Exists(names.LABEL_MACHINE))

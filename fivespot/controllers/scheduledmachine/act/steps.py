@@ -10,6 +10,7 @@ from typing import Any, Final
 import msgspec
 
 from fivespot.api import Reason, names
+from fivespot.lending.controls import Want
 from fivespot.runtime import (
     Client,
     ConflictError,
@@ -38,14 +39,11 @@ from ..decide.plan import (
     Plan,
     Step,
     StepResults,
-    Want,
 )
 from ..decide.step_errors import RefusedStep, refusal
 from ..observe.ownership import machine_is_ours
 from ..observe.snapshot import Slot, Snapshot
 from .create import Creation, Refused, together
-
-__all__ = ["StepRunner", "changed_world"]
 
 _OPTIONAL_SECONDS: Final = 10.0
 """The longest time for which an optional step holds back the steps after it."""

@@ -6,12 +6,13 @@ from datetime import timedelta
 
 from fivespot.api import Reason
 from fivespot.contract import EffectiveVerdict
+from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 
 from ..observe.cluster_api import Known
 from ..observe.snapshot import Snapshot
 from .common_plans import error, known_refusal, waking
-from .plan import PatchMachine, Plan, Want
+from .plan import PatchMachine, Plan
 
 
 def with_adoption(s: Snapshot, plan: Plan) -> Plan:

@@ -15,14 +15,6 @@ from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
 from ..observe.provider_kinds import REGISTER_TAINTS, add_kata_file
 from ..observe.spec import SCHEDULED_MACHINES, template_hash
 
-__all__ = [
-    "build_embedded",
-    "build_machine",
-    "build_releasing_machine",
-    "drain_settings",
-    "source_of",
-]
-
 
 class _Embedded(TypedDict, total=False):
     apiVersion: Any

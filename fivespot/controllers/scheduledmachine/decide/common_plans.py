@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import EffectiveVerdict
+from fivespot.lending.controls import Want
 from fivespot.runtime import find_condition
 from fivespot.runtime.objects import replace
 
@@ -13,23 +14,7 @@ from ..observe.cluster_api import Known
 from ..observe.snapshot import Child, Question, Refusal, Slot, Snapshot
 from ..observe.stored_status import StoredStatus
 from .launchable import spec_problems
-from .plan import Plan, Want
-
-__all__ = [
-    "ask",
-    "child_in",
-    "error",
-    "invalid",
-    "is_our_status",
-    "known_refusal",
-    "removal_phase",
-    "search_needed",
-    "undecided",
-    "unprepared",
-    "unreadable",
-    "waiting",
-    "waking",
-]
+from .plan import Plan
 
 
 def waiting(s: Snapshot, verdict: EffectiveVerdict, want: Want, why: str) -> Plan:

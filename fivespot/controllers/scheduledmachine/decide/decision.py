@@ -18,7 +18,7 @@ from fivespot.contract import (
     Unresolved,
     effective_verdict,
 )
-from fivespot.lending.controls import PAUSE, STOP
+from fivespot.lending.controls import PAUSE, STOP, Want
 from fivespot.runtime.objects import replace
 
 from ..observe.cluster_api import Known
@@ -28,10 +28,8 @@ from .adoption import with_adoption
 from .common_plans import unprepared, unreadable, waiting, waking
 from .down import decide_down
 from .handback import goes_early, hand_back_from
-from .plan import CreateChildren, DeleteMachine, DropFinalizer, PatchMachine, Plan, Want
+from .plan import CreateChildren, DeleteMachine, DropFinalizer, PatchMachine, Plan
 from .up import decide_up
-
-__all__ = ["decide", "wanted"]
 
 _WHILE_RECREATED = (PROVIDER_NOT_FOUND, STATUS_ACTIVE_MISSING)
 

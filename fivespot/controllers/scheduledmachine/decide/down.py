@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from fivespot.api import Phase, Reason
 from fivespot.contract import EffectiveVerdict, Unreadable, Unresolved
 from fivespot.contract.reclaim import EMERGENCY_DRAIN
-from fivespot.lending.controls import CAUSES, Drain
+from fivespot.lending.controls import CAUSES, Drain, Want
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.runtime.telemetry import EventNote
 
@@ -29,22 +29,9 @@ from .common_plans import (
 )
 from .drain import drain_message, drain_patch
 from .handback import close_of, cut_off, early_message
-from .plan import DeleteChildren, DeleteMachine, DropFinalizer, Plan, Want
+from .plan import DeleteChildren, DeleteMachine, DropFinalizer, Plan
 from .release import name_bootstrap_data, releasing, with_release
 from .stalls import while_removing
-
-__all__ = [
-    "FINALIZER_TIMEOUT",
-    "allowance",
-    "decide_down",
-    "deletion_limit",
-    "grace_end",
-    "grace_period",
-    "in_words",
-    "is_limited",
-    "overdue",
-    "reference_changed",
-]
 
 FINALIZER_TIMEOUT = "FinalizerCleanupTimeout"
 

@@ -7,16 +7,14 @@ from datetime import datetime
 from typing import Final
 
 from fivespot.api import names
-from fivespot.lending.controls import CAUSES, Drain
+from fivespot.lending.controls import CAUSES, Drain, Want
 
 from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, MachineView
 from ..observe.instants import read_instant
 from ..observe.snapshot import Snapshot
 from .common_plans import unprepared
 from .handback import SLACK
-from .plan import PatchMachine, Want
-
-__all__ = ["DRAIN_AGAIN", "drain_message", "drain_patch"]
+from .plan import PatchMachine
 
 _NO_DRAIN_BY_KILL: Final = (
     (EXCLUDE_DRAIN, ""),

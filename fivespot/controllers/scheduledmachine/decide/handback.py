@@ -18,8 +18,6 @@ from ..observe.cluster_api import MachineView
 from ..observe.instants import read_instant, whole_second
 from ..observe.snapshot import Snapshot
 
-__all__ = ["SLACK", "close_of", "cut_off", "early_message", "goes_early", "hand_back_from", "no_verdict", "went_early"]
-
 SLACK: Final = timedelta(seconds=30)
 """A difference that is not worth a request: Cluster API looks at a drain only every 20 seconds."""
 _OUTRANKING: Final = frozenset(want for want in Want if not want.by_schedule)

@@ -19,7 +19,7 @@ from fivespot.contract.late import (
     NOT_READY_IN_TIME,
     late_reason,
 )
-from fivespot.lending.controls import HOLD, PAUSE, STOP, Drain
+from fivespot.lending.controls import HOLD, PAUSE, STOP, Drain, Want
 from fivespot.runtime import Condition, find_condition
 from fivespot.runtime.objects import replace, rfc3339
 
@@ -28,9 +28,7 @@ from ..observe.instants import read_instant, whole_second
 from ..observe.snapshot import Snapshot
 from .down import allowance, grace_end, grace_period
 from .handback import SLACK, close_of, no_verdict, went_early
-from .plan import DeleteMachine, Plan, Want
-
-__all__ = ["Timeliness", "timeliness"]
+from .plan import DeleteMachine, Plan
 
 
 class Timeliness(msgspec.Struct, frozen=True):

@@ -13,27 +13,15 @@ from typing import Final
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import Resolved
+from fivespot.lending.controls import Want
 from fivespot.runtime import Condition
 
 from ..observe.cluster_api import Known
 from ..observe.provider_kinds import NEED_VERSION
 from ..observe.snapshot import Snapshot
 from ..observe.stored_status import LaunchCheck
-from .plan import Plan, Want
+from .plan import Plan
 from .step_errors import name_taken
-
-__all__ = [
-    "check_due",
-    "cluster_missing",
-    "foreign_objects",
-    "kata_missing",
-    "launch_check",
-    "launch_inputs",
-    "launchable",
-    "spec_problems",
-    "status_inputs",
-    "version_problem",
-]
 
 _SEMANTIC_VERSION: Final = re.compile(r"v?\d+\.\d+\.\d+([-+][0-9A-Za-z.+-]+)?", re.ASCII)
 _REFUSED_CREATION: Final = (Reason.MACHINE_CREATION_FAILED, Reason.NODE_TAINTS_UNSUPPORTED)

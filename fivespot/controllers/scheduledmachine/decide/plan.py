@@ -17,19 +17,6 @@ from ..observe.snapshot import Child, Question, Slot
 from ..observe.stored_status import ReplacementCount
 from .step_errors import RefusedStep
 
-__all__ = [
-    "CreateChildren",
-    "CreateReleasingMachine",
-    "DeleteChildren",
-    "DeleteMachine",
-    "DropFinalizer",
-    "PatchMachine",
-    "Plan",
-    "Step",
-    "StepResults",
-    "Want",
-]
-
 
 class CreateChildren(msgspec.Struct, frozen=True):
     """Create the missing children: the bootstrap object, the Machine, then the infrastructure object.

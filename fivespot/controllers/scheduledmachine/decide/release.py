@@ -19,8 +19,6 @@ from ..observe.snapshot import Child, Slot, Snapshot
 from .common_plans import child_in, known_refusal, unprepared, waking
 from .plan import CreateReleasingMachine, DeleteMachine, PatchMachine, Plan
 
-__all__ = ["name_bootstrap_data", "releasing", "with_release"]
-
 
 def name_bootstrap_data(s: Snapshot, machine: MachineView) -> tuple[PatchMachine, ...]:
     """Return the patch for a Machine that goes before it has bootstrap data, if a provider holds its infrastructure.

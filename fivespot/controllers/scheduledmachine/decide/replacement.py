@@ -6,6 +6,7 @@ from datetime import datetime
 
 from fivespot.api import Phase, Reason, names
 from fivespot.contract import EffectiveVerdict
+from fivespot.lending.controls import Want
 from fivespot.runtime.telemetry import EventNote
 
 from ..observe.cluster_api import Known, MachineView
@@ -14,7 +15,7 @@ from ..observe.snapshot import Slot, Snapshot
 from ..observe.stored_status import ReplacementCount
 from .common_plans import child_in, known_refusal
 from .launchable import spec_problems
-from .plan import DeleteMachine, Plan, Want
+from .plan import DeleteMachine, Plan
 from .release import name_bootstrap_data
 
 

@@ -25,8 +25,6 @@ from .down import overdue
 from .plan import CreateChildren, DeleteChildren, DeleteMachine, DropFinalizer, Plan, StepResults
 from .step_errors import RefusedStep
 
-__all__ = ["Ending", "Run", "after_failure", "after_refusal", "error_words", "plan_to_report", "with_created"]
-
 
 class Ending(Enum):
     """The ways in which a run can end."""

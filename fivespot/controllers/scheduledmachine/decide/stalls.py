@@ -19,8 +19,6 @@ from ..observe.snapshot import Child, Complaint, Question, Slot, Snapshot
 from .common_plans import ask, waking
 from .plan import PatchMachine, Plan
 
-__all__ = ["while_removing", "while_starting"]
-
 
 def while_starting(s: Snapshot, plan: Plan, machine: MachineView) -> Plan:
     """Report a provider that has failed, or bootstrap data that do not come although the Cluster is initialized."""

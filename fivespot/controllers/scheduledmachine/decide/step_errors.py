@@ -11,8 +11,6 @@ from fivespot.api import Reason
 from fivespot.runtime import ApiError, ForbiddenError, InvalidError, NotFoundError
 from fivespot.runtime.errors import BadRequestError, NotServedError
 
-__all__ = ["REFUSALS", "RefusedStep", "is_over_quota", "name_taken", "refusal", "taints_differ", "taints_refused"]
-
 REFUSALS: Final = (ForbiddenError, InvalidError, BadRequestError, NotFoundError, NotServedError)
 """The answers to a creation that the next try would get too."""
 

@@ -6,6 +6,7 @@ from datetime import timedelta
 
 from fivespot.api import Phase, Reason, names
 from fivespot.contract import EffectiveVerdict
+from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace, rfc3339
 
 from ..observe.cluster_api import Known, MachineView
@@ -16,12 +17,10 @@ from .adoption import left_alone
 from .common_plans import ask, child_in, error, invalid, known_refusal, search_needed, unprepared, unreadable, waiting
 from .drain import DRAIN_AGAIN
 from .launchable import cluster_missing, foreign_objects, kata_missing, version_problem
-from .plan import CreateChildren, DeleteChildren, PatchMachine, Plan, Want
+from .plan import CreateChildren, DeleteChildren, PatchMachine, Plan
 from .release import name_bootstrap_data, releasing, with_release
 from .replacement import after_loss, count_replacement, delayed_until, lost_taints, missing_objects, replacing
 from .stalls import while_removing, while_starting
-
-__all__ = ["decide_up"]
 
 # The same message for a Machine that was just created and one that was found, so that the run after a creation writes
 # nothing.

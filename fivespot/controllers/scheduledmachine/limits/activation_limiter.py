@@ -12,8 +12,6 @@ from fivespot.runtime import Key
 
 from ..settings import ActivationLimits
 
-__all__ = ["ActivationLimiter", "Exceeded"]
-
 _HOUR: Final = 3600.0
 _SWEEP: Final = 60.0
 """Seconds between sweeps for expired entries."""

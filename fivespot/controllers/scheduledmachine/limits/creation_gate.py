@@ -19,8 +19,6 @@ from ..observe.stored_status import stored_status_of
 from ..settings import ActivationLimits
 from .activation_limiter import ActivationLimiter, Exceeded
 
-__all__ = ["CreationGate"]
-
 _HOUR: Final = 3600.0
 
 

@@ -15,8 +15,6 @@ from ..observe.instants import read_instant
 from ..observe.record import Attempt, Record
 from ..observe.snapshot import CreationHold, Snapshot
 
-__all__ = ["await_restore", "begin_attempt", "confirm_attempt", "next_attempt"]
-
 _RAPID: Final = 1.0
 """Seconds after an attempt within which the next one belongs to the same burst."""
 _BURST: Final = 10

@@ -10,8 +10,6 @@ import msgspec
 
 from fivespot.runtime import Key
 
-__all__ = ["DeletionLimiter"]
-
 _MINUTE = 60.0
 _PATIENCE = 5.0
 """Seconds after which a machine that did not take its turn loses its place."""

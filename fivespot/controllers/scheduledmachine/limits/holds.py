@@ -18,8 +18,6 @@ from fivespot.runtime.telemetry import EventNote
 
 from ..observe.snapshot import CreationHold
 
-__all__ = ["Holds"]
-
 _TEXT: Final = 256
 """The maximum length of the administrator's reason in messages, in bytes."""
 

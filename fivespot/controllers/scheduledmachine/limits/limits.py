@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from fivespot.api import Phase, names
+from fivespot.lending.controls import Want
 from fivespot.runtime import Clock, Key, Resource, TransportError
 from fivespot.runtime.errors import ServerError, ServerTimeoutError
 from fivespot.runtime.objects import replace
@@ -16,7 +17,7 @@ from fivespot.runtime.objects import replace
 from ..decide.common_plans import waking
 from ..decide.decision import decide
 from ..decide.down import is_limited
-from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, Plan, StepResults, Want
+from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, Plan, StepResults
 from ..observe.informers import MachineInformers
 from ..observe.instants import read_instant
 from ..observe.live_lookup import LiveLookup
@@ -29,8 +30,6 @@ from .creations import await_restore, next_attempt
 from .deletion_limiter import DeletionLimiter
 from .holds import Holds
 from .refusals import with_refusal
-
-__all__ = ["MachineLimits"]
 
 _MINUTE: Final = 60.0
 

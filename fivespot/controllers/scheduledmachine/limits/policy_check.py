@@ -17,8 +17,6 @@ from fivespot.runtime.errors import NotServedError, ProtocolError
 
 from .holds import Holds
 
-__all__ = ["PolicyCheck", "named_users", "unbound_reason", "unnamed_reason"]
-
 POLICIES: Final = Resource(
     "admissionregistration.k8s.io", "v1", "validatingadmissionpolicies", "ValidatingAdmissionPolicy", namespaced=False
 )

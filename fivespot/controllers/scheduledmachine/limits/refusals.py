@@ -4,17 +4,15 @@ from __future__ import annotations
 
 import re
 
+from fivespot.lending.controls import Want
 from fivespot.runtime import Random
 from fivespot.runtime.objects import replace
 
 from ..decide.decision import wanted
-from ..decide.plan import Want
 from ..decide.step_errors import RefusedStep
 from ..observe.record import Record
 from ..observe.snapshot import Refusal, Snapshot
 from ..timings import Timings
-
-__all__ = ["fingerprint", "note_refusal", "outdate_refusal", "with_refusal"]
 
 _OUTDATED = ""
 """The fingerprint that equals no other."""

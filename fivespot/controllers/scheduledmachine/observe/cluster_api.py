@@ -17,20 +17,6 @@ from fivespot.runtime.objects import encode_exact, group_of
 
 from .instants import read_instant
 
-__all__ = [
-    "CLUSTER",
-    "EXCLUDE_DRAIN",
-    "EXCLUDE_VOLUMES",
-    "MACHINE",
-    "ChildRef",
-    "ClusterApi",
-    "ClusterView",
-    "Known",
-    "MachineView",
-    "read_cluster",
-    "read_machine",
-]
-
 EXCLUDE_DRAIN: Final = "machine.cluster.x-k8s.io/exclude-node-draining"
 EXCLUDE_VOLUMES: Final = "machine.cluster.x-k8s.io/exclude-wait-for-node-volume-detach"
 

@@ -16,8 +16,6 @@ from fivespot.runtime.objects import UNDECODABLE
 from .redact import conceal_text
 from .snapshot import Complaint
 
-__all__ = ["read_complaint"]
-
 _LIMIT: Final = 400
 _FAILURE: Final = re.compile("Error|Fail|Invalid|Missing|NotFound")
 _REMOVAL: Final = re.compile("Delet|Deprovision|Terminat")

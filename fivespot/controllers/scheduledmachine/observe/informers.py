@@ -44,8 +44,6 @@ from .sources import (
 from .spec import SCHEDULED_MACHINES
 from .world import CLUSTER_KIND, MACHINE_KIND, machine_version
 
-__all__ = ["MachineInformers"]
-
 KindInfo = KindState | KindAbsent | KindUnknown
 
 

@@ -6,8 +6,6 @@ from datetime import MAXYEAR, MINYEAR, datetime, timedelta
 
 from fivespot.runtime.objects import parse_rfc3339
 
-__all__ = ["read_instant", "whole_second"]
-
 
 def read_instant(value: object) -> datetime | None:
     """Parse an RFC 3339 instant, in UTC; None for anything else."""

@@ -17,8 +17,6 @@ import msgspec
 from fivespot.runtime import Object
 from fivespot.runtime.objects import UNDECODABLE
 
-__all__ = ["DEEPEST", "abridged", "around_spec", "has_many_values", "with_status_only"]
-
 DEEPEST: Final = 100
 """The levels of nesting that a field may have: fewer than truncation leaves, so that a truncated spec is invalid."""
 

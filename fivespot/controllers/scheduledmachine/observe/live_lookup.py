@@ -30,8 +30,6 @@ from .protocols import Inputs
 from .snapshot import Answers, Child, Complaint, Question, Slot, Snapshot
 from .world import named_kinds, template_resources
 
-__all__ = ["LiveLookup", "Unanswered"]
-
 _BRIEF: Final = 10.0
 """Seconds that a read may take in a run which has lost time to a failure already."""
 

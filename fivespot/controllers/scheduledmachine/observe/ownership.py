@@ -7,8 +7,6 @@ from fivespot.runtime import GroupKind, Head
 
 from .cluster_api import MachineView
 
-__all__ = ["child_is_ours", "machine_is_ours", "machine_is_restored", "machine_was_ours"]
-
 
 def machine_is_ours(machine: Head, owner_uid: str) -> bool:
     """Whether a Machine is ours: its controller reference has our uid. Labels can be lost or copied."""

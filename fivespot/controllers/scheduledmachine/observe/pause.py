@@ -18,8 +18,6 @@ from fivespot.runtime.objects import UNDECODABLE, rfc3339
 
 from .instants import read_instant
 
-__all__ = ["TEXT_BYTES", "Pause", "pause_in_force", "read_pause"]
-
 TEXT_BYTES: Final = 256
 """The longest name and the longest reason that are shown."""
 _VALUE_LENGTH: Final = 4096

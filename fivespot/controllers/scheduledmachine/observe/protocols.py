@@ -13,8 +13,6 @@ from fivespot.runtime.objects import KindState
 
 from .snapshot import Slot
 
-__all__ = ["Inputs", "NamedKind", "ObjectReader", "OpenKind"]
-
 
 class NamedKind(msgspec.Struct, frozen=True):
     """A kind that a child of one ScheduledMachine can have.

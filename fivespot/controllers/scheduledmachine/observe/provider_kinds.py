@@ -7,8 +7,6 @@ from typing import Any, Final
 
 from fivespot.api import names
 
-__all__ = ["BACK_OFF", "KATA_PATHS", "NEED_VERSION", "REGISTER_TAINTS", "REMOTE_FINALIZER", "add_kata_file"]
-
 Taints = Sequence[Mapping[str, str]]
 
 NEED_VERSION: Final = frozenset({"KubeadmConfig", "TinkerbellMachine"})

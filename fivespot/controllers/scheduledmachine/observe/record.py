@@ -16,8 +16,6 @@ from .snapshot import Refusal
 from .spec import SpecView
 from .stored_status import LaunchCheck
 
-__all__ = ["Attempt", "Record", "Transition"]
-
 
 class Attempt(NamedTuple):
     """An attempt to create a machine.

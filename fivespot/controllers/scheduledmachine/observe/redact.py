@@ -19,8 +19,6 @@ from fivespot.runtime.objects import replace
 
 from .large_objects import has_many_values
 
-__all__ = ["conceal", "conceal_text"]
-
 _HIDDEN: Final = "(hidden)"
 _ALL_HIDDEN: Final = "(hidden: the spec has too many values to find them in the server's message)"
 _SHORTEST: Final = 4

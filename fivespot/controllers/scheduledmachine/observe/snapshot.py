@@ -24,19 +24,6 @@ from .pause import Pause, pause_in_force
 from .spec import SpecView
 from .stored_status import LaunchCheck, StoredStatus
 
-__all__ = [
-    "Answers",
-    "Child",
-    "Complaint",
-    "CreationHold",
-    "Question",
-    "Refusal",
-    "Slot",
-    "Snapshot",
-    "TemplateState",
-    "World",
-]
-
 
 class Slot(StrEnum):
     """The two children beside the Machine."""

@@ -24,8 +24,6 @@ from .stored_status import StoredStatus, read_stored_status, stored_status_of
 from .workload import with_access
 from .world import CLUSTER_KIND, MACHINE_KIND, observe_machine
 
-__all__ = ["LARGE_OBJECT", "SnapshotSource", "status_to_decide_by"]
-
 LARGE_OBJECT: Final = 64 * 1024
 """The size in bytes above which parsing a spec can take a noticeable time."""
 

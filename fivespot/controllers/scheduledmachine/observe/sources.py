@@ -19,22 +19,6 @@ from .spec import outline, read_references
 from .stored_status import read_stored_children
 from .world import named_kinds
 
-__all__ = [
-    "CHILDREN",
-    "CONTROLLER",
-    "INDEX_CLUSTER",
-    "INDEX_KIND",
-    "INDEX_SCHEDULE",
-    "add_indexes",
-    "child_changed",
-    "kept_part_changed",
-    "kinds_of",
-    "phase_of",
-    "schedule_changed",
-    "schedule_value",
-    "settled_since",
-]
-
 CONTROLLER: Final = "scheduledmachine"
 """The name of the controller, in logs, metrics and on its writes."""
 

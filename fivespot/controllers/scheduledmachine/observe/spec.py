@@ -28,19 +28,6 @@ from fivespot.schedule.durations import whole_seconds
 from .large_objects import DEEPEST, around_spec
 from .provider_kinds import NEED_VERSION, REGISTER_TAINTS
 
-__all__ = [
-    "SCHEDULED_MACHINES",
-    "SpecView",
-    "TemplateKind",
-    "outline",
-    "read_duration",
-    "read_handback",
-    "read_references",
-    "read_spec",
-    "spec_checksum",
-    "template_hash",
-]
-
 SCHEDULED_MACHINES: Final = Resource(names.GROUP, names.VERSION, names.PLURAL, names.KIND)
 
 _HASHED: Final = (

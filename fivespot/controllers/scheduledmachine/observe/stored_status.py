@@ -23,16 +23,6 @@ from .cluster_api import ChildRef
 from .instants import read_instant
 from .large_objects import with_status_only
 
-__all__ = [
-    "LaunchCheck",
-    "ReplacementCount",
-    "StoredStatus",
-    "read_shortest_grace",
-    "read_stored_children",
-    "read_stored_status",
-    "stored_status_of",
-]
-
 
 class ReplacementCount(msgspec.Struct, frozen=True):
     """The replacements so far: their number, the time of the last, and the Machine for which it was counted."""

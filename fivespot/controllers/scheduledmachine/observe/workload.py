@@ -13,8 +13,6 @@ from .provider_kinds import KATA_PATHS
 from .spec import SpecView
 from .stored_status import StoredStatus
 
-__all__ = ["WORKLOAD_CONDITIONS", "with_access"]
-
 WORKLOAD_CONDITIONS: Final = (
     ConditionType.CHILD_CLUSTER_REACHABLE,
     ConditionType.NODE_TAINTED,

@@ -20,19 +20,6 @@ from .snapshot import Child, Slot, TemplateState, World
 from .spec import SpecView, TemplateKind
 from .stored_status import StoredStatus
 
-__all__ = [
-    "CLUSTER_KIND",
-    "MACHINE_KIND",
-    "SeenMachine",
-    "machine_resource",
-    "machine_version",
-    "named_kinds",
-    "observe",
-    "observe_machine",
-    "see_machine",
-    "template_resources",
-]
-
 MACHINE_KIND = GroupKind(names.CLUSTER_API_GROUP, "Machine")
 CLUSTER_KIND = GroupKind(names.CLUSTER_API_GROUP, "Cluster")
 KNOWN_VERSIONS = ("v1beta2", "v1beta1")

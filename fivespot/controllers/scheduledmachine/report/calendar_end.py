@@ -13,8 +13,6 @@ from fivespot.runtime.telemetry import EventNote
 from ..decide.plan import Plan
 from ..observe.snapshot import Snapshot
 
-__all__ = ["calendar_events", "calendar_warning"]
-
 
 def calendar_warning(s: Snapshot, plan: Plan) -> Condition | None:
     """Return the condition; None if the calendar does not end, or the machine does not follow its schedule."""

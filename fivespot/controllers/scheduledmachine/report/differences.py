@@ -10,8 +10,6 @@ from fivespot.contract import PROVIDER_NOT_READY, PROVIDER_UNREADABLE, Display
 
 from ..observe.snapshot import Snapshot
 
-__all__ = ["machine_progress_only", "provider_text_only", "schedule_edited", "text_only"]
-
 _SHOWING: Final = (PROVIDER_NOT_READY, PROVIDER_UNREADABLE)
 _DISPLAY_FIELDS: Final = ("message", "providerGeneration", "lastTransitionTime")
 _MIRRORING: Final = (Phase.ACTIVE.value, Phase.SHUTTING_DOWN.value, Phase.EMERGENCY_REMOVE.value)

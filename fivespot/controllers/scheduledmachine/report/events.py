@@ -10,18 +10,17 @@ import msgspec
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract.late import HANDBACK_OVERDUE
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM
+from fivespot.lending.controls import Want
 from fivespot.runtime import Object, find_condition
 from fivespot.runtime.objects import field_writer, rfc3339
 from fivespot.runtime.objects.managed_fields import FieldWriter
 from fivespot.runtime.telemetry import EventNote
 
 from ..decide.late import timeliness
-from ..decide.plan import Plan, Want
+from ..decide.plan import Plan
 from ..observe.snapshot import Snapshot
 from .calendar_end import calendar_events
 from .status import MESSAGE_LIMIT
-
-__all__ = ["status_events", "switch_events"]
 
 
 class _Metadata(TypedDict, total=False):

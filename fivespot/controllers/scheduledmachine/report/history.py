@@ -16,8 +16,6 @@ from ..observe.instants import read_instant
 from ..observe.record import Record
 from ..observe.snapshot import Snapshot
 
-__all__ = ["HistoryCounters", "with_history"]
-
 _DRAINING: Final = ("WaitingForPreDrainHook", "DrainingNode", "WaitingForVolumeDetach")
 """Reasons of the Machine's condition Deleting."""
 

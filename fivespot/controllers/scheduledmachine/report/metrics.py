@@ -9,15 +9,14 @@ from typing import Any, Final
 from fivespot.api import ConditionType
 from fivespot.contract import PROVIDER_CRD_NOT_INSTALLED, Resolved, Unreadable
 from fivespot.contract.late import late_reason
+from fivespot.lending.controls import Want
 from fivespot.runtime import Key, Metrics, Records, find_condition
 
-from ..decide.plan import Plan, Want
+from ..decide.plan import Plan
 from ..observe.record import Record
 from ..observe.snapshot import Snapshot
 from .history import HistoryCounters
 from .transition_times import TransitionTimes
-
-__all__ = ["MachineMetrics"]
 
 _SECONDS: Final = (0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
 

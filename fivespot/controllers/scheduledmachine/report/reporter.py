@@ -42,8 +42,6 @@ from .events import status_events, switch_events
 from .metrics import MachineMetrics
 from .status import build_status
 
-__all__ = ["Reporter", "sooner"]
-
 _RECORDED: Final = ("machineRef", "shutdownRequestedTime", "replacements")
 """The fields by which a later run recognises a deletion as this controller's own."""
 

@@ -12,7 +12,7 @@ from fivespot.contract import (
     Unresolved,
 )
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
-from fivespot.lending.controls import CAUSES
+from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.servers import read_server
 from fivespot.runtime import Condition, find_condition, set_conditions
 from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
@@ -20,15 +20,13 @@ from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
 from ..decide.down import in_words, reference_changed
 from ..decide.late import Timeliness, timeliness
 from ..decide.launchable import launchable, status_inputs
-from ..decide.plan import Plan, Want
+from ..decide.plan import Plan
 from ..observe.cluster_api import Known, MachineView
 from ..observe.pause import Pause
 from ..observe.snapshot import Child, Snapshot
 from ..observe.workload import WORKLOAD_CONDITIONS
 from .calendar_end import calendar_warning
 from .history import with_history
-
-__all__ = ["MESSAGE_LIMIT", "build_status"]
 
 MESSAGE_LIMIT: Final = 1024
 

@@ -12,8 +12,6 @@ from ..observe.instants import read_instant
 from ..observe.record import Record, Transition
 from ..observe.snapshot import Snapshot
 
-__all__ = ["TransitionTimes"]
-
 _BOUNDS: Final = (5.0, 15.0, 30.0, 60.0, 120.0, 180.0, 300.0, 450.0, 600.0, 900.0, 1200.0, 1800.0, 3600.0)
 """Seconds: a virtual machine starts within a minute, bare metal may take most of an hour."""
 

@@ -32,8 +32,6 @@ from fivespot.testing.clusterapi.views import CLUSTER_KIND, CLUSTER_LABEL, PAUSE
 from .externals import ExternalObject, ExternalReference, ObjectTracker
 from .machines import CLUSTERS, MACHINES
 
-__all__ = ["ClusterCore", "build_core_clusters"]
-
 FINALIZER: Final = "cluster.cluster.x-k8s.io"
 _BY_CLUSTER: Final = "core: cluster label"
 

@@ -13,8 +13,6 @@ from fivespot.testing._objects import schemaless_definition
 
 from .machines import CLUSTERS, MACHINES
 
-__all__ = ["core_definitions"]
-
 Json = dict[str, Any]
 
 _NAME: Json = {"type": "string", "minLength": 1, "maxLength": 253}

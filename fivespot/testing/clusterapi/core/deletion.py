@@ -28,16 +28,6 @@ from fivespot.testing.clusterapi.workload import NODES, PODS
 
 from .machine_status import ExternalState, MachineSnapshot, NodeState
 
-__all__ = [
-    "EXCLUDE_DRAIN",
-    "EXCLUDE_VOLUMES",
-    "DeletionAction",
-    "DeletionStep",
-    "drain",
-    "in_slow_step",
-    "next_deletion_step",
-]
-
 Json = dict[str, Any]
 
 EXCLUDE_DRAIN: Final = "machine.cluster.x-k8s.io/exclude-node-draining"

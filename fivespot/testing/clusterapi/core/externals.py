@@ -23,9 +23,6 @@ from fivespot.testing.clusterapi.views import CLUSTER_LABEL
 
 from .machine_status import CONTRACTS
 
-__all__ = ["ExternalObject", "ExternalReference", "ObjectTracker"]
-
-
 _RETRY: Final = 1.0
 
 

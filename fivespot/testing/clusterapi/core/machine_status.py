@@ -10,18 +10,6 @@ from typing import Any, Final
 from fivespot.runtime import Condition, Head, find_condition, set_conditions
 from fivespot.testing.clusterapi.lifecycle import BOOTSTRAP, INFRASTRUCTURE
 
-__all__ = [
-    "CONTRACTS",
-    "ExternalState",
-    "MachineSnapshot",
-    "NodeState",
-    "machine_phase",
-    "machine_status",
-    "read_bootstrap",
-    "read_infrastructure",
-    "read_node",
-]
-
 Json = dict[str, Any]
 
 CONTRACTS: Final = ("v1beta2", "v1beta1")

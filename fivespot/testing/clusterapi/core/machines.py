@@ -41,8 +41,6 @@ from .machine_status import (
     read_node,
 )
 
-__all__ = ["CLUSTERS", "MACHINES", "CoreSettings", "MachineCore", "build_core_machines"]
-
 MACHINES: Final = Resource(CORE_GROUP, "v1beta2", "machines", "Machine")
 CLUSTERS: Final = Resource(CORE_GROUP, "v1beta2", "clusters", "Cluster")
 FINALIZER: Final = "machine.cluster.x-k8s.io"

@@ -13,7 +13,8 @@ import yaml
 from click.testing import CliRunner
 
 from fivespot.cli.main import cli
-from fivespot.cli.new_provider.project import _FILES, Names, name_project, write_project
+from fivespot.cli.new_provider.project import _FILES, name_project, write_project
+from fivespot.cli.scaffold import Names
 from fivespot.runtime import ConfigError
 
 

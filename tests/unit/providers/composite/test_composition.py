@@ -12,9 +12,10 @@ from hypothesis import strategies as st
 from fivespot.contract import Reference
 from fivespot.providers.composite.composition import Clause, Composition
 from fivespot.providers.composite.lookahead import Lookahead, Specs
-from fivespot.providers.composite.outlook import NEVER, Outlook, StateSpan, announced, constant, verdict_at
+from fivespot.providers.composite.outlook import Outlook, StateSpan, announced, constant, verdict_at
 from fivespot.providers.references import Target
 from fivespot.providers.sdk import NoVerdict
+from fivespot.providers.sdk.verdict import NEVER
 from support.schedule_kinds import HOURS, daily
 
 START, HOUR = datetime(2026, 1, 5, tzinfo=UTC), timedelta(hours=1)

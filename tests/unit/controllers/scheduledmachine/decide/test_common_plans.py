@@ -22,9 +22,9 @@ from fivespot.controllers.scheduledmachine.decide.common_plans import (
     unreadable,
     waiting,
 )
-from fivespot.controllers.scheduledmachine.decide.plan import Want
 from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Question, Slot, Snapshot
+from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     BLIND,

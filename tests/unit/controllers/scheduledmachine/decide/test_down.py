@@ -16,7 +16,6 @@ from fivespot.controllers.scheduledmachine.decide.plan import (
     DeleteChildren,
     DeleteMachine,
     PatchMachine,
-    Want,
 )
 from fivespot.controllers.scheduledmachine.observe.cluster_api import (
     EXCLUDE_DRAIN,
@@ -27,6 +26,7 @@ from fivespot.controllers.scheduledmachine.observe.cluster_api import (
 )
 from fivespot.controllers.scheduledmachine.observe.others import Others
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, Question, Slot, Snapshot
+from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     BOOTSTRAP,

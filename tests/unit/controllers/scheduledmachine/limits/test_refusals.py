@@ -8,7 +8,6 @@ from collections.abc import Callable
 import msgspec
 import pytest
 
-from fivespot.controllers.scheduledmachine.decide.plan import Want
 from fivespot.controllers.scheduledmachine.decide.step_errors import RefusedStep
 from fivespot.controllers.scheduledmachine.limits.refusals import (
     fingerprint,
@@ -20,6 +19,7 @@ from fivespot.controllers.scheduledmachine.observe.cluster_api import ClusterApi
 from fivespot.controllers.scheduledmachine.observe.record import Record
 from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, Snapshot, TemplateState
 from fivespot.controllers.scheduledmachine.timings import Timings
+from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     DOWN,
