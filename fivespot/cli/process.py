@@ -14,7 +14,7 @@ import structlog
 
 from fivespot import __version__
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import ActivationLimits, Holds, MachineSettings, PolicyCheck, build
+from fivespot.controllers.scheduledmachine import ActivationLimits, MachineSettings, PolicyCheck, Restrictions, build
 from fivespot.providers.registry import SHIPPED, shipped_controller
 from fivespot.providers.sdk import build_controller
 from fivespot.runtime import (
@@ -136,9 +136,9 @@ def assemble(
     metrics = manager.context.metrics
     metrics.info("fivespot_controller_info", "This process.", version=__version__, instance_id=str(options.instance_id))
     metrics.info("fivespot_tzdata_info", "The time zone data in use.", release=TZDATA_RELEASE)
-    holds = _administrators_holds(options, manager) if admission_policies(options.controllers) else None
+    restrictions = _administrators_restrictions(options, manager) if admission_policies(options.controllers) else None
     for name in options.controllers:
-        manager.add(controller_factory(name, options, holds))
+        manager.add(controller_factory(name, options, restrictions))
     for provider in options.providers:
         manager.add(partial(build_controller, provider))
     if options.workload_namespaces:
@@ -162,47 +162,49 @@ def _add_workload_access(manager: Manager, options: ManagerOptions) -> None:
     workload.add_controllers(manager, settings)
 
 
-def _administrators_holds(options: ManagerOptions, manager: Manager) -> Holds:
-    """Make the holds by administrators, kept up to date and shown while the manager runs."""
-    holds = Holds(require_policy=options.require_admission_policy)
+def _administrators_restrictions(options: ManagerOptions, manager: Manager) -> Restrictions:
+    """Make the administrator's restrictions, kept up to date and shown while the manager runs."""
+    restrictions = Restrictions(require_policy=options.require_admission_policy)
     context = manager.context
     check = PolicyCheck(
         context.ungated_client,
         context.clock,
-        holds,
+        restrictions,
         whole_cluster=context.settings.namespaces is None,
         policies=admission_policies(options.controllers),
     )
 
     def observe_lease(lease: Object) -> None:
-        note = holds.lease_observed(lease)
+        note = restrictions.lease_observed(lease)
         if note is not None:
             context.events.note(ObjectRef.of(LEASES, lease), note)
 
     manager.observe_lease(observe_lease)
     manager.add_runnable("admission policies", check.run)
-    manager.health.add_note("admission policy", holds.policy_note)
-    manager.health.add_note("stop", holds.stop_note)
+    manager.health.add_note("admission policy", restrictions.policy_note)
+    manager.health.add_note("stop", restrictions.stop_note)
     context.metrics.reading(
         "fivespot_admission_policy_bound",
         "Whether the admission policy is in force.",
         ("policy",),
-        holds.bound_readings,
+        restrictions.bound_readings,
     )
     context.metrics.reading(
         "fivespot_stopped",
         "Whether an administrator has stopped every creation and deletion.",
         (),
-        lambda: [((), float(holds.stopped != ""))],
+        lambda: [((), float(restrictions.stopped != ""))],
     )
-    return holds
+    return restrictions
 
 
-def controller_factory(name: str, options: ManagerOptions, holds: Holds | None = None) -> ControllerFactory:
+def controller_factory(
+    name: str, options: ManagerOptions, restrictions: Restrictions | None = None
+) -> ControllerFactory:
     """The factory of a shipped controller; its modules are imported when it is chosen.
 
     :param name: a kind that ``--controllers`` can name.
-    :param holds: the holds by administrators, for the controllers that create and delete.
+    :param restrictions: the administrator's restrictions, for the controllers that create and delete.
     """
     for kind in SHIPPED:
         if kind.lower() == name:
@@ -213,14 +215,16 @@ def controller_factory(name: str, options: ManagerOptions, holds: Holds | None =
         return partial(
             scheduledcapacity.build,
             groups=options.capacity_groups,
-            holds=holds,
+            restrictions=restrictions,
             ready_timeout=timedelta(seconds=options.ready_timeout),
         )
     if name == "scheduledmachineset":
         from fivespot.controllers import scheduledmachineset  # noqa: PLC0415 - as above
 
-        return partial(scheduledmachineset.build, holds=holds, ready_timeout=timedelta(seconds=options.ready_timeout))
-    return partial(build, settings=machine_settings(options), holds=holds)
+        return partial(
+            scheduledmachineset.build, restrictions=restrictions, ready_timeout=timedelta(seconds=options.ready_timeout)
+        )
+    return partial(build, settings=machine_settings(options), restrictions=restrictions)
 
 
 def machine_settings(options: ManagerOptions) -> MachineSettings:

@@ -13,7 +13,7 @@ _CONDITION: Final = "SpotScheduleResolved"
 _MESSAGE_LIMIT: Final = 1024
 
 
-def held_verdict(shown: object) -> HeldVerdict | None:
+def last_verdict(shown: object) -> HeldVerdict | None:
     """Read ``status.spotSchedule``, whatever it holds; None if it is absent."""
     if not isinstance(shown, dict) or not shown:
         return None

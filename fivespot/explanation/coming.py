@@ -44,7 +44,7 @@ def _by_the_plan(j: Evaluated) -> Iterator[Next]:
         yield Next(plan.next_cleanup, "the rate limit on deletions allows this one to begin")
     elif plan.next_cleanup is not None:
         yield Next(plan.next_cleanup, "the grace period ends: the machine is drained and deleted")
-    elif s.creation_hold is not None:
+    elif s.creation_delay is not None:
         yield Next(None, "created as soon as the administrator's limits allow it")
     elif plan.reason == "ReplacementDelayed" and plan.wake is not None:
         yield Next(plan.wake, f"replacement {plan.replaced.count} is created")

@@ -14,6 +14,7 @@ from fivespot.contract.late import late_reason
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import (
     WORKLOAD_CONDITIONS,
+    ChildRole,
     CreateChildren,
     CreateReleasingMachine,
     DeleteChildren,
@@ -21,7 +22,6 @@ from fivespot.controllers.scheduledmachine import (
     DropFinalizer,
     Known,
     PatchMachine,
-    Slot,
     Snapshot,
     Step,
     Want,
@@ -280,8 +280,8 @@ def _precedence(j: Evaluated, schedule: ScheduleFacts) -> Iterator[Rung]:
 def _step(s: Snapshot, step: Step) -> str:
     match step:
         case CreateChildren():
-            bootstrap = ["the bootstrap object"] if Slot.BOOTSTRAP in step.slots else []
-            infrastructure = ["the infrastructure object"] if Slot.INFRASTRUCTURE in step.slots else []
+            bootstrap = ["the bootstrap object"] if ChildRole.BOOTSTRAP in step.roles else []
+            infrastructure = ["the infrastructure object"] if ChildRole.INFRASTRUCTURE in step.roles else []
             return f"create {', '.join([*bootstrap, *([] if step.machine else ['the Machine']), *infrastructure])}"
         case CreateReleasingMachine():
             return f"create a Machine, so that {step.leftover} is released"

@@ -15,7 +15,7 @@ from fivespot.controllers.scheduledmachine import (
     SCHEDULED_MACHINES,
     Answers,
     CreateChildren,
-    CreationHold,
+    CreationDelay,
     DeleteMachine,
     Inputs,
     LiveLookup,
@@ -206,7 +206,7 @@ def _as_held(s: Snapshot, plan: Plan) -> tuple[Snapshot, Plan]:
         return s, decide_machine(s)
     problem = _reported_problem(s.stored)
     if problem is not None and problem[0] in _HELD and any(isinstance(step, CreateChildren) for step in plan.steps):
-        s = replace(s, creation_hold=CreationHold(problem[0], problem[1]))
+        s = replace(s, creation_delay=CreationDelay(problem[0], problem[1]))
         return s, decide_machine(s)
     return s, plan
 

@@ -23,7 +23,7 @@ from fivespot.api import names, scheduledcapacity, scheduledmachineset
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.contract import read_provider
 from fivespot.controllers.scheduledcapacity import build as build_capacities
-from fivespot.controllers.scheduledmachine import Holds
+from fivespot.controllers.scheduledmachine import Restrictions
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.controllers.scheduledmachineset import build as build_sets
 from fivespot.providers.registry import SHIPPED
@@ -202,7 +202,7 @@ class Trio:
 
     world: World
     checks: HealthChecks
-    holds: Holds
+    holds: Restrictions
 
     async def health(self, *kinds: Resource) -> tuple[str, str, str]:
         """Return the one health of these kinds: in Argo CD, in Flux, and for kstatus without our checks."""
@@ -223,7 +223,7 @@ class Trio:
 
 @pytest.fixture
 async def trio(fivespot_cluster, checks: HealthChecks) -> AsyncIterator[Trio]:
-    cluster, holds, w = fivespot_cluster, Holds(), World(fivespot_cluster)
+    cluster, holds, w = fivespot_cluster, Restrictions(), World(fivespot_cluster)
     shared = template(schedule=TIDE, readyTimeout="10m", nodeDrainTimeout="1m", gracefulShutdownTimeout="5m")
     shared["spec"]["infrastructureSpec"]["spec"] = {"createAfterSeconds": 900, "deleteAfterSeconds": 1500}
     async with EmbeddedSystem(cluster) as system:
@@ -235,7 +235,9 @@ async def trio(fivespot_cluster, checks: HealthChecks) -> AsyncIterator[Trio]:
         await w.create(SCHEDULED_CAPACITIES, scaling(readyTimeout="10m"))
         await w.create(SETS, manifest(hosts("a"), name="pool", template=shared))
         await w.create(SCHEDULED_MACHINES, {**machine("pool", "default"), **shared})
-        fleet = cluster.manager(partial(build_sets, holds=holds), partial(build_capacities, holds=holds), name="fleet")
+        fleet = cluster.manager(
+            partial(build_sets, restrictions=holds), partial(build_capacities, restrictions=holds), name="fleet"
+        )
         async with system.manager(holds=holds), fleet:
             await asyncio.sleep(60)
             yield Trio(w, checks, holds)

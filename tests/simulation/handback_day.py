@@ -15,7 +15,7 @@ from math import inf
 from random import Random
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import Holds, MachineSettings
+from fivespot.controllers.scheduledmachine import MachineSettings, Restrictions
 from fivespot.runtime import Key, ManagerSettings, NotFoundError, Object, Resource, find_condition, merge_patch
 from fivespot.runtime.objects import rfc3339
 from fivespot.testing.cluster import EmbeddedCluster
@@ -114,7 +114,7 @@ class HandbackDay:
 
     def _manager(self, name):
         plan = self.plan
-        self._holds[name] = Holds()
+        self._holds[name] = Restrictions()
         self._show_stop(name, self._cluster.elapsed in plan.stopped)
         limits = MachineSettings(
             shortest_grace=timedelta(seconds=plan.shortest_grace), max_deletions_per_minute=1 if plan.limited else None

@@ -133,7 +133,7 @@ async def running_lab(cluster, *, on=True, holds=None, **settings):
         await system.add_cluster("default")
         await add_switch(system, "nights", enabled=on)
         machines = MachineSettings(**settings)
-        sets = partial(build, holds=holds, ready_timeout=machines.ready_timeout)
+        sets = partial(build, restrictions=holds, ready_timeout=machines.ready_timeout)
         await lab.managers.add("5spot-controller", partial(system.manager, machine_settings=machines))
         await lab.managers.add("fleet", partial(cluster.manager, sets, name="fleet"))
         try:

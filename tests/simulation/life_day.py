@@ -18,7 +18,7 @@ from random import Random
 from fivespot.api import names, scheduledmachineset
 from fivespot.controllers import scheduledmachine
 from fivespot.controllers import scheduledmachineset as set_controller
-from fivespot.controllers.scheduledmachine import Holds
+from fivespot.controllers.scheduledmachine import Restrictions
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import build_controller
@@ -167,10 +167,10 @@ class LifeDay:
     # The manager and its administrator
 
     def _manager(self):
-        self._holds = Holds()
+        self._holds = Restrictions()
         self._show_stop()
         providers = (partial(build_controller, shipped_provider(kind)) for kind in KINDS if kind != PLAYED.kind)
-        controllers = (partial(each.build, holds=self._holds) for each in (scheduledmachine, set_controller))
+        controllers = (partial(each.build, restrictions=self._holds) for each in (scheduledmachine, set_controller))
         return self._cluster.manager(*controllers, *providers, name="5spot")
 
     async def _attend(self, attended):

@@ -26,7 +26,7 @@ class World:
         self.cluster, self.client = cluster, cluster.client
 
     def manager(self, holds=None, **options):
-        return self.cluster.manager(partial(build, holds=holds), **options)
+        return self.cluster.manager(partial(build, restrictions=holds), **options)
 
     async def create(self, resource, given):
         await self.client.create(resource, given)

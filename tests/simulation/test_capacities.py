@@ -15,7 +15,7 @@ from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.contract.history import read_history
 from fivespot.contract.replica_time import read_replica_time
 from fivespot.controllers.scheduledcapacity import build
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Holds
+from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Restrictions
 from fivespot.runtime import Key, NotFoundError, Resource
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.runtime.objects import rfc3339
@@ -278,7 +278,7 @@ async def test_a_number_that_another_declares_is_left_alone(manager, applies, an
 @pytest.mark.contract("E10")
 @pytest.mark.parametrize("manager", ["capi-topology", "helm"])
 async def test_replicas_that_another_applies_are_said_to_be_kept_only_once_they_are(manager):
-    holds = Holds()
+    holds = Restrictions()
     holds.stopped = "stopped"
     async with world(scaling(target="theirs")) as w:
         apply = partial(w.client.apply, POOLS, Key("default", "theirs"), field_manager=manager, force=True)
@@ -511,7 +511,7 @@ async def test_no_capacity_is_lent_of_a_node_that_a_scheduled_machine_has():
 
 @pytest.mark.contract("E7")
 async def test_the_administrators_holds_apply():
-    holds = Holds(require_policy=True)
+    holds = Restrictions(require_policy=True)
     async with running(scaling(enabled=False), pool(replicas=3), holds=holds) as w:
         assert (await w.replicas(), await w.state()) == (3, ("Pending", "AdmissionPolicyMissing"))
         holds.policies_observed({"policy": ""})
@@ -528,14 +528,14 @@ async def test_the_administrators_holds_apply():
 
 @pytest.mark.contract("E7")
 async def test_without_the_policies_an_author_gains_nothing_by_first_asking_for_the_present_size():
-    async with running(scaling(), pool(replicas=5), holds=Holds(require_policy=True)) as w:
+    async with running(scaling(), pool(replicas=5), holds=Restrictions(require_policy=True)) as w:
         await w.change(SCHEDULED_CAPACITIES, spec={"enabled": False})
         assert (await w.replicas(), await w.state()) == (5, ("Pending", "AdmissionPolicyMissing"))
 
 
 @pytest.mark.contract("E7")
 async def test_without_the_policies_an_edit_of_a_capacity_that_is_down_raises_and_creates_nothing():
-    holds = Holds(require_policy=True)
+    holds = Restrictions(require_policy=True)
     holds.policies_observed({"policy": ""})
     async with running(holds=holds, active=False) as w:
         await w.create(SCHEDULED_CAPACITIES, owning("own"))

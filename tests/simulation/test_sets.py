@@ -8,7 +8,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
-from fivespot.controllers.scheduledmachine import ActivationLimits, Holds
+from fivespot.controllers.scheduledmachine import ActivationLimits, Restrictions
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.runtime import Key, find_condition
 from fivespot.runtime.client import Propagation
@@ -366,7 +366,7 @@ async def test_a_set_that_waits_for_nothing_but_grace_says_so(lab):
 
 
 async def test_a_stop_holds_back_all_but_the_kill_switch(fivespot_cluster):
-    holds = Holds()
+    holds = Restrictions()
     async with running_lab(fivespot_cluster, holds=holds) as lab:
         await lab.create(hosts("ab"))
         holds.stopped = "stopped by the administrator"

@@ -98,36 +98,39 @@ class TargetAccess:
             problem = f"{type_.kind} {name} does not state its replicas; set them once to its present size: {command}"
             return Unusable(CapacityReason.TARGET_NOT_WRITABLE, problem)
 
-    async def write(self, s: Snapshot, plan: Plan) -> str | Unusable:
+    async def write(self, snapshot: Snapshot, plan: Plan) -> str | Unusable:
         """Carry out a plan, on the target as it was read and no other state; return its uid."""
-        assert isinstance(s.target, Target)
-        resource, head = await self._resource(s.head, s.spec), s.target.head
+        assert isinstance(snapshot.target, Target)
+        resource, head = await self._resource(snapshot.head, snapshot.spec), snapshot.target.head
         try:
-            if s.spec.target is not None:
-                return await self._apply(resource, s, head, plan.value)
+            if snapshot.spec.target is not None:
+                return await self._apply(resource, snapshot, head, plan.value)
             assert head is not None
             key = Key(head.namespace, head.name)
             if plan.share:
                 # With a conversion webhook the server answers an outdated version by 500, not 409; both are retried.
                 metadata = {"uid": head.uid, "resourceVersion": str(head.version)}
-                scale = {**_SCALE, "metadata": metadata, "spec": {"replicas": s.target.value}}
+                scale = {**_SCALE, "metadata": metadata, "spec": {"replicas": snapshot.target.value}}
                 await self._client.apply(resource, key, scale, subresource="scale", field_manager=FIELD_MANAGER)
                 return head.uid
             # The range goes first, so that the autoscaler does not undo the replicas.
-            if s.spec.capacity.active_range is not None and s.target.range != (str(plan.low), str(plan.high)):
+            if snapshot.spec.capacity.active_range is not None and snapshot.target.range != (
+                str(plan.low),
+                str(plan.high),
+            ):
                 patch = merge_patch({"metadata": {"annotations": range_annotations(plan.low, plan.high)}}, head)
                 head = (await self._client.patch(resource, key, patch, field_manager=FIELD_MANAGER)).head
-            if plan.value != s.target.value:
+            if plan.value != snapshot.target.value:
                 patch = merge_patch({"spec": {"replicas": plan.value}}, head)
                 await self._client.patch(resource, key, patch, subresource="scale", field_manager=FIELD_MANAGER)
         except NotFoundError as error:
-            raise StaleReadError(f"{s.target_name} was deleted since it was read") from error
+            raise StaleReadError(f"{snapshot.target_name} was deleted since it was read") from error
         except (BadRequestError, ForbiddenError, InvalidError) as error:
             return Unusable(CapacityReason.TARGET_NOT_WRITABLE, str(error))
         return head.uid
 
-    async def _apply(self, resource: Resource, s: Snapshot, head: Head | None, value: int) -> str:
-        body, key = owned_body(s.spec, s.head, value), Key(s.head.namespace, s.head.name)
+    async def _apply(self, resource: Resource, snapshot: Snapshot, head: Head | None, value: int) -> str:
+        body, key = owned_body(snapshot.spec, snapshot.head, value), Key(snapshot.head.namespace, snapshot.head.name)
         if head is not None and head.controller is None:
             # The admission policy allows no other change until the target is ours. An apply by our usual field manager
             # would remove the fields that it leaves out.

@@ -15,7 +15,7 @@ from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, CapacityPhase, 
 from fivespot.contract import UNREADABLE_PATIENCE, Reference, Unreadable, due_wait
 from fivespot.contract.late import READY_TIMEOUT, late_reason
 from fivespot.contract.verdict_status import resolved_condition
-from fivespot.controllers.scheduledmachine import Holds
+from fivespot.controllers.scheduledmachine import Restrictions
 from fivespot.runtime import (
     DONE,
     ApiError,
@@ -56,28 +56,28 @@ _log = structlog.get_logger("fivespot.scheduledcapacity")
 def build(
     context: ManagerContext,
     groups: Collection[str] = names.CAPACITY_GROUPS,
-    holds: Holds | None = None,
+    restrictions: Restrictions | None = None,
     ready_timeout: timedelta = READY_TIMEOUT,
 ) -> Controller:
     """Return the controller of ScheduledCapacities.
 
     :param groups: the API groups in which it may create targets.
-    :param holds: the administrator's holds, if any.
+    :param restrictions: the administrator's stop and the wait for the admission policy, if any.
     :param ready_timeout: the default of ``spec.readyTimeout``.
     """
 
     def enqueue(key: Key) -> None:
         controller.enqueue(key)
 
-    inputs, holds = CapacityInputs(context.cache, enqueue), holds or Holds()
-    reconciler = _Reconciler(context, inputs, TargetAccess(context.client, groups), holds, ready_timeout)
+    inputs, restrictions = CapacityInputs(context.cache, enqueue), restrictions or Restrictions()
+    reconciler = _Reconciler(context, inputs, TargetAccess(context.client, groups), restrictions, ready_timeout)
     # B5.6: after the schedule providers of this process.
     controller = context.controller(
         _CONTROLLER, reconciler, backoff=Backoff(base=0.1, cap=30.0), order=1, records=reconciler.records
     )
     controller.watches(inputs.capacities, predicate=not_written_by(_CONTROLLER))
     controller.at_start(reconciler.begin_term)
-    holds.subscribe(inputs.enqueue_all)
+    restrictions.subscribe(inputs.enqueue_all)
     return controller
 
 
@@ -103,7 +103,7 @@ class _Reconciler:
         context: ManagerContext,
         inputs: CapacityInputs,
         access: TargetAccess,
-        holds: Holds,
+        restrictions: Restrictions,
         ready_timeout: timedelta,
     ) -> None:
         self.records = Records(_Record, dropped=lambda key, _: context.plans.forget(_CONTROLLER, key))
@@ -111,7 +111,7 @@ class _Reconciler:
         self._clock = context.clock
         self._inputs = inputs
         self._access = access
-        self._holds = holds
+        self._restrictions = restrictions
         self._writer = StatusWriter(context, SCHEDULED_CAPACITIES, inputs.capacities.get, _STATUS)
         self._ready_timeout = ready_timeout
         self._leading_since = 0.0
@@ -157,22 +157,22 @@ class _Reconciler:
         if (newest := self._inputs.capacities.get(key)) is None or newest.head.version != obj.head.version:
             # It was edited or deleted while the target was read.
             return Result(requeue_after=0.0)
-        s = self._observe(obj, record, spec, stored, target)
-        plan, uid = decide(s), ""
+        snapshot = self._observe(obj, record, spec, stored, target)
+        plan, uid = decide(snapshot), ""
         try:
-            plan, uid = await self._act(key, s, plan)
+            plan, uid = await self._act(key, snapshot, plan)
         except _TRANSIENT as error:
             failure, plan = error, refused(plan, _unreachable(error))
-        times = timeliness(s, plan)
-        status = build_status(s, plan, times, uid)
+        times = timeliness(snapshot, plan)
+        status = build_status(snapshot, plan, times, uid)
         # A restart, a conflict or a short outage is not worth a report (A15).
-        unsure = failure is not None or isinstance(s.resolution, Unreadable) or s.governor is None
+        unsure = failure is not None or isinstance(snapshot.resolution, Unreadable) or snapshot.node_machine is None
         patience = self._patience(record, unsure=unsure)
         if plan.write or not (patience or (plan.obstacle and plan.obstacle.brief)):
             await self._report(obj, record, stored, status)
         if failure is not None:
             raise failure
-        wait = _next_run(s, times, patience)
+        wait = _next_run(snapshot, times, patience)
         if record.status.due is not None:
             wait = min(wait, record.status.due - self._clock.monotonic())
         return Result(requeue_after=wait, phase=status["phase"])
@@ -200,26 +200,32 @@ class _Reconciler:
             target=target,
             due_wait=due_wait(resolution, now, waited=monotonic - since, running=running),
             rival=self._inputs.rival(obj),
-            governor=self._inputs.governor(namespace, spec.node_name) if spec.node_name else "",
-            stopped=self._holds.stopped,
-            unguarded=hold.message if (hold := self._holds.creation) else "",
+            node_machine=self._inputs.node_machine(namespace, spec.node_name) if spec.node_name else "",
+            stopped=self._restrictions.stopped,
+            unguarded=delay.message if (delay := self._restrictions.creation) else "",
             ready_timeout=self._ready_timeout,
         )
 
-    async def _act(self, key: Key, s: Snapshot, plan: Plan) -> tuple[Plan, str]:
+    async def _act(self, key: Key, snapshot: Snapshot, plan: Plan) -> tuple[Plan, str]:
         """Return the plan as it stands after its write, and the uid of what was written."""
         if not plan.write and not plan.share:
             self._context.plans.forget(_CONTROLLER, key)
             return plan, ""
         change: dict[str, object]
-        change = {"target": s.target_name, "value": plan.value, "min": plan.low, "max": plan.high, "reason": plan.want}
+        change = {
+            "target": snapshot.target_name,
+            "value": plan.value,
+            "min": plan.low,
+            "max": plan.high,
+            "reason": plan.want,
+        }
         if plan.share:
-            change = {"target": s.target_name, "reason": CapacityReason.REPLICAS_SHARED}
+            change = {"target": snapshot.target_name, "reason": CapacityReason.REPLICAS_SHARED}
         if self._context.settings.dry_run:
             self._context.plans.note(_CONTROLLER, key, change)
             _log.info("would write the capacity", **change)
             return plan, ""
-        written = await self._access.write(s, plan)
+        written = await self._access.write(snapshot, plan)
         if isinstance(written, Unusable):
             return refused(plan, written), ""
         if plan.changes and plan.write:
@@ -244,8 +250,8 @@ def _unreachable(error: Exception) -> Unusable:
     return Unusable(CapacityReason.TARGET_UNREACHABLE, f"will be retried: {error}")
 
 
-def _next_run(s: Snapshot, times: Timeliness, patience: float) -> float:
-    waits = [_POLL, s.due_wait, patience]
+def _next_run(snapshot: Snapshot, times: Timeliness, patience: float) -> float:
+    waits = [_POLL, snapshot.due_wait, patience]
     if times.deadline is not None and not times.late:
-        waits += [_POLL_IN_TRANSITION, (times.deadline - s.now).total_seconds()]
+        waits += [_POLL_IN_TRANSITION, (times.deadline - snapshot.now).total_seconds()]
     return min(wait for wait in waits if wait > 0)

@@ -18,7 +18,7 @@ from fivespot.api.scheduledcapacity import (
 from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective_verdict
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.provider import strict_instant
-from fivespot.contract.verdict_status import held_verdict
+from fivespot.contract.verdict_status import last_verdict
 from fivespot.lending.controls import STOP, Controls, Ruling, Want, rule
 from fivespot.runtime import Head, find_condition
 
@@ -39,7 +39,7 @@ class Snapshot:
     :param stored: the status.
     :param due_wait: seconds for which a change that the schedule announced is still awaited (A3).
     :param rival: an older ScheduledCapacity with the same target.
-    :param governor: the ScheduledMachine that has ``spec.nodeName``; "" for none, None while that is not known.
+    :param node_machine: the ScheduledMachine that has ``spec.nodeName``; "" for none, None while that is not known.
     :param stopped: the administrator's stop.
     :param unguarded: why the admission policies, which the manager requires, are not in force.
     :param ready_timeout: the default of ``spec.readyTimeout``.
@@ -53,7 +53,7 @@ class Snapshot:
     target: Target | Unusable
     due_wait: float = 0.0
     rival: str = ""
-    governor: str | None = ""
+    node_machine: str | None = ""
     stopped: str = ""
     unguarded: str = ""
     ready_timeout: timedelta = READY_TIMEOUT
@@ -112,15 +112,17 @@ class Plan:
         return self.want is Want.INACTIVE and not self.verdict.known
 
 
-def decide(s: Snapshot) -> Plan:
+def decide(snapshot: Snapshot) -> Plan:
     """Return the plan for one ScheduledCapacity at the instant of its snapshot."""
-    spec, target = s.spec, s.target
-    verdict = effective_verdict(s.resolution, held_verdict(s.stored.get("spotSchedule")), s.reference)
-    want = _ruling(s, verdict).want
-    up = not want.down and not s.governor
+    spec, target = snapshot.spec, snapshot.target
+    verdict = effective_verdict(
+        snapshot.resolution, last_verdict(snapshot.stored.get("spotSchedule")), snapshot.reference
+    )
+    want = _ruling(snapshot, verdict).want
+    up = not want.down and not snapshot.node_machine
     low, high = _bounds(spec, up=up)
     plan = Plan(verdict=verdict, want=want, up=up, low=low, high=high, value=low)
-    plan = replace(plan, corrections=_corrections(s) if _same_task(s, plan) else 0)
+    plan = replace(plan, corrections=_corrections(snapshot) if _same_task(snapshot, plan) else 0)
     if isinstance(target, Unusable):
         return refused(plan, target)
     value = min(max(target.value or 0, low), high)
@@ -129,13 +131,14 @@ def decide(s: Snapshot) -> Plan:
     plan = replace(plan, value=value, changes=changes, write=changes or target.outdated)
     # A scale leaves a 0 out, so the server takes an apply of 0 for a change, and refuses it.
     if target.declarer is not None and target.declarer.server_side and target.value and not target.shared:
-        plan = replace(plan, share=not (s.rival or s.stopped or s.unguarded))
-    if (obstacle := _obstacle(s, plan, target)) is not None:
+        plan = replace(plan, share=not (snapshot.rival or snapshot.stopped or snapshot.unguarded))
+    if (obstacle := _obstacle(snapshot, plan, target)) is not None:
         plan = replace(plan, write=False, obstacle=obstacle)
-    elif target.unmarked and not (s.stopped or s.unguarded):
+    elif target.unmarked and not (snapshot.stopped or snapshot.unguarded):
         plan = replace(plan, write=True)
     return replace(
-        plan, corrects=changes and _same_task(s, plan) and _was(s, CapacityCondition.CAPACITY_WRITTEN, "True")
+        plan,
+        corrects=changes and _same_task(snapshot, plan) and _was(snapshot, CapacityCondition.CAPACITY_WRITTEN, "True"),
     )
 
 
@@ -144,10 +147,12 @@ def refused(plan: Plan, why: Unusable) -> Plan:
     return replace(plan, write=False, share=False, obstacle=Obstacle(CapacityPhase.PENDING, why.reason, why.message))
 
 
-def _ruling(s: Snapshot, verdict: EffectiveVerdict) -> Ruling:
-    spec = s.spec
+def _ruling(snapshot: Snapshot, verdict: EffectiveVerdict) -> Ruling:
+    spec = snapshot.spec
     return rule(
-        Controls(kill_switch=spec.kill_switch, stopped=bool(s.stopped), enabled=spec.enabled, active=verdict.active)
+        Controls(
+            kill_switch=spec.kill_switch, stopped=bool(snapshot.stopped), enabled=spec.enabled, active=verdict.active
+        )
     )
 
 
@@ -159,22 +164,24 @@ def _bounds(spec: ScheduledCapacitySpec, *, up: bool) -> tuple[int, int]:
     return value, value
 
 
-def _was(s: Snapshot, type_: str, status: str) -> bool:
-    found = find_condition(s.stored.get("conditions"), type_) or {}
-    return (found.get("status"), found.get("observedGeneration")) == (status, s.head.generation)
+def _was(snapshot: Snapshot, type_: str, status: str) -> bool:
+    found = find_condition(snapshot.stored.get("conditions"), type_) or {}
+    return (found.get("status"), found.get("observedGeneration")) == (status, snapshot.head.generation)
 
 
-def _corrections(s: Snapshot) -> int:
-    last = strict_instant(s.stored.get("lastWriteTime"))
-    calm = last is not None and s.now - last >= _CALM and _was(s, CapacityCondition.CAPACITY_WRITTEN, "True")
-    return 0 if calm else int(s.stored.get("corrections", 0))
+def _corrections(snapshot: Snapshot) -> int:
+    last = strict_instant(snapshot.stored.get("lastWriteTime"))
+    calm = (
+        last is not None and snapshot.now - last >= _CALM and _was(snapshot, CapacityCondition.CAPACITY_WRITTEN, "True")
+    )
+    return 0 if calm else int(snapshot.stored.get("corrections", 0))
 
 
-def _same_task(s: Snapshot, plan: Plan) -> bool:
+def _same_task(snapshot: Snapshot, plan: Plan) -> bool:
     """Whether the stored status is about the same spec, decision and target."""
-    head = s.target.head if isinstance(s.target, Target) else None
-    replaced = head is not None and head.uid != s.stored.get("targetRef", {}).get("uid")
-    return not replaced and _was(s, ConditionType.SCHEDULED, str(plan.up))
+    head = snapshot.target.head if isinstance(snapshot.target, Target) else None
+    replaced = head is not None and head.uid != snapshot.stored.get("targetRef", {}).get("uid")
+    return not replaced and _was(snapshot, ConditionType.SCHEDULED, str(plan.up))
 
 
 def _only_lowers(plan: Plan, target: Target) -> bool:
@@ -185,15 +192,15 @@ def _only_lowers(plan: Plan, target: Target) -> bool:
     return not plan.up and target.head is not None and not target.outdated and lower
 
 
-def _other_writer(s: Snapshot, plan: Plan, target: Target) -> str:
+def _other_writer(snapshot: Snapshot, plan: Plan, target: Target) -> str:
     """Return who else sets the number, and the remedy. Replicas that nobody declares are defaulted to 1."""
-    if s.rival:
+    if snapshot.rival:
         owner = target.head.controller if target.head else None
         remedy = "delete one of them"
         if owner is not None and owner.kind == SCHEDULED_CAPACITIES.kind:
-            other = s.rival if owner.name == s.head.name else s.head.name
+            other = snapshot.rival if owner.name == snapshot.head.name else snapshot.head.name
             remedy = f"delete ScheduledCapacity {other}, and not {owner.name}, which would delete the target too"
-        return f"the older ScheduledCapacity {s.rival} scales it; {remedy}"
+        return f"the older ScheduledCapacity {snapshot.rival} scales it; {remedy}"
     if (declarer := target.declarer) is None:
         return target.scaled_by
     if not target.value:
@@ -203,42 +210,46 @@ def _other_writer(s: Snapshot, plan: Plan, target: Target) -> str:
     elif target.shared or plan.share:
         remedy = f"remove that from {declarer.source}, which leaves it at {target.value}"
         if declarer.skips_unchanged:
-            remedy += f", and add the annotation {_HANDED_OVER}={s.head.name} there, or Flux sees nothing to apply"
+            remedy += (
+                f", and add the annotation {_HANDED_OVER}={snapshot.head.name} there, or Flux sees nothing to apply"
+            )
         return f"{declarer} sets replicas; {remedy}"
     else:
-        first = f"wait until this is over: {s.stopped or s.unguarded}"
+        first = f"wait until this is over: {snapshot.stopped or snapshot.unguarded}"
     return f"{declarer} sets replicas. Do not remove that yet, or the target may shrink to 1; {first}"
 
 
-def _obstacle(s: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
-    if other := _other_writer(s, plan, target):
+def _obstacle(snapshot: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
+    if other := _other_writer(snapshot, plan, target):
         return Obstacle(
-            CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, f"{s.target_name} is left alone: {other}"
+            CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, f"{snapshot.target_name} is left alone: {other}"
         )
-    by_schedule = plan.want.by_schedule and not s.governor
+    by_schedule = plan.want.by_schedule and not snapshot.node_machine
     if by_schedule and not plan.verdict.known:
         # Unlike a machine, a target may have been there before: a mistyped reference must not empty it.
-        problem = f"{s.target_name} is left alone until {s.reference} gives a verdict"
+        problem = f"{snapshot.target_name} is left alone until {snapshot.reference} gives a verdict"
         return Obstacle(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem)
     # Also with nothing to write, which would set writtenValue: that is the sign that the author was checked.
-    if s.unguarded and ("writtenValue" not in s.stored or (plan.write and not _only_lowers(plan, target))):
-        return Obstacle(CapacityPhase.PENDING, Reason.ADMISSION_POLICY_MISSING, s.unguarded)
+    if snapshot.unguarded and (
+        "writtenValue" not in snapshot.stored or (plan.write and not _only_lowers(plan, target))
+    ):
+        return Obstacle(CapacityPhase.PENDING, Reason.ADMISSION_POLICY_MISSING, snapshot.unguarded)
     if not plan.write:
         return None
-    if s.governor and target.head is None:
-        return Obstacle(CapacityPhase.ERROR, CapacityReason.ALSO_GOVERNED, f"{s.target_name} is not created")
-    if STOP in _ruling(s, plan.verdict).freezes:
-        return Obstacle(CapacityPhase.PENDING, Reason.STOPPED, s.stopped)
-    if by_schedule and (s.due_wait > 0 or not plan.verdict.may_begin):
-        problem = f"waiting for the current verdict of {s.reference}"
-        return Obstacle(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem, brief=s.due_wait > 0)
-    if plan.up and s.governor is None:
+    if snapshot.node_machine and target.head is None:
+        return Obstacle(CapacityPhase.ERROR, CapacityReason.ALSO_GOVERNED, f"{snapshot.target_name} is not created")
+    if STOP in _ruling(snapshot, plan.verdict).freezes:
+        return Obstacle(CapacityPhase.PENDING, Reason.STOPPED, snapshot.stopped)
+    if by_schedule and (snapshot.due_wait > 0 or not plan.verdict.may_begin):
+        problem = f"waiting for the current verdict of {snapshot.reference}"
+        return Obstacle(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem, brief=snapshot.due_wait > 0)
+    if plan.up and snapshot.node_machine is None:
         problem = "ScheduledMachines cannot be read, so it is not known whether one has spec.nodeName"
         return Obstacle(CapacityPhase.PENDING, Reason.RECONCILE_FAILED, problem)
     if plan.changes and plan.corrections >= _CORRECTIONS:
         until = "the verdict or the spec changes" if by_schedule else f"you scale it to {plan.value} or edit the spec"
         problem = (
-            f"{s.target_name} is left alone until {until}: another writer keeps changing it, "
+            f"{snapshot.target_name} is left alone until {until}: another writer keeps changing it, "
             f"now to {target.value}; kubectl get -o yaml --show-managed-fields names it"
         )
         return Obstacle(CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, problem)

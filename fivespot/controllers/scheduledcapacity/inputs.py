@@ -83,7 +83,7 @@ class CapacityInputs:
         first = min(heads, key=lambda head: (head.creation_timestamp, head.name), default=obj.head)
         return "" if first.name == obj.head.name else first.name
 
-    def governor(self, namespace: str, node: str) -> str | None:
+    def node_machine(self, namespace: str, node: str) -> str | None:
         """Return the ScheduledMachine that has a Node; "" if none has, None if that is not known."""
         if self._machines is None:
             self._machines = self._cache.informer(SCHEDULED_MACHINES, projection=_NODES)

@@ -34,51 +34,55 @@ _AT_REST: Final = {Want.INACTIVE: CapacityPhase.INACTIVE, Want.DISABLED: Capacit
 _SETTLED: Final = (CapacityPhase.ACTIVE, CapacityPhase.TERMINATED, *_AT_REST.values())
 
 
-def build_status(s: Snapshot, plan: Plan, times: Timeliness, created_uid: str = "") -> dict[str, Any]:
+def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness, created_uid: str = "") -> dict[str, Any]:
     """Return the whole status.
 
     :param created_uid: of an owned target that the plan has just created.
     """
-    phase, reason, message = _phase(s, plan, times)
+    phase, reason, message = _phase(snapshot, plan, times)
     message = clean(message, _MESSAGE_BYTES)
-    target = s.target if isinstance(s.target, Target) else Target()
-    type_, name = target_of(s.spec, s.head.name)
-    uid = target.head.uid if target.head else created_uid or s.stored.get("targetRef", {}).get("uid")
+    target = snapshot.target if isinstance(snapshot.target, Target) else Target()
+    type_, name = target_of(snapshot.spec, snapshot.head.name)
+    uid = target.head.uid if target.head else created_uid or snapshot.stored.get("targetRef", {}).get("uid")
     conditions = [
-        *_summary(s, phase, reason, message, starting=times.requested is not None),
-        *_about_schedule(s, plan),
-        *_about_target(s, plan),
-        *_about_time(s, plan, times),
+        *_summary(snapshot, phase, reason, message, starting=times.requested is not None),
+        *_about_schedule(snapshot, plan),
+        *_about_target(snapshot, plan),
+        *_about_time(snapshot, plan, times),
     ]
     absent = [each for each in _OPTIONAL if all(condition.type != each for condition in conditions)]
     status = {
-        **s.stored,
+        **snapshot.stored,
         "phase": phase,
         "message": message,
         "ready": phase is CapacityPhase.ACTIVE,
         "corrections": plan.corrections + (plan.corrects and plan.write) or None,
         "targetRef": {"apiVersion": type_.api_version, "kind": type_.kind, "name": name}
         | ({"uid": uid} if uid else {}),
-        "governedNode": s.spec.node_name,
+        "governedNode": snapshot.spec.node_name,
         "observedDrainedValue": target.in_use,
         "readyReplicas": target.ready,
         "handbackDeadline": rfc3339(times.deadline) if times.deadline and not plan.up else None,
         "startRequestedTime": times.requested and rfc3339(times.requested),
-        "observedGeneration": s.head.generation,
-        "spotSchedule": shown_verdict(s.resolution, plan.verdict, s.reference),
+        "observedGeneration": snapshot.head.generation,
+        "spotSchedule": shown_verdict(snapshot.resolution, plan.verdict, snapshot.reference),
         "conditions": set_conditions(
-            s.stored.get("conditions"), conditions, absent=absent, generation=s.head.generation, now=s.now
+            snapshot.stored.get("conditions"),
+            conditions,
+            absent=absent,
+            generation=snapshot.head.generation,
+            now=snapshot.now,
         ),
     }
     if plan.obstacle is None:
         status["writtenValue"] = plan.value
         if plan.changes:
-            status["lastWriteTime"] = rfc3339(s.now)
+            status["lastWriteTime"] = rfc3339(snapshot.now)
     status = {field: value for field, value in status.items() if value is not None}
     # A period that an earlier release has opened does not count its replicas yet.
-    history = s.stored.get("history") or {}
-    steady = status == s.stored and ("current" not in history or "replicas" in history)
-    return status if steady else {**status, "history": _history(s, plan, times)}
+    history = snapshot.stored.get("history") or {}
+    steady = status == snapshot.stored and ("current" not in history or "replicas" in history)
+    return status if steady else {**status, "history": _history(snapshot, plan, times)}
 
 
 def invalid_status(head: Head, stored: Mapping[str, Any], problem: str, now: datetime) -> dict[str, Any]:
@@ -107,14 +111,14 @@ def status_events(stored: Mapping[str, Any], status: Mapping[str, Any]) -> Itera
             )
 
 
-def _history(s: Snapshot, plan: Plan, times: Timeliness) -> dict[str, Any]:
-    stored = dict(s.stored.get("history") or {})
+def _history(snapshot: Snapshot, plan: Plan, times: Timeliness) -> dict[str, Any]:
+    stored = dict(snapshot.stored.get("history") or {})
     replicas = read_replica_time(stored)
     stored.pop("replicas", None)
     # Only an activation opens a period: what the capacity takes down without having lent it is no hand-back.
     leaving = not plan.up and times.deadline is not None and "current" in stored
     facts = Facts(
-        now=s.now,
+        now=snapshot.now,
         wanted=plan.up or times.lent,
         ready=times.ready,
         exists=leaving or times.lent or (plan.up and (plan.obstacle is None or times.ready is not False)),
@@ -123,29 +127,30 @@ def _history(s: Snapshot, plan: Plan, times: Timeliness) -> dict[str, Any]:
         deadline=None,
         leaving=leaving and plan.obstacle is None,
     )
-    if s.rival:
+    if snapshot.rival:
         # The older capacity counts the target's hours.
-        facts = Facts(now=s.now, wanted=False, ready=False, exists=False, late="", deadline=None, leaving=False)
+        facts = Facts(now=snapshot.now, wanted=False, ready=False, exists=False, late="", deadline=None, leaving=False)
     history = advance(stored, facts)
-    ready = _ready_replicas(s, plan) if "current" in history else 0
-    return history | {"replicas": advance_replica_time(replicas, ready, s.now)}
+    ready = _ready_replicas(snapshot, plan) if "current" in history else 0
+    return history | {"replicas": advance_replica_time(replicas, ready, snapshot.now)}
 
 
-def _ready_replicas(s: Snapshot, plan: Plan) -> int | None:
-    if not isinstance(s.target, Target):
-        return None if s.target.reason is CapacityReason.TARGET_UNREACHABLE else 0
-    return plan.value if s.target.ready is None and plan.obstacle is None else s.target.ready_or_written
+def _ready_replicas(snapshot: Snapshot, plan: Plan) -> int | None:
+    if not isinstance(snapshot.target, Target):
+        return None if snapshot.target.reason is CapacityReason.TARGET_UNREACHABLE else 0
+    return plan.value if snapshot.target.ready is None and plan.obstacle is None else snapshot.target.ready_or_written
 
 
-def _phase(s: Snapshot, plan: Plan, times: Timeliness) -> tuple[CapacityPhase, str, str]:
-    if s.governor:
-        problem = f"Node {s.spec.node_name} belongs to ScheduledMachine {s.governor}, so no capacity of it is lent"
+def _phase(snapshot: Snapshot, plan: Plan, times: Timeliness) -> tuple[CapacityPhase, str, str]:
+    if snapshot.node_machine:
+        node = snapshot.spec.node_name
+        problem = f"Node {node} belongs to ScheduledMachine {snapshot.node_machine}, so no capacity of it is lent"
         also = f"; {plan.obstacle.message}" if plan.obstacle else ""
         return CapacityPhase.ERROR, CapacityReason.ALSO_GOVERNED, problem + also
     if plan.obstacle is not None:
         return plan.obstacle.phase, plan.obstacle.reason, plan.obstacle.message
-    size = f"{s.target_name} is at {plan.value}"
-    if s.spec.capacity.active_range is not None:
+    size = f"{snapshot.target_name} is at {plan.value}"
+    if snapshot.spec.capacity.active_range is not None:
         size += f", in the autoscaler's range of {plan.low} to {plan.high}"
     if plan.up:
         return CapacityPhase.ACTIVE, Want.ACTIVE, size
@@ -153,15 +158,17 @@ def _phase(s: Snapshot, plan: Plan, times: Timeliness) -> tuple[CapacityPhase, s
         return CapacityPhase.TERMINATED, plan.want, size
     if times.deadline is None:
         return _AT_REST[plan.want], plan.want, size
-    handback = _handback(s, times)
+    handback = _handback(snapshot, times)
     timed_out = handback.reason == CapacityReason.HANDBACK_TIMED_OUT
     phase = CapacityPhase.HANDBACK_TIMED_OUT if timed_out else CapacityPhase.HANDING_BACK
     return phase, handback.reason, f"{size}; {handback.message}"
 
 
-def _summary(s: Snapshot, phase: CapacityPhase, reason: str, message: str, *, starting: bool) -> Iterator[Condition]:
+def _summary(
+    snapshot: Snapshot, phase: CapacityPhase, reason: str, message: str, *, starting: bool
+) -> Iterator[Condition]:
     """The conditions by which Helm, Flux and Argo CD judge an object (B4.1)."""
-    resolved = resolved_condition(s.resolution)
+    resolved = resolved_condition(snapshot.resolution)
     if resolved.status != "True" and (phase in _SETTLED or reason == Reason.AWAITING_SCHEDULE):
         yield Condition(ConditionType.READY, resolved.status, resolved.reason, resolved.message)
     else:
@@ -172,50 +179,52 @@ def _summary(s: Snapshot, phase: CapacityPhase, reason: str, message: str, *, st
         yield Condition(ConditionType.RECONCILING, "True", reason, message)
 
 
-def _about_schedule(s: Snapshot, plan: Plan) -> Iterator[Condition]:
-    yield resolved_condition(s.resolution)
-    if s.governor:
+def _about_schedule(snapshot: Snapshot, plan: Plan) -> Iterator[Condition]:
+    yield resolved_condition(snapshot.resolution)
+    if snapshot.node_machine:
         yield Condition(ConditionType.SCHEDULED, "False", CapacityReason.ALSO_GOVERNED)
-        yield Condition(CapacityCondition.HOST_GOVERNANCE_CONFLICT, "True", CapacityReason.ALSO_GOVERNED, s.governor)
+        yield Condition(
+            CapacityCondition.HOST_GOVERNANCE_CONFLICT, "True", CapacityReason.ALSO_GOVERNED, snapshot.node_machine
+        )
         return
     yield Condition(ConditionType.SCHEDULED, "True" if plan.up else "False", plan.want)
-    if s.spec.node_name and s.governor is not None:
+    if snapshot.spec.node_name and snapshot.node_machine is not None:
         yield Condition(CapacityCondition.HOST_GOVERNANCE_CONFLICT, "False", CapacityReason.SOLE_GOVERNOR)
 
 
-def _about_target(s: Snapshot, plan: Plan) -> Iterator[Condition]:
+def _about_target(snapshot: Snapshot, plan: Plan) -> Iterator[Condition]:
     resolved = Condition(CapacityCondition.TARGET_RESOLVED, "True", RESOLVED)
     written = Condition(CapacityCondition.CAPACITY_WRITTEN, "True", CapacityReason.WRITTEN)
     if (obstacle := plan.obstacle) is not None:
         written = Condition(written.type, "False", obstacle.reason, clean(obstacle.message, _MESSAGE_BYTES))
-        if not isinstance(s.target, Target) or obstacle.reason == CapacityReason.TARGET_NOT_WRITABLE:
+        if not isinstance(snapshot.target, Target) or obstacle.reason == CapacityReason.TARGET_NOT_WRITABLE:
             resolved = Condition(resolved.type, "False", written.reason, written.message)
     yield resolved
     yield written
-    if isinstance(s.target, Target) and (declarer := s.target.declarer) is not None:
-        if not s.target.value:
+    if isinstance(snapshot.target, Target) and (declarer := snapshot.target.declarer) is not None:
+        if not snapshot.target.value:
             yield Condition(CapacityCondition.SIZE_KEPT, "True", CapacityReason.NO_REPLICAS)
-        elif declarer.server_side and (s.target.shared or plan.share):
+        elif declarer.server_side and (snapshot.target.shared or plan.share):
             yield Condition(CapacityCondition.SIZE_KEPT, "True", CapacityReason.REPLICAS_SHARED)
         else:
             yield Condition(CapacityCondition.SIZE_KEPT, "False", CapacityReason.REPLICAS_NOT_SHARED)
 
 
-def _about_time(s: Snapshot, plan: Plan, times: Timeliness) -> Iterator[Condition]:
+def _about_time(snapshot: Snapshot, plan: Plan, times: Timeliness) -> Iterator[Condition]:
     if not plan.up and (times.back or times.deadline is not None):
-        yield _handback(s, times)
+        yield _handback(snapshot, times)
     if times.late and times.deadline is not None:
         wanted = f"at least {plan.low} ready" if plan.up else f"at most {plan.high} in use"
-        message = f"{s.target_name} was to have {wanted} by {rfc3339(times.deadline)}"
+        message = f"{snapshot.target_name} was to have {wanted} by {rfc3339(times.deadline)}"
         yield Condition(ConditionType.LATE, "True", times.late, message)
 
 
-def _handback(s: Snapshot, times: Timeliness) -> Condition:
-    type_, path = CapacityCondition.HANDBACK_COMPLETE, s.spec.handback and s.spec.handback.drained_path
+def _handback(snapshot: Snapshot, times: Timeliness) -> Condition:
+    type_, path = CapacityCondition.HANDBACK_COMPLETE, snapshot.spec.handback and snapshot.spec.handback.drained_path
     if times.deadline is None:
-        unseen = s.spec.target is not None and not path
+        unseen = snapshot.spec.target is not None and not path
         return Condition(type_, "True", CapacityReason.NO_DRAIN_SIGNAL if unseen else CapacityReason.DRAINED)
-    in_use = s.target.in_use if isinstance(s.target, Target) else None
+    in_use = snapshot.target.in_use if isinstance(snapshot.target, Target) else None
     left = f"{in_use} still in use" if in_use is not None else f"{path or 'what is in use'} cannot be read as a number"
     if times.late:
         message = f"{left} after the deadline, {rfc3339(times.deadline)}; nothing is forced"

@@ -36,28 +36,28 @@ class Timeliness:
     late: str = ""
 
 
-def timeliness(s: Snapshot, plan: Plan) -> Timeliness:
+def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
     """Judge the target as it is once the plan is carried out."""
-    held = plan.obstacle is not None and plan.obstacle.reason == Reason.STOPPED
+    stopped = plan.obstacle is not None and plan.obstacle.reason == Reason.STOPPED
     if plan.up:
-        return _start(s, plan, held=held)
-    deadline, back = strict_instant(s.stored.get("handbackDeadline")), _is_back(s, plan)
-    if deadline is None and plan.undecided and not s.governor:
-        lent = _lent_size(s)
-        return Timeliness(ready=_has_ready(s, lent) if lent else False, lent=bool(lent))
-    if deadline is None and back is False and _was_back(s, plan):
+        return _start(snapshot, plan, stopped=stopped)
+    deadline, back = strict_instant(snapshot.stored.get("handbackDeadline")), _is_back(snapshot, plan)
+    if deadline is None and plan.undecided and not snapshot.node_machine:
+        lent = _lent_size(snapshot)
+        return Timeliness(ready=_has_ready(snapshot, lent) if lent else False, lent=bool(lent))
+    if deadline is None and back is False and _was_back(snapshot, plan):
         # Such as the surge of a rolling update.
         return Timeliness(back=True)
-    if back or (back is None and deadline is None and s.stored.get("writtenValue", 0) <= plan.high):
+    if back or (back is None and deadline is None and snapshot.stored.get("writtenValue", 0) <= plan.high):
         return Timeliness(back=back)
-    timeout = duration_seconds((s.spec.handback or CapacityHandback()).timeout)
-    deadline = deadline or s.now.replace(microsecond=0) + timedelta(seconds=timeout)
-    reason = late.HELD_PAST_CLOSE if held else late.HANDBACK_OVERDUE
-    return Timeliness(back=back, deadline=deadline, late=reason if s.now >= deadline else "")
+    timeout = duration_seconds((snapshot.spec.handback or CapacityHandback()).timeout)
+    deadline = deadline or snapshot.now.replace(microsecond=0) + timedelta(seconds=timeout)
+    reason = late.HELD_PAST_CLOSE if stopped else late.HANDBACK_OVERDUE
+    return Timeliness(back=back, deadline=deadline, late=reason if snapshot.now >= deadline else "")
 
 
-def _start(s: Snapshot, plan: Plan, *, held: bool) -> Timeliness:
-    target = s.target
+def _start(snapshot: Snapshot, plan: Plan, *, stopped: bool) -> Timeliness:
+    target = snapshot.target
     ready: bool | None
     if isinstance(target, Unusable):
         ready = None if target.reason is CapacityReason.TARGET_UNREACHABLE else False
@@ -65,42 +65,48 @@ def _start(s: Snapshot, plan: Plan, *, held: bool) -> Timeliness:
         ready = plan.obstacle is None or not plan.changes
     else:
         ready = target.ready >= plan.low
-    if ready or held:
+    if ready or stopped:
         return Timeliness(ready=ready)
-    requested = strict_instant(s.stored.get("startRequestedTime")) or s.now.replace(microsecond=0)
-    timeout = timedelta(seconds=duration_seconds(s.spec.ready_timeout)) if s.spec.ready_timeout else s.ready_timeout
+    requested = strict_instant(snapshot.stored.get("startRequestedTime")) or snapshot.now.replace(microsecond=0)
+    timeout = (
+        timedelta(seconds=duration_seconds(snapshot.spec.ready_timeout))
+        if snapshot.spec.ready_timeout
+        else snapshot.ready_timeout
+    )
     deadline = requested + timeout
-    reason = late.NOT_READY_IN_TIME if s.now >= deadline else ""
+    reason = late.NOT_READY_IN_TIME if snapshot.now >= deadline else ""
     return Timeliness(ready=ready, requested=requested, deadline=deadline, late=reason)
 
 
-def _lent_size(s: Snapshot) -> int:
+def _lent_size(snapshot: Snapshot) -> int:
     """Return the least active capacity while the record has a period that is still wanted; else 0."""
-    history, capacity = read_history(s.stored.get("history")), s.spec.capacity
+    history, capacity = read_history(snapshot.stored.get("history")), snapshot.spec.capacity
     if history is None or history.current is None or history.current.unwanted is not None:
         return 0
     return max(1, capacity.active_range.min if capacity.active_range else capacity.active_value or 0)
 
 
-def _has_ready(s: Snapshot, size: int) -> bool | None:
-    if isinstance(s.target, Unusable):
-        return None if s.target.reason is CapacityReason.TARGET_UNREACHABLE else False
-    return s.target.ready_or_written >= size
+def _has_ready(snapshot: Snapshot, size: int) -> bool | None:
+    if isinstance(snapshot.target, Unusable):
+        return None if snapshot.target.reason is CapacityReason.TARGET_UNREACHABLE else False
+    return snapshot.target.ready_or_written >= size
 
 
-def _was_back(s: Snapshot, plan: Plan) -> bool:
+def _was_back(snapshot: Snapshot, plan: Plan) -> bool:
     """Whether the last hand-back is complete, and nothing has been lent since."""
-    complete = find_condition(s.stored.get("conditions"), CapacityCondition.HANDBACK_COMPLETE) or {}
-    return complete.get("status") == "True" and not plan.changes and s.stored.get("writtenValue", 0) <= plan.high
+    complete = find_condition(snapshot.stored.get("conditions"), CapacityCondition.HANDBACK_COMPLETE) or {}
+    return complete.get("status") == "True" and not plan.changes and snapshot.stored.get("writtenValue", 0) <= plan.high
 
 
-def _is_back(s: Snapshot, plan: Plan) -> bool | None:
-    target = s.target
+def _is_back(snapshot: Snapshot, plan: Plan) -> bool | None:
+    target = snapshot.target
     if isinstance(target, Unusable):
         return target.reason in (CapacityReason.TARGET_NOT_FOUND, CapacityReason.TARGET_CRD_NOT_INSTALLED) or None
     if plan.obstacle is not None and (target.value or 0) > plan.high:
         return False
-    counted = s.spec.scale_target_ref is not None or (s.spec.handback and s.spec.handback.drained_path)
+    counted = snapshot.spec.scale_target_ref is not None or (
+        snapshot.spec.handback and snapshot.spec.handback.drained_path
+    )
     if target.head is None or not counted:
         return True
     return target.in_use is not None and target.in_use <= plan.high

@@ -21,8 +21,9 @@ from .decide.plan import (
     Step,
 )
 from .evaluation import MachineEvaluation, evaluate
-from .limits.holds import Holds
 from .limits.policy_check import BINDINGS, POLICIES, PolicyCheck, named_users, unbound_reason, unnamed_reason
+from .limits.restrictions import Restrictions
+from .observe.child_kinds import KATA_PATHS
 from .observe.cluster_api import CLUSTER, MACHINE, Known, MachineView, read_machine
 from .observe.instants import read_instant
 from .observe.large_objects import abridged
@@ -31,9 +32,8 @@ from .observe.others import reported_others
 from .observe.ownership import child_is_ours, machine_is_ours
 from .observe.pause import TEXT_BYTES, Pause, read_pause
 from .observe.protocols import Inputs, NamedKind, ObjectReader
-from .observe.provider_kinds import KATA_PATHS
 from .observe.redact import conceal
-from .observe.snapshot import Answers, CreationHold, Question, Refusal, Slot, Snapshot
+from .observe.snapshot import Answers, ChildRole, CreationDelay, Question, Refusal, Snapshot
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_handback, read_references, read_spec
 from .observe.stored_status import StoredStatus, read_shortest_grace, read_stored_status
@@ -58,13 +58,13 @@ __all__ = [
     "WORKLOAD_CONDITIONS",
     "ActivationLimits",
     "Answers",
+    "ChildRole",
     "CreateChildren",
     "CreateReleasingMachine",
-    "CreationHold",
+    "CreationDelay",
     "DeleteChildren",
     "DeleteMachine",
     "DropFinalizer",
-    "Holds",
     "Inputs",
     "Known",
     "LiveLookup",
@@ -79,7 +79,7 @@ __all__ = [
     "PolicyCheck",
     "Question",
     "Refusal",
-    "Slot",
+    "Restrictions",
     "Snapshot",
     "SpecView",
     "Step",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fivespot.runtime import Controller, Key, ManagerContext
 
-from .limits.holds import Holds
+from .limits.restrictions import Restrictions
 from .observe.informers import MachineInformers
 from .observe.sources import CONTROLLER
 from .reconciler import MachineReconciler
@@ -16,13 +16,13 @@ def build(
     context: ManagerContext,
     timings: Timings | None = None,
     settings: MachineSettings | None = None,
-    holds: Holds | None = None,
+    restrictions: Restrictions | None = None,
 ) -> Controller:
     """Return the controller of ScheduledMachines.
 
-    :param holds: the administrator's holds, if any.
+    :param restrictions: the administrator's stop and the wait for the admission policy, if any.
     """
-    timings, holds, common = timings or Timings(), holds or Holds(), context.settings
+    timings, restrictions, common = timings or Timings(), restrictions or Restrictions(), context.settings
     settings = settings or MachineSettings(
         capi_version=common.capi_version,
         force_finalizer_on_timeout=common.force_finalizer_on_timeout,
@@ -33,7 +33,7 @@ def build(
         controller.enqueue(key, after=after)
 
     inputs = MachineInformers(context.cache, settings.capi_version, enqueue)
-    reconciler = MachineReconciler(context, inputs, timings, settings, enqueue, holds)
+    reconciler = MachineReconciler(context, inputs, timings, settings, enqueue, restrictions)
     # After a takeover, machines are judged once the providers of this process have made a pass (contract B5.6).
     controller = context.controller(
         CONTROLLER,
@@ -49,5 +49,5 @@ def build(
     controller.queue.per_turn = 16
     inputs.add_sources(controller)
     controller.at_start(reconciler.begin_term)
-    holds.subscribe(inputs.enqueue_all)
+    restrictions.subscribe(inputs.enqueue_all)
     return controller

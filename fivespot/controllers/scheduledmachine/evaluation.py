@@ -64,9 +64,9 @@ async def evaluate(
     return MachineEvaluation(snapshot, plan, Unanswered("the objects kept changing while they were read"))
 
 
-def with_answers(s: Snapshot, answers: Answers) -> Snapshot:
+def with_answers(snapshot: Snapshot, answers: Answers) -> Snapshot:
     """Return the snapshot with the answers to live requests."""
-    seen = {(child.group_kind, child.head.uid) for child in s.world.children}
+    seen = {(child.group_kind, child.head.uid) for child in snapshot.world.children}
     more = tuple(child for child in answers.found if (child.group_kind, child.head.uid) not in seen)
-    world = replace(s.world, children=s.world.children + more) if more else s.world
-    return replace(s, answers=answers, world=world)
+    world = replace(snapshot.world, children=snapshot.world.children + more) if more else snapshot.world
+    return replace(snapshot, answers=answers, world=world)

@@ -27,8 +27,8 @@ from .act.launch_checks import LANES, LaunchChecks
 from .decide.decision import decide
 from .decide.run import Ending, Run
 from .evaluation import evaluate
-from .limits.holds import Holds
 from .limits.limits import MachineLimits
+from .limits.restrictions import Restrictions
 from .observe.informers import MachineInformers
 from .observe.live_lookup import LiveLookup
 from .observe.record import Record
@@ -58,7 +58,7 @@ class MachineReconciler:
         timings: Timings,
         settings: MachineSettings,
         enqueue: Callable[[Key, float], None],
-        holds: Holds,
+        restrictions: Restrictions,
     ) -> None:
         self.records = Records(Record, dropped=self._dropped)
         self._context = context
@@ -66,11 +66,11 @@ class MachineReconciler:
         self._enqueue = enqueue
         self._snapshots = SnapshotSource(informers, context.clock, timings, settings)
         self._lookup = LiveLookup(context.client, informers)
-        self._limits = MachineLimits(settings, informers, self._lookup, holds, context.clock, enqueue)
+        self._limits = MachineLimits(settings, informers, self._lookup, restrictions, context.clock, enqueue)
         self._reporter = Reporter(context, informers.scheduled_machines, self.records, timings)
         self._actor = Actor(context, informers, self._snapshots, self._lookup, self._limits, self._reporter)
         self._launch_checks = LaunchChecks(context, informers, self.records, enqueue)
-        self._housekeeper = Housekeeper(context, informers, timings, holds)
+        self._housekeeper = Housekeeper(context, informers, timings, restrictions)
 
     async def reconcile(self, key: Key) -> Result:
         if key == HOUSEKEEPING:
@@ -131,24 +131,24 @@ class MachineReconciler:
             return replace(run, gone=True)
         if self._context.settings.dry_run:
             return run
-        s = self._observe(run, status_to_decide_by(run.obj, run.record))
-        if s.paused:
+        snapshot = self._observe(run, status_to_decide_by(run.obj, run.record))
+        if snapshot.paused:
             return run
-        run = replace(run, snapshot=s, plan=decide(s))
+        run = replace(run, snapshot=snapshot, plan=decide(snapshot))
         try:
             obj = await ensure_finalizer(self._context.client, SCHEDULED_MACHINES, run.obj, names.FINALIZER)
         except NotFoundError:
             raise
         except FivespotError as error:
             return await self._without_finalizer(run, error)
-        run.record.nothing_left |= not s.stored.phase
-        return replace(run, obj=obj, fresh=not s.stored.phase)
+        run.record.nothing_left |= not snapshot.stored.phase
+        return replace(run, obj=obj, fresh=not snapshot.stored.phase)
 
     async def _without_finalizer(self, run: Run, error: Exception) -> Run:
         """Take a Machine back although the finalizer cannot be added: only creations need it."""
-        s, plan = run.decided
-        if s.machine is not None and plan.want.down and plan.steps:
-            run = await self._actor.act(replace(run, plan=self._limits.judge(run.record, s)))
+        snapshot, plan = run.decided
+        if snapshot.machine is not None and plan.want.down and plan.steps:
+            run = await self._actor.act(replace(run, plan=self._limits.judge(run.record, snapshot)))
             if run.error is not None or run.results.refused is not None:
                 return run
             run = replace(run, plan=replace(run.decided[1], steps=()))

@@ -65,8 +65,8 @@ class Snapshot(msgspec.Struct, frozen=True, kw_only=True):
     """A set and its members at one instant.
 
     :param awaited: members of other sets that have the names of hosts, and are on their way out.
-    :param hold: why an administrator holds back everything but stops and turns; "" if there is no such hold.
-    :param stopped: that hold is the stop on the Lease, which of all stops lets only the kill switch pass.
+    :param restriction: why an administrator forbids everything but stops and turns; "" if nothing is forbidden.
+    :param stopped: the restriction is the stop on the Lease, which forbids the stops too, except the kill switch.
     :param resting: hosts that failed in their turn, with the time on the monotonic clock until which they get no other.
     """
 
@@ -76,7 +76,7 @@ class Snapshot(msgspec.Struct, frozen=True, kw_only=True):
     awaited: Mapping[str, Member] = {}
     monotonic: float = 0.0
     deleting: bool = False
-    hold: str = ""
+    restriction: str = ""
     stopped: bool = False
     obstacles: Mapping[tuple[Action, str], Obstacle] = {}
     resting: Mapping[str, float] = {}
@@ -110,45 +110,59 @@ class Plan(msgspec.Struct, frozen=True):
     wait: float | None
 
 
-def decide(s: Snapshot) -> Plan:
+def decide(snapshot: Snapshot) -> Plan:
     """Return the plan for one set."""
-    waits = {step: each.due - s.monotonic for step, each in s.obstacles.items() if each.due > s.monotonic}
-    waits |= {(Action.TURN, name): due - s.monotonic for name, due in s.resting.items() if due > s.monotonic}
+    waits = {
+        step: each.due - snapshot.monotonic
+        for step, each in snapshot.obstacles.items()
+        if each.due > snapshot.monotonic
+    }
+    waits |= {
+        (Action.TURN, name): due - snapshot.monotonic
+        for name, due in snapshot.resting.items()
+        if due > snapshot.monotonic
+    }
     blocked = {name for action, name in waits if action in (Action.CREATE, Action.TURN)}
-    free = turns(s.spec, s.members, blocked.union(s.awaited), s.now)
-    unlisted = [member for member in s.members.values() if not s.lists(member) and not member.obj.head.deleting]
-    needed = [step for host in s.hosts.values() for step in _listed(s, host, free=host.name in free)]
-    needed += [step for member in unlisted for step in _unlisted(s, member)]
+    free = turns(snapshot.spec, snapshot.members, blocked.union(snapshot.awaited), snapshot.now)
+    unlisted = [
+        member for member in snapshot.members.values() if not snapshot.lists(member) and not member.obj.head.deleting
+    ]
+    needed = [step for host in snapshot.hosts.values() for step in _listed(snapshot, host, free=host.name in free)]
+    needed += [step for member in unlisted for step in _unlisted(snapshot, member)]
     needed.sort(key=lambda step: step.action)
     steps: dict[str, Step] = {}
     for step in needed:
-        if (step.action, step.name) not in waits and not _held(s, step):
+        if (step.action, step.name) not in waits and not _restricted(snapshot, step):
             steps.setdefault(step.name, step)
-    ends = [member.held_until(s.now) for member in s.members.values() if not s.lists(member) or is_pinned(s, member)]
-    ends += [next_change(s.members, s.now)] if s.spec.max_starting else []
-    wait = min([*waits.values(), *((end - s.now).total_seconds() for end in ends if end)], default=None)
+    ends = [
+        member.held_until(snapshot.now)
+        for member in snapshot.members.values()
+        if not snapshot.lists(member) or is_pinned(snapshot, member)
+    ]
+    ends += [next_change(snapshot.members, snapshot.now)] if snapshot.spec.max_starting else []
+    wait = min([*waits.values(), *((end - snapshot.now).total_seconds() for end in ends if end)], default=None)
     return Plan(tuple(steps.values()), tuple(needed), wait)
 
 
-def is_kept(s: Snapshot, member: Member) -> bool:
+def is_kept(snapshot: Snapshot, member: Member) -> bool:
     """D4: whether an unlisted member outlives its machine, because deleting it would undo somebody's stop.
 
     A stop that blocks the server under other names (D9) also outlasts the set.
     """
-    if s.deleting:
-        return member.taken_back(s.now)
-    return not member.stops.issubset(member.applied.stops) or member.held_until(s.now) is not None
+    if snapshot.deleting:
+        return member.taken_back(snapshot.now)
+    return not member.stops.issubset(member.applied.stops) or member.held_until(snapshot.now) is not None
 
 
-def is_pinned(s: Snapshot, member: Member) -> bool:
+def is_pinned(snapshot: Snapshot, member: Member) -> bool:
     """D9: whether a listed member keeps its spec, because the host's would move its stop to another server."""
-    return _moves(s.hosts[member.name], member) and member.taken_back(s.now)
+    return _moves(snapshot.hosts[member.name], member) and member.taken_back(snapshot.now)
 
 
-def is_over(s: Snapshot, plan: Plan) -> bool:
+def is_over(snapshot: Snapshot, plan: Plan) -> bool:
     """Whether a set that is being deleted has nothing left to wait for."""
-    left = (member for member in s.members.values() if not member.obj.head.deleting)
-    return s.deleting and not plan.needed and all(member.down for member in left)
+    left = (member for member in snapshot.members.values() if not member.obj.head.deleting)
+    return snapshot.deleting and not plan.needed and all(member.down for member in left)
 
 
 def _moves(host: Host, member: Member) -> bool:
@@ -157,48 +171,48 @@ def _moves(host: Host, member: Member) -> bool:
     return (server := server_of(host.spec)) is None or not server.same_as(member.server)
 
 
-def _held(s: Snapshot, step: Step) -> bool:
+def _restricted(snapshot: Snapshot, step: Step) -> bool:
     if step.action is Action.STOP:
-        return s.stopped and "killSwitch" not in step.stops
-    return bool(s.hold) and step.action > Action.TURN
+        return snapshot.stopped and "killSwitch" not in step.stops
+    return bool(snapshot.restriction) and step.action > Action.TURN
 
 
-def _listed(s: Snapshot, host: Host, *, free: bool) -> Iterator[Step]:
-    member = s.members.get(host.name)
+def _listed(snapshot: Snapshot, host: Host, *, free: bool) -> Iterator[Step]:
+    member = snapshot.members.get(host.name)
     if member is None:
-        if host.name not in s.awaited:
+        if host.name not in snapshot.awaited:
             yield Step(Action.CREATE, host.name, gated=not free)
         return
-    if member.obj.head.deleting or not s.lists(member):
+    if member.obj.head.deleting or not snapshot.lists(member):
         return
-    if missing := s.spec.stops - member.stops:
+    if missing := snapshot.spec.stops - member.stops:
         yield Step(Action.STOP, host.name, missing)
-    pinned = is_pinned(s, member)
+    pinned = is_pinned(snapshot, member)
     # The gate keeps it from starting on its old server between the end of its stop and the update.
     free = free and not pinned and not (member.gated and _moves(host, member))
     if member.gated == free:
         yield Step(Action.TURN if free else Action.GATE, host.name)
     applied = member.applied
-    current = (applied.revision, member.admission) == (host.revision, s.spec.admission) and not applied.removed
-    if not pinned and (not current or not s.spec.stops.issuperset(applied.stops)):
+    current = (applied.revision, member.admission) == (host.revision, snapshot.spec.admission) and not applied.removed
+    if not pinned and (not current or not snapshot.spec.stops.issuperset(applied.stops)):
         yield Step(Action.UPDATE, host.name)
 
 
-def _unlisted(s: Snapshot, member: Member) -> Iterator[Step]:
-    if s.spec.keep and member.name not in s.hosts:
+def _unlisted(snapshot: Snapshot, member: Member) -> Iterator[Step]:
+    if snapshot.spec.keep and member.name not in snapshot.hosts:
         yield Step(Action.RELEASE, member.name)
         return
-    if s.spec.max_starting and not member.gated and not s.deleting:
+    if snapshot.spec.max_starting and not member.gated and not snapshot.deleting:
         yield Step(Action.GATE, member.name)
-    if missing := (s.spec.stops | {"enabled"}) - member.stops:
+    if missing := (snapshot.spec.stops | {"enabled"}) - member.stops:
         # D3: deleting it at once would skip grace and the limit on deletions.
         yield Step(Action.STOP, member.name, missing)
-    elif member.down and not is_kept(s, member):
+    elif member.down and not is_kept(snapshot, member):
         yield Step(Action.DELETE, member.name)
-    elif member.applied.removed != s.removal or ends_kill_switch(s, member):
+    elif member.applied.removed != snapshot.removal or ends_kill_switch(snapshot, member):
         yield Step(Action.MARK, member.name)
 
 
-def ends_kill_switch(s: Snapshot, member: Member) -> bool:
+def ends_kill_switch(snapshot: Snapshot, member: Member) -> bool:
     """Whether the set takes its kill switch off an unlisted member, where it would block the server's new name."""
-    return "killSwitch" in member.applied.stops and "killSwitch" not in s.spec.stops and not s.deleting
+    return "killSwitch" in member.applied.stops and "killSwitch" not in snapshot.spec.stops and not snapshot.deleting

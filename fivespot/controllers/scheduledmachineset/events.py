@@ -24,34 +24,36 @@ _LEFT: Final = EventNote(
 )
 
 
-def about_patch(s: Snapshot, step: Step) -> EventNote | None:
+def about_patch(snapshot: Snapshot, step: Step) -> EventNote | None:
     """Return the event that a change of a member is worth."""
-    member = s.members[step.name]
+    member = snapshot.members[step.name]
     if step.action is Action.RELEASE:
         return _RELEASED
-    if not s.lists(member):
+    if not snapshot.lists(member):
         return _REMOVED if "enabled" in step.stops else None
-    host = s.hosts[step.name]
+    host = snapshot.hosts[step.name]
     rewritten = step.action is Action.UPDATE and member.applied.revision != host.revision
     return _REPLACED if rewritten and member.edited and member.spec_hash != host.spec_hash else None
 
 
-def about_edit(s: Snapshot) -> Iterator[EventNote]:
+def about_edit(snapshot: Snapshot) -> Iterator[EventNote]:
     """D10: warn of a spec that takes more than a quarter of the hosts away, before the set has acted on it."""
-    before = [member for member in s.members.values() if not member.applied.removed and not member.obj.head.deleting]
-    going = [member.name for member in before if not s.lists(member)]
-    if s.deleting or 4 * len(going) <= len(before):
+    before = [
+        member for member in snapshot.members.values() if not member.applied.removed and not member.obj.head.deleting
+    ]
+    going = [member.name for member in before if not snapshot.lists(member)]
+    if snapshot.deleting or 4 * len(going) <= len(before):
         return
     effect = "they are drained after their grace period; undo the edit before then to keep their machines"
-    if s.spec.keep and s.hosts.keys().isdisjoint(going):
+    if snapshot.spec.keep and snapshot.hosts.keys().isdisjoint(going):
         effect = "they go on without the set, because whenRemoved is Keep"
     message = f"an edit removes or replaces {len(going)} of {len(before)} hosts ({_some(going)}): {effect}"
     yield EventNote(reason=Reason.MANY_HOSTS_REMOVED, message=message, warning=True)
 
 
-def about_deletion(s: Snapshot) -> Iterator[EventNote]:
+def about_deletion(snapshot: Snapshot) -> Iterator[EventNote]:
     """Name the members that outlive a set whose deletion is complete."""
-    if left := [name for name, member in s.members.items() if not member.obj.head.deleting]:
+    if left := [name for name, member in snapshot.members.items() if not member.obj.head.deleting]:
         yield from about_hosts({_LEFT: left})
 
 

@@ -30,17 +30,17 @@ def health_of(phase: object, conditions: Mapping[str, Any], *, current: bool, do
     :param current: the status is that of its present spec.
     """
 
-    def holds(type_: str) -> bool:
+    def is_true(type_: str) -> bool:
         return bool(conditions.get(type_, {}).get("status") == "True")
 
     reason = conditions.get(ConditionType.READY, {}).get("reason")
     ranked = (
         (not current, Health.CHANGING),
-        (phase == Phase.ERROR or holds(ConditionType.STALLED), Health.STALLED),
-        (doomed or holds(ConditionType.LATE), Health.IN_TROUBLE),
-        (holds(ConditionType.PAUSED), Health.PAUSED),
+        (phase == Phase.ERROR or is_true(ConditionType.STALLED), Health.STALLED),
+        (doomed or is_true(ConditionType.LATE), Health.IN_TROUBLE),
+        (is_true(ConditionType.PAUSED), Health.PAUSED),
         (reason in (PROVIDER_NOT_READY, PROVIDER_UNREADABLE), Health.NO_VERDICT),
-        (holds(ConditionType.READY), Health.AS_WANTED),
+        (is_true(ConditionType.READY), Health.AS_WANTED),
         (reason == Reason.GRACE_PERIOD_ACTIVE, Health.IN_GRACE),
     )
     return next((health for applies, health in ranked if applies), Health.CHANGING)

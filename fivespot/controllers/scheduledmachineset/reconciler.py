@@ -15,7 +15,7 @@ import msgspec
 from fivespot.api import Reason, names
 from fivespot.contract import clean
 from fivespot.contract.late import READY_TIMEOUT
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Holds, conceal
+from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Restrictions, conceal
 from fivespot.lending.servers import server_of
 from fivespot.runtime import (
     DONE,
@@ -116,7 +116,7 @@ class SetReconciler:
     without grace, when the set is deleted in the foreground or restored with another uid.
     """
 
-    def __init__(self, context: ManagerContext, holds: Holds, ready_timeout: timedelta) -> None:
+    def __init__(self, context: ManagerContext, restrictions: Restrictions, ready_timeout: timedelta) -> None:
         self.records = Records(_Record, dropped=lambda key, _: context.plans.forget(CONTROLLER, key))
         self.sets = context.cache.informer(SETS)
         self.sets.add_index(_BY_HOST, lambda change: host_keys(change.object))
@@ -125,7 +125,7 @@ class SetReconciler:
         self.members.add_index(_BY_SET, lambda change: [_owner(change.head.namespace, change.head.labels)])
         self._context = context
         self._client = context.client
-        self._holds = holds
+        self._restrictions = restrictions
         self._read = partial(read_member, ready_timeout=ready_timeout)
         self._writer = StatusWriter(context, SETS, self.sets.get, _RULES)
 
@@ -170,24 +170,24 @@ class SetReconciler:
         return sorted({key for value in values for key in self.sets.keys_by_index(_BY_SERVER, value)})
 
     async def _run(self, obj: Object, record: _Record) -> Result:
-        s = self._observe(obj, record)
-        plan = decide(s)
-        steps = plan.steps[: max(_WRITES_PER_RUN, (len(s.hosts) + len(s.members)) // _RUNS)]
+        snapshot = self._observe(obj, record)
+        plan = decide(snapshot)
+        steps = plan.steps[: max(_WRITES_PER_RUN, (len(snapshot.hosts) + len(snapshot.members)) // _RUNS)]
         if self._only_planned(obj.key, steps):
             return DONE
-        if is_over(s, plan):
-            self._tell(obj, events.about_deletion(s))
+        if is_over(snapshot, plan):
+            self._tell(obj, events.about_deletion(snapshot))
             await remove_finalizer(self._client, SETS, obj, names.SET_FINALIZER)
             return DONE
         if record.seen != obj.head.generation != obj.read(_Body).status.get("observedGeneration"):
-            self._tell(obj, events.about_edit(s))
+            self._tell(obj, events.about_edit(snapshot))
         record.seen = obj.head.generation
         obj = await ensure_finalizer(self._client, SETS, obj, names.SET_FINALIZER)
         deletions = [step for step in steps if step.action is Action.DELETE]
-        await self._act(obj, record, s, [step for step in steps if step.action is not Action.DELETE])
+        await self._act(obj, record, snapshot, [step for step in steps if step.action is not Action.DELETE])
         # D11: status gets the totals of a member before it is deleted.
-        result = await self._report(obj, record, [s.members[step.name] for step in deletions])
-        await self._act(obj, record, s, deletions)
+        result = await self._report(obj, record, [snapshot.members[step.name] for step in deletions])
+        await self._act(obj, record, snapshot, deletions)
         return result
 
     async def _clean_up(self, key: Key) -> Result:
@@ -195,11 +195,11 @@ class SetReconciler:
         left = (self._read(each) for each in self.members.by_index(_BY_SET, str(key)) if left_by_set(each.head))
         members = {member.name: member for member in left if "enabled" in member.stops}
         spec, now = SetSpec(name=key.name, hosts={}), self._context.clock.now()
-        s = Snapshot(spec=spec, members=members, now=now, deleting=True, hold=self._hold())
-        plan = decide(s)
+        snapshot = Snapshot(spec=spec, members=members, now=now, deleting=True, restriction=self._restriction())
+        plan = decide(snapshot)
         if members and not self._only_planned(key, plan.steps):
             for step in plan.steps:
-                await self._take(key.namespace, s, step)
+                await self._take(key.namespace, snapshot, step)
         return Result(requeue_after=plan.wait)
 
     def _only_planned(self, key: Key, steps: Sequence[Step]) -> bool:
@@ -207,9 +207,9 @@ class SetReconciler:
             self._context.plans.note(CONTROLLER, key, {"steps": [f"{each.action.name} {each.name}" for each in steps]})
         return self._context.settings.dry_run
 
-    def _hold(self) -> str:
-        creation = self._holds.creation
-        return self._holds.stopped or (creation.message if creation is not None else "")
+    def _restriction(self) -> str:
+        creation = self._restrictions.creation
+        return self._restrictions.stopped or (creation.message if creation is not None else "")
 
     def _tell(self, obj: Object, notes: Iterable[EventNote]) -> None:
         for note in notes:
@@ -239,28 +239,28 @@ class SetReconciler:
             now=clock.now(),
             monotonic=clock.monotonic(),
             deleting=obj.head.deleting,
-            hold=self._hold(),
-            stopped=bool(self._holds.stopped),
+            restriction=self._restriction(),
+            stopped=bool(self._restrictions.stopped),
             obstacles=record.obstacles,
             resting=record.resting,
         )
 
-    async def _act(self, obj: Object, record: _Record, s: Snapshot, steps: Sequence[Step]) -> None:
+    async def _act(self, obj: Object, record: _Record, snapshot: Snapshot, steps: Sequence[Step]) -> None:
         left, told = iter(steps), dict[EventNote, list[str]]()
         before = {obstacle.note.reason for obstacle in record.obstacles.values()}
 
         async def work() -> None:
             for step in left:
                 try:
-                    event = await self._take(obj.head.namespace, s, step)
+                    event = await self._take(obj.head.namespace, snapshot, step)
                 except (ConflictError, NotLeaderError):
                     continue  # The next run decides again.
                 except (FivespotError, _HostError) as error:
-                    record.obstacles[step.action, step.name] = self._obstacle(s, step, error)
+                    record.obstacles[step.action, step.name] = self._obstacle(snapshot, step, error)
                     continue
                 record.obstacles.pop((step.action, step.name), None)
-                if step.action is Action.GATE and s.members[step.name].stage is Stage.FAILING:
-                    record.resting[step.name] = s.monotonic + _RETRY_REFUSED
+                if step.action is Action.GATE and snapshot.members[step.name].stage is Stage.FAILING:
+                    record.resting[step.name] = snapshot.monotonic + _RETRY_REFUSED
                 if event is not None:
                     told.setdefault(event, []).append(step.name)
 
@@ -271,20 +271,20 @@ class SetReconciler:
         new = {each.note.reason: each.note for each in record.obstacles.values() if each.note.reason not in before}
         self._tell(obj, (EventNote(reason=note.reason, message=note.message, warning=True) for note in new.values()))
 
-    async def _take(self, namespace: str, s: Snapshot, step: Step) -> EventNote | None:
+    async def _take(self, namespace: str, snapshot: Snapshot, step: Step) -> EventNote | None:
         """Take one step, and return the event that it is worth."""
         key = Key(namespace, step.name)
         if step.action is Action.CREATE:
-            return await self._create(key, s.spec, step)
-        member = s.members[step.name]
+            return await self._create(key, snapshot.spec, step)
+        member = snapshot.members[step.name]
         head = member.obj.head
         if step.action is Action.DELETE:
             # The version, because the member may have been enabled since it was seen to be down.
             with suppress(NotFoundError):
                 await self._client.delete(SCHEDULED_MACHINES, key, uid=head.uid, version=head.version)
             return None
-        await self._patch(member, writes.patch(s, step, member))
-        return events.about_patch(s, step)
+        await self._patch(member, writes.patch(snapshot, step, member))
+        return events.about_patch(snapshot, step)
 
     async def _create(self, key: Key, spec: SetSpec, step: Step) -> EventNote | None:
         # With adoption the read comes first: a quota that is used up refuses a creation before its name is looked at.
@@ -315,8 +315,8 @@ class SetReconciler:
         except NotFoundError:
             return None
 
-    def _obstacle(self, s: Snapshot, step: Step, error: Exception) -> Obstacle:
-        if isinstance(error, ApiError) and (host := s.hosts.get(step.name)) is not None:
+    def _obstacle(self, snapshot: Snapshot, step: Step, error: Exception) -> Obstacle:
+        if isinstance(error, ApiError) and (host := snapshot.hosts.get(step.name)) is not None:
             # B4.8: a webhook may quote anything.
             embedded = [host.spec[part]["spec"] for part in ("bootstrapSpec", "infrastructureSpec")]
             error = conceal(error, {"spec": embedded})
@@ -325,47 +325,49 @@ class SetReconciler:
         return Obstacle(note, self._context.clock.monotonic() + (_RETRY_REFUSED if lasting else _RETRY_FAILED), lasting)
 
     async def _report(self, obj: Object, record: _Record, going: Collection[Member]) -> Result:
-        s = self._observe(obj, record)
-        plan, stored = decide(s), obj.read(_Body).status
+        snapshot = self._observe(obj, record)
+        plan, stored = decide(snapshot), obj.read(_Body).status
         for done in record.obstacles.keys() - {(step.action, step.name) for step in plan.needed}:
             del record.obstacles[done]
         before, gone = read_ledger(stored), dict(record.gone)
-        ledger = Ledger(before.total) if s.deleting else await self._ledger(obj, s, before, gone, going)
-        status = build_status(s, plan, stored, obj.head.generation) | ledger.status()
+        ledger = Ledger(before.total) if snapshot.deleting else await self._ledger(obj, snapshot, before, gone, going)
+        status = build_status(snapshot, plan, stored, obj.head.generation) | ledger.status()
         urgent = stored.get("observedGeneration") != obj.head.generation or ledger.leaving != before.leaving
-        interval = 0.0 if urgent else max(1.0, len(s.members) / _HOSTS_PER_SECOND)
+        interval = 0.0 if urgent else max(1.0, len(snapshot.members) / _HOSTS_PER_SECOND)
         await self._writer.write(obj, record.status, stored, status, interval=lambda: interval)
         entered = gone.keys() & ledger.leaving.keys() if record.status.due is None else set()
         for uid in entered:
             del record.gone[uid]
         waits = [_GATHER] if plan.steps or entered or (ledger.leaving != before.leaving and record.gone) else []
         waits += [] if plan.wait is None else [plan.wait]
-        waits += [] if record.status.due is None else [record.status.due - s.monotonic]
+        waits += [] if record.status.due is None else [record.status.due - snapshot.monotonic]
         return Result(requeue_after=min(waits, default=None))
 
     async def _ledger(
-        self, obj: Object, s: Snapshot, stored: Ledger, gone: Mapping[str, Account], going: Collection[Member]
+        self, obj: Object, snapshot: Snapshot, stored: Ledger, gone: Mapping[str, Account], going: Collection[Member]
     ) -> Ledger:
         """Return the next totals of former hosts."""
-        cached = {member.obj.head.uid: member.obj.head for member in s.members.values()}
+        cached = {member.obj.head.uid: member.obj.head for member in snapshot.members.values()}
         staying = {uid for uid in stored.leaving if uid in cached and not cached[uid].deleting}
         vanished = {uid: each.name for uid, each in stored.leaving.items() if uid not in cached and uid not in gone}
         for uid, name in vanished.items():
             # One that has only lost its label still has its history.
             if (found := await self._find(Key(obj.head.namespace, name))) is not None and found.obj.head.uid == uid:
                 staying.add(uid)
-        accounts = {each.obj.head.uid: account for each in going if (account := account_of(each.obj, s.now))}
+        accounts = {each.obj.head.uid: account for each in going if (account := account_of(each.obj, snapshot.now))}
         return stored.settled(gone=vanished.keys() - staying, staying=staying).entered({**gone, **accounts})
 
 
-def build(context: ManagerContext, holds: Holds | None = None, ready_timeout: timedelta = READY_TIMEOUT) -> Controller:
+def build(
+    context: ManagerContext, restrictions: Restrictions | None = None, ready_timeout: timedelta = READY_TIMEOUT
+) -> Controller:
     """Return the controller of ScheduledMachineSets.
 
-    :param holds: the administrator's holds, if any.
+    :param restrictions: the administrator's stop and the wait for the admission policy, if any.
     :param ready_timeout: the default of the members' ``spec.readyTimeout``.
     """
-    holds = holds or Holds()
-    reconciler = SetReconciler(context, holds, ready_timeout)
+    restrictions = restrictions or Restrictions()
+    reconciler = SetReconciler(context, restrictions, ready_timeout)
     controller = context.controller(CONTROLLER, reconciler, workers=4, records=reconciler.records)
     owners = by_label(names.LABEL_SET)
 
@@ -381,7 +383,7 @@ def build(context: ManagerContext, holds: Holds | None = None, ready_timeout: ti
 
     controller.watches(reconciler.sets, predicate=not_written_by(CONTROLLER))
     controller.watches(reconciler.members, gather)
-    holds.subscribe(enqueue_all)
+    restrictions.subscribe(enqueue_all)
     return controller
 
 

@@ -25,38 +25,46 @@ _REASONS: Final[Mapping[Health, str]] = {
 """The reason of Ready by the worst member, from which the health checks give the set that member's health."""
 
 
-def build_status(s: Snapshot, plan: Plan, stored: Mapping[str, Any], generation: int) -> dict[str, Any]:
+def build_status(snapshot: Snapshot, plan: Plan, stored: Mapping[str, Any], generation: int) -> dict[str, Any]:
     """Return the status, without the totals of former hosts."""
     listed = [
-        (host, s.members[name]) for name, host in s.hosts.items() if name in s.members and s.lists(s.members[name])
+        (host, snapshot.members[name])
+        for name, host in snapshot.hosts.items()
+        if name in snapshot.members and snapshot.lists(snapshot.members[name])
     ]
-    unlisted = [member for member in s.members.values() if not s.lists(member)]
-    replaced = sum(member.name in s.hosts for member in unlisted)
+    unlisted = [member for member in snapshot.members.values() if not snapshot.lists(member)]
+    replaced = sum(member.name in snapshot.hosts for member in unlisted)
     blocked = [(member.name, member.blocked) for _, member in listed if member.blocked]
-    blocked += [(name, _awaiting(s, other)) for name, other in s.awaited.items()]
-    kept = [member for member in unlisted if member.down and is_kept(s, member)]
-    failed = [(step, s.obstacles[key]) for step in plan.needed if (key := (step.action, step.name)) in s.obstacles]
+    blocked += [(name, _awaiting(snapshot, other)) for name, other in snapshot.awaited.items()]
+    kept = [member for member in unlisted if member.down and is_kept(snapshot, member)]
+    failed = [
+        (step, snapshot.obstacles[key])
+        for step in plan.needed
+        if (key := (step.action, step.name)) in snapshot.obstacles
+    ]
     counts = {
-        "hosts": len(s.hosts),
+        "hosts": len(snapshot.hosts),
         "wanted": sum(member.wanted for _, member in listed),
         "ready": sum(member.ready for _, member in listed),
         "waiting": sum(member.waiting for _, member in listed),
         "blocked": len(blocked),
-        "late": sum(member.late for member in s.members.values()),
+        "late": sum(member.late for member in snapshot.members.values()),
         "outdated": sum(_outdated(host, member) for host, member in listed) + replaced,
         "notLaunchable": sum(not member.launchable for _, member in listed)
         + sum(step.action is Action.CREATE for step, _ in failed),
         "removing": len(unlisted) - replaced,
     }
-    by_urgency = sorted(s.members.values(), key=lambda member: (not member.late, member.name))
-    troubled = [(each.name, each.trouble) for each in by_urgency if each.trouble and (s.lists(each) or not each.down)]
+    by_urgency = sorted(snapshot.members.values(), key=lambda member: (not member.late, member.name))
+    troubled = [
+        (each.name, each.trouble) for each in by_urgency if each.trouble and (snapshot.lists(each) or not each.down)
+    ]
     notes: dict[str, Note] = {}
     refused = [(step.name, obstacle.note) for step, obstacle in failed]
-    for name, note in (*refused, *troubled, *blocked, *_remarks(s, listed, kept)):
+    for name, note in (*refused, *troubled, *blocked, *_remarks(snapshot, listed, kept)):
         notes.setdefault(name, note)
     message = _message(counts, unwanted=sum(not (member.wanted or member.blocked) for _, member in listed))
     stalled = next((obstacle.note for _, obstacle in failed if obstacle.lasting), None)
-    awaits = any(not (member.down and member.taken_back(s.now)) for member in s.awaited.values())
+    awaits = any(not (member.down and member.taken_back(snapshot.now)) for member in snapshot.awaited.values())
     settled = not plan.needed and len(kept) == len(unlisted) and not awaits
     settled = settled and all(member.settled for _, member in listed)
     judged = [member for _, member in listed] + [member for member in unlisted if not member.down]
@@ -64,25 +72,30 @@ def build_status(s: Snapshot, plan: Plan, stored: Mapping[str, Any], generation:
     if failed:
         worst = max(worst, Health.IN_TROUBLE)
     elif plan.needed or awaits:
-        worst = max(worst, Health.PAUSED if s.stopped else Health.CHANGING)
+        worst = max(worst, Health.PAUSED if snapshot.stopped else Health.CHANGING)
     if stalled is not None:
         ready = Condition(ConditionType.READY, "False", stalled.reason, stalled.message)
     elif settled and worst <= Health.PAUSED:
         ready = Condition(ConditionType.READY, "True", _REASONS.get(worst, Reason.HOSTS_SETTLED), message)
     else:
         reason = _REASONS.get(worst, Reason.HOSTS_CHANGING)
-        ready = Condition(ConditionType.READY, "False", reason, s.hold if s.hold and plan.needed else message)
+        ready = Condition(
+            ConditionType.READY,
+            "False",
+            reason,
+            snapshot.restriction if snapshot.restriction and plan.needed else message,
+        )
     conditions = [ready]
     if ready.status == "False":
         stuck = stalled is not None or worst is Health.STALLED
         type_ = ConditionType.STALLED if stuck else ConditionType.RECONCILING
         conditions.append(Condition(type_, "True", ready.reason, ready.message))
     absent = [each for each in (ConditionType.RECONCILING, ConditionType.STALLED) if each != conditions[-1].type]
-    phase = Phase.ERROR if stalled else Phase.SHUTTING_DOWN if s.deleting else Phase.ACTIVE
+    phase = Phase.ERROR if stalled else Phase.SHUTTING_DOWN if snapshot.deleting else Phase.ACTIVE
     phase = Phase.INACTIVE if phase is Phase.ACTIVE and not counts["wanted"] else phase
     status: dict[str, Any] = {"phase": phase.value, "message": message, "observedGeneration": generation, **counts}
     status["conditions"] = set_conditions(
-        stored.get("conditions"), conditions, absent=absent, generation=generation, now=s.now
+        stored.get("conditions"), conditions, absent=absent, generation=generation, now=snapshot.now
     )
     if notes:
         shown = list(notes.items())[:_NOTES]
@@ -94,18 +107,18 @@ def _outdated(host: Host, member: Member) -> bool:
     return member.outdated or member.applied.revision != host.revision or member.spec_hash != host.spec_hash
 
 
-def _awaiting(s: Snapshot, other: Member) -> Note:
+def _awaiting(snapshot: Snapshot, other: Member) -> Note:
     """D7: say why a host has no member yet."""
     theirs = f"{names.KIND} {other.name} of {names.SET_KIND} {other.obj.head.labels[names.LABEL_SET]}"
-    if other.taken_back(s.now):
+    if other.taken_back(snapshot.now):
         return Note(Reason.SERVER_TAKEN_BACK, f"{theirs} has a reclaim or kill switch; the host joins when that ends")
     message = f"{theirs} has left that set; the host joins once it is down, and nobody disables or holds it"
     return Note(Reason.WAITING_FOR_SERVER, message)
 
 
-def _remarks(s: Snapshot, listed: list[tuple[Host, Member]], kept: list[Member]) -> Iterator[tuple[str, Note]]:
+def _remarks(snapshot: Snapshot, listed: list[tuple[Host, Member]], kept: list[Member]) -> Iterator[tuple[str, Note]]:
     for _, member in listed:
-        if is_pinned(s, member):
+        if is_pinned(snapshot, member):
             message = "its entry names another server; it keeps the old one until its reclaim or kill switch ends"
             yield member.name, Note(Reason.MEMBER_KEPT, message)
         elif member.edited:
@@ -118,7 +131,7 @@ def _remarks(s: Snapshot, listed: list[tuple[Host, Member]], kept: list[Member])
                 message = "its spec was edited, which lasts until the set changes this host; copy the edit into the set"
             yield member.name, Note(Reason.MEMBER_EDITED, message)
     for member in sorted(kept, key=lambda member: member.name):
-        state = "belongs to another Cluster" if member.name in s.hosts else "is off the list"
+        state = "belongs to another Cluster" if member.name in snapshot.hosts else "is off the list"
         message = (
             f"it {state}, is down, and is kept because somebody stopped, held or reclaimed it; "
             f"to forget that: kubectl delete sm {member.name} -n {member.obj.head.namespace}"

@@ -45,13 +45,13 @@ def adoption(spec: SetSpec, step: Step, found: Member) -> dict[str, Any]:
     return change
 
 
-def patch(s: Snapshot, step: Step, member: Member) -> dict[str, Any]:
+def patch(snapshot: Snapshot, step: Step, member: Member) -> dict[str, Any]:
     """Return the patch of a step that changes a member."""
     match step.action:
         case Action.STOP | Action.MARK:
-            ended = {"killSwitch"} if step.action is Action.MARK and ends_kill_switch(s, member) else set()
+            ended = {"killSwitch"} if step.action is Action.MARK and ends_kill_switch(snapshot, member) else set()
             stops = tuple(sorted(step.stops.union(member.applied.stops) - ended))
-            applied = replace(member.applied, stops=stops, removed="" if s.lists(member) else s.removal)
+            applied = replace(member.applied, stops=stops, removed="" if snapshot.lists(member) else snapshot.removal)
             spec = {field: STOPS[field] for field in step.stops} | _taking_back(ended)
             return {"metadata": {"annotations": {names.ANNOTATION_SET_APPLIED: applied.encode()}}, "spec": spec}
         case Action.GATE | Action.TURN:
@@ -59,12 +59,12 @@ def patch(s: Snapshot, step: Step, member: Member) -> dict[str, Any]:
             return {"metadata": {"annotations": {names.ANNOTATION_AWAIT_TURN: value}}}
         case Action.RELEASE:
             # D3: without the record nobody could tell the set's stops from a person's.
-            ended = {"enabled", "killSwitch"} if ends_kill_switch(s, member) else {"enabled"}
+            ended = {"enabled", "killSwitch"} if ends_kill_switch(snapshot, member) else {"enabled"}
             marks = dict.fromkeys((names.ANNOTATION_SET_APPLIED, names.ANNOTATION_AWAIT_TURN))
-            spec = _taking_back(ended.intersection(member.applied.stops) - s.spec.stops)
+            spec = _taking_back(ended.intersection(member.applied.stops) - snapshot.spec.stops)
             return {"metadata": {"labels": {names.LABEL_SET: None}, "annotations": marks}, "spec": spec}
         case _:
-            return _update(s.spec, member)
+            return _update(snapshot.spec, member)
 
 
 def _taking_back(stops: Container[str]) -> dict[str, bool]:

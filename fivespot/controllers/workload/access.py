@@ -50,7 +50,7 @@ from .contents import SECRETS
 from .links import Connect, Link, LinkId, NoTurn
 from .nodes import node_spec
 from .settings import WorkloadSettings
-from .wishes import SecretRef
+from .view import SecretRef
 
 _WORKERS: Final = 256
 """They start when needed. A cluster that hangs occupies four until its watch fails."""

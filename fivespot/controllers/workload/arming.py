@@ -14,7 +14,7 @@ from fivespot.contract.reclaim import Emergency
 from fivespot.controllers.scheduledmachine import TEXT_BYTES, read_instant
 from fivespot.runtime import Condition, Head
 
-from .wishes import Wishes
+from .view import WorkloadView
 
 _ARMED: Final = ConditionType.RECLAIM_ARMED
 _PATIENCE: Final = 300.0
@@ -34,7 +34,7 @@ def is_left_over(node: Head, machine: Head) -> bool:
 
 
 def next_record(
-    stored: Emergency | None, wishes: Wishes, node: Head | None, now: datetime, *, active: bool | None
+    stored: Emergency | None, view: WorkloadView, node: Head | None, now: datetime, *, active: bool | None
 ) -> Emergency | None:
     """Return the record to write, if it has to change.
 
@@ -48,7 +48,7 @@ def next_record(
             since=min(read_instant(node.annotations.get(agent.REQUESTED_AT)) or now, now),
             reason=clean(node.annotations.get(agent.REASON, ""), TEXT_BYTES),
             node=node.name,
-            until_opening=wishes.spec.emergency_reclaim.until == Emergency.NEXT_OPENING,
+            until_opening=view.spec.emergency_reclaim.until == Emergency.NEXT_OPENING,
         )
     # The close is noted, because a provider need not say when it last changed, or say it truthfully.
     if stored.until_opening and not stored.closed and active is False:

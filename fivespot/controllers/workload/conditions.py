@@ -26,13 +26,13 @@ from fivespot.runtime import (
 from fivespot.runtime.errors import UnauthorizedError
 from fivespot.runtime.telemetry import EventNote
 
-from .wishes import Status
+from .view import Status
 
 _WRITERS: Final = 8
 
 
 class Problem(Exception):
-    """Why a wish cannot be met, as the reason and message of a condition. It quotes nothing of a Secret."""
+    """Why the spec cannot be met, as the reason and message of a condition. It quotes nothing of a Secret."""
 
     def __init__(self, reason: str, message: str) -> None:
         super().__init__(message)

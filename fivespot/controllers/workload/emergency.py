@@ -45,7 +45,7 @@ from .conditions import Reporter, describe
 from .contents import CONFIG_MAPS
 from .nodes import NODES
 from .observations import Heartbeat, Verdict, heard
-from .wishes import Wishes, read_wishes
+from .view import WorkloadView, read_workload_view
 
 _LABELS: Final = {"app.kubernetes.io/name": "5spot", "app.kubernetes.io/component": "reclaim-agent"}
 _FIELD_MANAGER: Final = f"{names.FIELD_MANAGER}-reclaim-agent"
@@ -101,56 +101,54 @@ class EmergencyReconciler:
         obj = self._access.scheduled_machines.get(key)
         if obj is None or self._context.settings.dry_run:
             return DONE
-        wishes, record, monotonic = read_wishes(obj), self.records.of(obj), self._context.clock.monotonic()
-        shown = wishes.status.spot_schedule
+        view, record, monotonic = read_workload_view(obj), self.records.of(obj), self._context.clock.monotonic()
+        shown = view.status.spot_schedule
         record.verdict = verdict = record.verdict.seen(shown.active if shown.resolved else None, monotonic)
         unsure = verdict.closed_from - monotonic if monotonic < verdict.closed_from < math.inf else None
-        result = await self._run(obj, wishes, record, active=None if unsure else verdict.active)
+        result = await self._run(obj, view, record, active=None if unsure else verdict.active)
         waits = result.requeue_after, unsure if ANNOTATION_EMERGENCY in obj.head.annotations else None
         return Result(requeue_after=min(filter(None, waits), default=None))
 
-    async def _run(self, obj: Object, wishes: Wishes, record: _Record, *, active: bool | None) -> Result:
+    async def _run(self, obj: Object, view: WorkloadView, record: _Record, *, active: bool | None) -> Result:
         key, found, now = obj.key, self._access.node_of(obj.key), self._context.clock.now()
         stored = read_emergency(obj.head.annotations)
         left_over = found is not None and is_left_over(found.node.head, found.machine.head)
         asking = found.node.head if found and not left_over else None
-        if (new := next_record(stored, wishes, asking, now, active=active)) is not None:
+        if (new := next_record(stored, view, asking, now, active=active)) is not None:
             obj = await self._record(obj, new)
             if stored is None or not stored.in_force(now):
                 self._announce(obj, new)
         in_force = (emergency := new or stored) is not None and emergency.in_force(now)
         self._time_drain(obj, in_force, now)
 
-        settings = None if in_force else wishes.spec.agent_settings
-        reachable = find_condition(wishes.status.conditions, ConditionType.CHILD_CLUSTER_REACHABLE) or {}
+        settings = None if in_force else view.spec.agent_settings
+        reachable = find_condition(view.status.conditions, ConditionType.CHILD_CLUSTER_REACHABLE) or {}
         record.no_access = str(reachable.get("reason")) if reachable.get("status") == "False" else ""
         missing_since, record.missing_since = record.missing_since, None
         if settings is not None and record.no_access:
             message = f"a request would not be seen; see condition {reachable['type']}"
-            return await self._report(obj, wishes, Condition(_ARMED, "False", "NoAccess", message))
+            return await self._report(obj, view, Condition(_ARMED, "False", "NoAccess", message))
         if found is None:
             # Without a connection nothing is known of a Node that exists, as after a start.
             machine, record.heartbeat = self._access.machine_of(obj), None
             if machine is None or not machine.node or machine.deleting or settings is None:
-                return await self._report(obj, wishes, None)
+                return await self._report(obj, view, None)
             if not self._access.reaches(key):
                 return DONE
             if not machine.ready:
-                return await self._report(obj, wishes, None)
+                return await self._report(obj, view, None)
             monotonic = self._context.clock.monotonic()
             record.missing_since = monotonic if missing_since is None else missing_since
-            before = find_condition(wishes.status.conditions, _ARMED) or {}
-            return await self._report(
-                obj, wishes, *without_node(machine.node, before, monotonic - record.missing_since)
-            )
+            before = find_condition(view.status.conditions, _ARMED) or {}
+            return await self._report(obj, view, *without_node(machine.node, before, monotonic - record.missing_since))
         condition, again = None, None
         if settings is not None:
-            before, monotonic = find_condition(wishes.status.conditions, _ARMED) or {}, self._context.clock.monotonic()
+            before, monotonic = find_condition(view.status.conditions, _ARMED) or {}, self._context.clock.monotonic()
             node, was_armed = found.node.head, before.get("status") == "True"
             record.heartbeat = beat = heard(record.heartbeat, node, was_armed=was_armed, now=now, monotonic=monotonic)
             condition, again = armed_condition(settings, node, before, now, scans_for=beat.valid_until - monotonic)
         arming = plan_arming(settings, found.node.head, spent=in_force or left_over)
-        if arming is not None and self._access.cluster_paused(key.namespace, wishes.spec.cluster_name):
+        if arming is not None and self._access.cluster_paused(key.namespace, view.spec.cluster_name):
             again = _RETRY
         elif arming is not None:
             try:
@@ -163,7 +161,7 @@ class EmergencyReconciler:
                 raise
             except (FivespotError, TimeoutError) as error:
                 condition, again = None if in_force else _failure(error), _RETRY
-        return await self._report(obj, wishes, condition, again)
+        return await self._report(obj, view, condition, again)
 
     async def _record(self, obj: Object, emergency: Emergency) -> Object:
         patch = merge_patch({"metadata": {"annotations": {ANNOTATION_EMERGENCY: emergency.encode()}}}, obj.head)
@@ -204,9 +202,9 @@ class EmergencyReconciler:
             self._drains.child("error" if failed else outcome).observe(seconds)
 
     async def _report(
-        self, obj: Object, wishes: Wishes, condition: Condition | None, again: float | None = None
+        self, obj: Object, view: WorkloadView, condition: Condition | None, again: float | None = None
     ) -> Result:
-        await self._reporter.write(obj, wishes.status, [condition] if condition else [], [_ARMED])
+        await self._reporter.write(obj, view.status, [condition] if condition else [], [_ARMED])
         return Result(requeue_after=again)
 
     def _without_access(self) -> Iterable[tuple[tuple[str, ...], float]]:

@@ -17,7 +17,7 @@ from .access import WorkloadAccess
 from .conditions import Problem, describe
 from .contents import CONFIG_MAPS, SECRETS, content_of
 from .links import Link
-from .wishes import Kata
+from .view import Kata
 
 _SOURCES: Final = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS}
 _TYPE: Final = f"{names.GROUP}/kata"

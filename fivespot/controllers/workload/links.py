@@ -29,7 +29,7 @@ from fivespot.runtime.manager import RemoteCluster
 from .conditions import Problem
 from .contents import DATA, SECRETS, content_of
 from .nodes import NODE, NODES
-from .wishes import SecretRef
+from .view import SecretRef
 
 Connect: TypeAlias = Callable[[bytes], Awaitable[Connection]]
 Wake: TypeAlias = Callable[[], None]

@@ -33,7 +33,7 @@ from .links import Link, NoTurn
 from .nodes import NODES, node_spec
 from .returns import LastNodes
 from .taints import plan_taints
-from .wishes import Kata, SecretRef, Spec, Wishes, read_wishes
+from .view import Kata, SecretRef, Spec, WorkloadView, read_workload_view
 
 _REACHABLE: Final = ConditionType.CHILD_CLUSTER_REACHABLE
 _TAINTED: Final = ConditionType.NODE_TAINTED
@@ -83,12 +83,12 @@ class WorkloadReconciler:
         if obj is None:
             self._access.disconnect(key)
             return DONE
-        wishes, report = read_wishes(obj), _Report()
-        spec = wishes.spec
+        view, report = read_workload_view(obj), _Report()
+        spec = view.spec
         has_machine = self._access.machine_of(obj) is not None
         # Access outlasts the last field that needs it, so that what that field did to the Node can be undone.
         # It keeps the kubeconfig that was judged: a spec without such fields stands for no right on the default one.
-        judged = self._access.kubeconfig_of(key) or wishes.status.kubeconfig
+        judged = self._access.kubeconfig_of(key) or view.status.kubeconfig
         if (kubeconfig := spec.secret if spec.needs_access else judged if has_machine else None) is not None:
             link = await self._connect(obj, spec, kubeconfig, report)
             report.kubeconfig = self._access.kubeconfig_of(key) or judged
@@ -96,8 +96,8 @@ class WorkloadReconciler:
             link = None
             self._access.disconnect(key)
             report.absent.append(_REACHABLE)
-        report.absent += [type_ for type_, wish in ((_TAINTED, spec.node_taints), (_KATA, spec.kata)) if not wish]
-        look_again = self._last_node(obj, wishes, link, report)
+        report.absent += [type_ for type_, asked in ((_TAINTED, spec.node_taints), (_KATA, spec.kata)) if not asked]
+        look_again = self._last_node(obj, view, link, report)
         try:
             if self._may_act(obj, spec, report):
                 if spec.kata is not None:
@@ -109,17 +109,17 @@ class WorkloadReconciler:
                         link.drop_source(key)
                     await self._taints(obj, spec, report)
         except NoTurn:
-            await self._write(obj, wishes, report)
+            await self._write(obj, view, report)
             raise
-        await self._write(obj, wishes, report)
+        await self._write(obj, view, report)
         return Result(
             requeue_after=min((each for each in (report.again, look_again) if each is not None), default=None)
         )
 
-    def _last_node(self, obj: Object, wishes: Wishes, link: Link | None, report: _Report) -> float | None:
+    def _last_node(self, obj: Object, view: WorkloadView, link: Link | None, report: _Report) -> float | None:
         """Report whether the last Node is back; return the seconds after which to look again."""
-        seen = self.last_nodes.look(obj, wishes, link)
-        report.last_node = None if seen.passed_on else wishes.status.last_node
+        seen = self.last_nodes.look(obj, view, link)
+        report.last_node = None if seen.passed_on else view.status.last_node
         if seen.condition is not None:
             report.conditions.append(seen.condition)
         elif seen.known or (report.no_access is not None and report.no_access.reason == Reason.CLUSTER_NOT_FOUND):
@@ -214,11 +214,11 @@ class WorkloadReconciler:
         if spec.node_taints or condition.status == "False":
             report.conditions.append(condition)
 
-    async def _write(self, obj: Object, wishes: Wishes, report: _Report) -> None:
-        kata_hash = wishes.status.kata_hash
-        if wishes.spec.kata is None or wishes.spec.bootstrap_spec.kind not in KATA_PATHS:
+    async def _write(self, obj: Object, view: WorkloadView, report: _Report) -> None:
+        kata_hash = view.status.kata_hash
+        if view.spec.kata is None or view.spec.bootstrap_spec.kind not in KATA_PATHS:
             kata_hash = None
         elif self._access.secrets[obj.head.namespace].synced:
             kata_hash = self._copies.hash_of(obj)
         fields = {"kata_hash": kata_hash, "kubeconfig": report.kubeconfig, "last_node": report.last_node}
-        await self._reporter.write(obj, wishes.status, report.conditions, report.absent, **fields)
+        await self._reporter.write(obj, view.status, report.conditions, report.absent, **fields)

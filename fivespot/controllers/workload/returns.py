@@ -15,7 +15,7 @@ from fivespot.runtime import Condition, Key, Object, Records, find_condition
 from .access import WorkloadAccess
 from .links import Link
 from .nodes import is_ready
-from .wishes import Wishes
+from .view import WorkloadView
 
 _LINGERING: Final = 90.0
 """Seconds for which a Node may be Ready without a Machine. Kubernetes notices a stopped kubelet within 50."""
@@ -50,13 +50,13 @@ class LastNodes:
         self._access = access
         self.records = Records(_Record)
 
-    def look(self, obj: Object, wishes: Wishes, link: Link | None) -> Sighting:
+    def look(self, obj: Object, view: WorkloadView, link: Link | None) -> Sighting:
         """:param link: None if the cluster cannot be read."""
-        status, record, cluster = wishes.status, self.records.of(obj), wishes.spec.cluster_name
+        status, record, cluster = view.status, self.records.of(obj), view.spec.cluster_name
         since, record.ready_since = record.ready_since, None
         # While the infrastructure object exists, the clean-up is still to come.
         left = status.machine_ref or status.infrastructure_ref or self._access.machine_of(obj)
-        name = status.last_node if wishes.spec.needs_access and not left else None
+        name = status.last_node if view.spec.needs_access and not left else None
         self._access.watch_node(obj.key, name)
         if name is None:
             return Sighting()

@@ -50,16 +50,16 @@ def plan_taints(wanted: Sequence[Taint], present: Sequence[Taint], node: Head, m
     conflicts = []
     for taint in present:
         identity = _identity(taint)
-        wish = missing.pop(identity, None)
-        differs = wish is not None and wish.get("value", "") != taint.get("value", "")
+        wanted_taint = missing.pop(identity, None)
+        differs = wanted_taint is not None and wanted_taint.get("value", "") != taint.get("value", "")
         if identity not in ours:
             taints.append(taint)
             if differs:
                 conflicts.append(str(identity))
-        elif wish is not None:
-            taints.append(wish if differs else taint)
+        elif wanted_taint is not None:
+            taints.append(wanted_taint if differs else taint)
             owned.add(identity)
-    missing = {identity: wish for identity, wish in missing.items() if str(identity) not in carried}
+    missing = {identity: wanted_taint for identity, wanted_taint in missing.items() if str(identity) not in carried}
     taints += missing.values()
     owned |= missing.keys()
     if taints == list(present) and owned == ours:

@@ -39,7 +39,7 @@ from .definition import Provider
 from .dependencies import Dependencies
 from .due_batch import DueBatch
 from .events import ScheduleEvents, with_setter, with_switch
-from .held_close import NOTHING_KNOWN, held_close, with_held_close
+from .kept_close import NOTHING_KNOWN, kept_close, with_kept_close
 from .object_state import Decision, ObjectState
 from .override_spec import read_records
 from .overrides import OverrideOutcome, apply_overrides
@@ -310,7 +310,7 @@ class ProviderReconciler(Generic[Spec]):
     ) -> bool:
         """Report a verdict; False if the object has changed since it was read."""
         key, generation, prepared = obj.key, obj.head.generation, state.prepared
-        announced = with_held_close(status, verdict, base, outcome.records, now)
+        announced = with_kept_close(status, verdict, base, outcome.records, now)
         wanted = decided_status(
             status, announced, generation=generation, now=now, records=outcome.records, advice=prepared.advice
         )
@@ -362,7 +362,7 @@ class ProviderReconciler(Generic[Spec]):
         )
         close = None
         if self._provider.reads_schedules and stored_active(status):
-            close = held_close(status, failure.doubt or NOTHING_KNOWN, outcome.records if outcome else (), now)
+            close = kept_close(status, failure.doubt or NOTHING_KNOWN, outcome.records if outcome else (), now)
         wanted = with_conditions(wanted, self._provider.conditions, close.conditions if close else (), now)
         wanted = {**wanted, "nextTransitionTime": close and rfc3339(close.time), **(failure.status or {})}
         written = await self._write(obj, state, status, wanted)

@@ -157,11 +157,11 @@ def broken_status(
 
     :param records: of overrides; None keeps the stored ones.
     """
-    held = _held_override(status)
+    kept = _kept_override(status)
     # First, because readers of the schedule show only the beginning of the message.
-    conditions = [Condition("Ready", ready, reason, (f"{held}; {message}" if held else message)[:_MESSAGE_LIMIT])]
-    if held:
-        conditions.append(Condition(OVERRIDE_HELD, "True", OVERRIDE_HELD, held))
+    conditions = [Condition("Ready", ready, reason, (f"{kept}; {message}" if kept else message)[:_MESSAGE_LIMIT])]
+    if kept:
+        conditions.append(Condition(OVERRIDE_HELD, "True", OVERRIDE_HELD, kept))
     overrides = status.get("overrides") if records is None else write_records(records) or None
     return {
         **status,
@@ -173,7 +173,7 @@ def broken_status(
     }
 
 
-def _held_override(status: Mapping[str, Any]) -> str:
+def _kept_override(status: Mapping[str, Any]) -> str:
     """Describe the override that left ``active`` as it is stored; "" if the schedule itself did."""
     if not stored_overridden(status):
         return str((find_condition(status.get("conditions"), OVERRIDE_HELD) or {}).get("message", ""))

@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 from fivespot.api import names, scheduledcapacity, scheduledmachine, scheduledmachineset
-from fivespot.controllers.workload.wishes import Spec
+from fivespot.controllers.workload.view import Spec
 from support import spec_edits as edits
 
 STOPS = ("enabled", "killSwitch")

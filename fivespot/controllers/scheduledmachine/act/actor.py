@@ -61,8 +61,8 @@ class Actor:
 
     async def act(self, run: Run) -> Run:
         """Return the run after the steps of its plan."""
-        (s, plan), key, dry_run = run.decided, run.obj.key, self._context.settings.dry_run
-        if not run.over and not dry_run and _can_be_taken_back(s, plan):
+        (snapshot, plan), key, dry_run = run.decided, run.obj.key, self._context.settings.dry_run
+        if not run.over and not dry_run and _can_be_taken_back(snapshot, plan):
             run = await self._announce(run)
         if run.over or dry_run:
             self._limits.release(key)
@@ -76,23 +76,25 @@ class Actor:
         return replace(run, done=not changed_world(plan, run.results), plan=self._conclude(run))
 
     async def _send(self, run: Run) -> Run:
-        s, plan = run.decided
-        machines = machine_resource(self._informers, s.world.capi.version) if s.world.capi.version else None
+        snapshot, plan = run.decided
+        machines = (
+            machine_resource(self._informers, snapshot.world.capi.version) if snapshot.world.capi.version else None
+        )
         templates = {}
         if any(isinstance(step, CreateChildren | CreateReleasingMachine) for step in plan.steps):
-            templates = template_resources(self._informers, s.spec)
-            begin_attempt(run.record, s)
+            templates = template_resources(self._informers, snapshot.spec)
+            begin_attempt(run.record, snapshot)
         reports: list[asyncio.Task[Run]] = []
         async with asyncio.TaskGroup() as group:
             slow = asyncio.get_running_loop().call_later(
                 _SLOW, lambda: reports.append(group.create_task(self._report_slow(run)))
             )
             try:
-                results = await self._steps.act(s, run.obj, plan, machines, templates)
+                results = await self._steps.act(snapshot, run.obj, plan, machines, templates)
             finally:
                 slow.cancel()
-        await self._limits.settle(run.obj.key, s, results, machines)
-        made = results.machine or (s.machine if results.children else None)
+        await self._limits.settle(run.obj.key, snapshot, results, machines)
+        made = results.machine or (snapshot.machine if results.children else None)
         if made is not None and results.failure is None and results.refused is None:
             confirm_attempt(run.record, made.head.uid)
         return replace(reports[0].result() if reports else run, results=results)
@@ -128,40 +130,40 @@ class Actor:
         return False
 
     async def _report_slow(self, run: Run) -> Run:
-        s, plan = run.decided
+        snapshot, plan = run.decided
         if DropFinalizer(forced=True) in plan.steps:
             # A status write would make the removal of the finalizer conflict, at every try.
             return run
-        slow = after_failure(s, plan, StaleReadError(f"a request has not been answered for {_SLOW:g} s"))
+        slow = after_failure(snapshot, plan, StaleReadError(f"a request has not been answered for {_SLOW:g} s"))
         return replace(await self._announce(replace(run, plan=slow)), plan=plan, error=None)
 
     def _conclude(self, run: Run) -> Plan:
         """Return the plan with the results of its steps."""
-        (s, plan), results, record = run.decided, run.results, run.record
+        (snapshot, plan), results, record = run.decided, run.results, run.record
         # One refusal is remembered: noting two causes in turn would restart the back-off each time.
         refused = results.refused or results.unprepared
         if refused is None:
             if plan.steps:
                 record.refusal = None
-            elif not plan.quiet and s.refusal is None:
+            elif not plan.quiet and snapshot.refusal is None:
                 outdate_refusal(record, plan.want)
-            return with_created(s, plan, results)
+            return with_created(snapshot, plan, results)
         # Objects created before the refusal are in the caches by now and must not count as a change.
-        after, optional = self._snapshots.refreshed(s), results.refused is None
+        after, optional = self._snapshots.refreshed(snapshot), results.refused is None
         now = self._context.clock.monotonic()
         refusal = note_refusal(
-            record, refused, plan.want, fingerprint(after), now, s.timings, self._context.rng, optional=optional
+            record, refused, plan.want, fingerprint(after), now, snapshot.timings, self._context.rng, optional=optional
         )
         self._reporter.metrics.refused(refused.reason)
-        plan = with_created(s, plan, results)
+        plan = with_created(snapshot, plan, results)
         if not optional:
             return after_refusal(after, plan, replace(refused, message=refusal.message), refusal.due - now)
-        due = s.now + timedelta(seconds=refusal.due - now)
+        due = snapshot.now + timedelta(seconds=refusal.due - now)
         message = f"{plan.message}; the Machine could not be prepared for it: {refusal.message}"
         return replace(plan, message=message, wake=min(plan.wake or due, due))
 
 
-def _can_be_taken_back(s: Snapshot, plan: Plan) -> bool:
+def _can_be_taken_back(snapshot: Snapshot, plan: Plan) -> bool:
     """Whether a plan begins a deletion that another decision could still prevent."""
-    begins = s.machine is not None and any(isinstance(step, DeleteMachine) for step in plan.steps)
-    return begins and not s.head.deleting and plan.want not in (Want.KILLED, Want.CLUSTER_DELETING)
+    begins = snapshot.machine is not None and any(isinstance(step, DeleteMachine) for step in plan.steps)
+    return begins and not snapshot.head.deleting and plan.want not in (Want.KILLED, Want.CLUSTER_DELETING)

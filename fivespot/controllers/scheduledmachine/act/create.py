@@ -20,7 +20,7 @@ from ..decide.step_errors import REFUSALS, RefusedStep, name_taken, refusal, tai
 from ..observe.cluster_api import read_machine
 from ..observe.ownership import child_is_ours, machine_is_ours
 from ..observe.redact import conceal
-from ..observe.snapshot import Child, Slot, Snapshot
+from ..observe.snapshot import Child, ChildRole, Snapshot
 
 T = TypeVar("T")
 
@@ -44,14 +44,14 @@ class Creation:
     def __init__(
         self,
         client: Client,
-        s: Snapshot,
+        snapshot: Snapshot,
         obj: Object,
         machines: Resource,
-        templates: Mapping[Slot, Resource],
+        templates: Mapping[ChildRole, Resource],
         results: StepResults,
     ) -> None:
         self._client = client
-        self._s = s
+        self._s = snapshot
         self._body = source_of(obj)
         self._machines = machines
         self._templates = templates
@@ -61,10 +61,10 @@ class Creation:
         """Create the objects of a machine that are missing."""
         if step.machine is None:
             await self._up_to_machine(step)
-        if Slot.INFRASTRUCTURE not in step.slots:
+        if ChildRole.INFRASTRUCTURE not in step.roles:
             return
         try:
-            await self._child(Slot.INFRASTRUCTURE)
+            await self._child(ChildRole.INFRASTRUCTURE)
         except Refused as refused:
             if refused.step.cause.endswith(_TAKEN) and (made := self._results.machine) is not None:
                 # The name was taken since the dry run. A Machine that Cluster API has not touched adopts nothing.
@@ -81,28 +81,31 @@ class Creation:
         await self._create(self._machines, self._marked(body, leftover))
 
     async def _up_to_machine(self, step: CreateChildren) -> None:
-        s = self._s
+        snapshot = self._s
         wanted = build_machine(
-            self._body, self._machines.version, known_hash=s.spec.template_hash, kubernetes=s.kubernetes_version
+            self._body,
+            self._machines.version,
+            known_hash=snapshot.spec.template_hash,
+            kubernetes=snapshot.kubernetes_version,
         )
         wanted = self._marked(wanted)
         if step.rehearse:
             answer = await self._create(self._machines, wanted, dry_run=True)
             if taints_differ(wanted, answer.decode()):
                 raise Refused(taints_refused())
-        await together(self._child(slot, dry_run=slot is Slot.INFRASTRUCTURE) for slot in step.slots)
+        await together(self._child(role, dry_run=role is ChildRole.INFRASTRUCTURE) for role in step.roles)
         created = await self._create(self._machines, wanted)
         if step.rehearse and taints_differ(wanted, created.decode()):
             self._results.taints_lost = created.head
             raise Refused(taints_refused())
         self._results.machine = read_machine(created)
 
-    async def _child(self, slot: Slot, *, dry_run: bool = False) -> None:
-        resource = self._templates[slot]
-        embedded = build_embedded(self._body, slot.field, known_hash=self._s.spec.template_hash, kata=self._s.spec.kata)
+    async def _child(self, role: ChildRole, *, dry_run: bool = False) -> None:
+        resource = self._templates[role]
+        embedded = build_embedded(self._body, role.field, known_hash=self._s.spec.template_hash, kata=self._s.spec.kata)
         created = await self._create(resource, self._marked(embedded), dry_run=dry_run)
         if not dry_run:
-            self._results.children[slot] = Child(slot, resource, created.head, ours=True)
+            self._results.children[role] = Child(role, resource, created.head, ours=True)
 
     def _marked(self, body: dict[str, Any], leftover: Child | None = None) -> dict[str, Any]:
         """B15.2: note the server on an object, since the spec may name another before the object is gone."""
@@ -126,18 +129,22 @@ class Creation:
 
     async def _taken(self, resource: Resource, error: AlreadyExistsError) -> RefusedStep:
         """Find the owner of the object with the name: if it is ours, a cache was behind and the key is requeued."""
-        s = self._s
-        key = Key(s.head.namespace, s.head.name)
+        snapshot = self._s
+        key = Key(snapshot.head.namespace, snapshot.head.name)
         try:
             found = await self._client.get(resource, key, metadata_only=True)
         except NotFoundError:
             raise error from None
         if resource.kind == "Machine" and resource.group == names.CLUSTER_API_GROUP:
-            ours = machine_is_ours(found.head, s.head.uid)
+            ours = machine_is_ours(found.head, snapshot.head.uid)
         else:
-            machine = self._results.machine or s.machine
+            machine = self._results.machine or snapshot.machine
             ours = child_is_ours(
-                found.head, resource.group_kind, owner_uid=s.head.uid, owner_name=s.head.name, machine=machine
+                found.head,
+                resource.group_kind,
+                owner_uid=snapshot.head.uid,
+                owner_name=snapshot.head.name,
+                machine=machine,
             )
         if ours:
             raise error

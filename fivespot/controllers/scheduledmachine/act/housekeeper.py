@@ -8,7 +8,7 @@ import structlog
 
 from fivespot.runtime import Key, ManagerContext, Result
 
-from ..limits.holds import Holds
+from ..limits.restrictions import Restrictions
 from ..observe.informers import MachineInformers
 from ..timings import Timings
 from .orphans import OrphanSearch
@@ -25,11 +25,13 @@ _log = structlog.get_logger("fivespot.scheduledmachine")
 class Housekeeper:
     """The reconciler of :data:`HOUSEKEEPING`."""
 
-    def __init__(self, context: ManagerContext, informers: MachineInformers, timings: Timings, holds: Holds) -> None:
+    def __init__(
+        self, context: ManagerContext, informers: MachineInformers, timings: Timings, restrictions: Restrictions
+    ) -> None:
         self._clock = context.clock
         self._informers = informers
         self._timings = timings
-        self._holds = holds
+        self._restrictions = restrictions
         self._orphans = OrphanSearch(
             context.client,
             context.clock,
@@ -59,7 +61,7 @@ class Housekeeper:
         self._clock_offset = offset
         self._informers.note_outages(now - self._timings.outage_limit)
         self._informers.close_unnamed()
-        if now >= self._next_search and not self._holds.stopped:
+        if now >= self._next_search and not self._restrictions.stopped:
             self._next_search = now + self._timings.orphan_search
             await self._orphans.remove()
         return Result(requeue_after=self._timings.clock_check)

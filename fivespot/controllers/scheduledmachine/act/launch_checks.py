@@ -33,7 +33,7 @@ from ..decide.step_errors import REFUSALS, is_over_quota, refusal, taints_differ
 from ..observe.informers import MachineInformers
 from ..observe.record import Record
 from ..observe.redact import conceal
-from ..observe.snapshot import Slot
+from ..observe.snapshot import ChildRole
 from ..observe.spec import SpecView
 from ..observe.stored_status import LaunchCheck
 from ..observe.world import machine_resource, template_resources
@@ -88,22 +88,22 @@ class LaunchChecks:
 
     def schedule(self, run: Run) -> float | None:
         """Queue the machine's check if it is due; otherwise return the seconds until it is, if ever."""
-        key, (s, plan) = run.obj.key, run.decided
+        key, (snapshot, plan) = run.obj.key, run.decided
         if self._dry_run or key in self._running:
             return None
         last = self._leading_since if run.record.launch_checked is None else run.record.launch_checked
-        due = check_due(s, plan, s.now - timedelta(seconds=s.monotonic - last))
-        if due is None or due > s.now:
+        due = check_due(snapshot, plan, snapshot.now - timedelta(seconds=snapshot.monotonic - last))
+        if due is None or due > snapshot.now:
             self.withdraw(key)
-            return None if due is None else (due - s.now).total_seconds() + 0.001
-        occupied = plan.machine is not None or bool(s.ours)
+            return None if due is None else (due - snapshot.now).total_seconds() + 0.001
+        occupied = plan.machine is not None or bool(snapshot.ours)
         self._waiting.setdefault(key.namespace, {})[key] = _Request(
-            s.head.uid,
-            s.head.generation,
-            s.spec,
-            launch_inputs(s),
-            s.world.capi.version,
-            s.kubernetes_version,
+            snapshot.head.uid,
+            snapshot.head.generation,
+            snapshot.spec,
+            launch_inputs(snapshot),
+            snapshot.world.capi.version,
+            snapshot.kubernetes_version,
             occupied,
         )
         for lane in LANES:
@@ -148,14 +148,14 @@ class LaunchChecks:
         templates = template_resources(self._informers, request.spec)
         if obj is None or (obj.head.uid, obj.head.generation) != (request.uid, request.generation):
             return None
-        if machines is None or len(templates) < len(Slot):
+        if machines is None or len(templates) < len(ChildRole):
             return None
         body, known_hash = source_of(obj), request.spec.template_hash
         machine = build_machine(body, machines.version, known_hash=known_hash, kubernetes=request.kubernetes_version)
         embedded = {
-            slot: build_embedded(body, slot.field, known_hash=known_hash, kata=request.spec.kata) for slot in Slot
+            role: build_embedded(body, role.field, known_hash=known_hash, kata=request.spec.kata) for role in ChildRole
         }
-        runs = [(slot.field, templates[slot], built) for slot, built in embedded.items()]
+        runs = [(role.field, templates[role], built) for role, built in embedded.items()]
         found = await together(self._try(*run, request) for run in (*runs, ("", machines, machine)))
         # A refusal says more than an outage.
         return min(filter(None, found), key=lambda condition: condition.status != "False", default=_PASSED)

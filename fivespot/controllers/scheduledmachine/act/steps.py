@@ -42,7 +42,7 @@ from ..decide.plan import (
 )
 from ..decide.step_errors import RefusedStep, refusal
 from ..observe.ownership import machine_is_ours
-from ..observe.snapshot import Slot, Snapshot
+from ..observe.snapshot import ChildRole, Snapshot
 from .create import Creation, Refused, together
 
 _OPTIONAL_SECONDS: Final = 10.0
@@ -68,19 +68,24 @@ class StepRunner:
         self._scheduled_machines = scheduled_machines
 
     async def act(
-        self, s: Snapshot, obj: Object, plan: Plan, machines: Resource | None, templates: Mapping[Slot, Resource]
+        self,
+        snapshot: Snapshot,
+        obj: Object,
+        plan: Plan,
+        machines: Resource | None,
+        templates: Mapping[ChildRole, Resource],
     ) -> StepResults:
         """Carry out the steps in order, up to the first that is refused or fails; neither is raised."""
         results = StepResults()
-        if s.machines_outage and machines is not None and plan.want.down:
+        if snapshot.machines_outage and machines is not None and plan.want.down:
             with suppress(FivespotError):
-                await _within(_OPTIONAL_SECONDS, "the read", self._reread(s, plan, machines, results))
+                await _within(_OPTIONAL_SECONDS, "the read", self._reread(snapshot, plan, machines, results))
         for step in plan.steps:
             blocked = results.refused is not None or results.failure is not None
             if blocked and not (isinstance(step, DropFinalizer) and step.forced):
                 continue
             try:
-                work = self._step(s, obj, step, machines, templates, results)
+                work = self._step(snapshot, obj, step, machines, templates, results)
                 if isinstance(step, PatchMachine) and step.optional and step is not plan.steps[-1]:
                     work = _within(_OPTIONAL_SECONDS, "the patch of the Machine", work)
                 elif isinstance(step, DeleteMachine | DeleteChildren):
@@ -106,37 +111,39 @@ class StepRunner:
                     results.failure = results.failure or error
         return results
 
-    async def _reread(self, s: Snapshot, plan: Plan, machines: Resource, results: StepResults) -> None:
+    async def _reread(self, snapshot: Snapshot, plan: Plan, machines: Resource, results: StepResults) -> None:
         """Read the Machine's version, because the one that a broken watch last showed may conflict for ever."""
-        if s.machine is None:
+        if snapshot.machine is None:
             return
-        found = (await self._client.get(machines, Key(s.head.namespace, s.head.name), metadata_only=True)).head
+        found = (
+            await self._client.get(machines, Key(snapshot.head.namespace, snapshot.head.name), metadata_only=True)
+        ).head
         paused = names.ANNOTATION_PAUSED in found.annotations and plan.want is not Want.KILLED
-        if found.uid == s.machine.head.uid and machine_is_ours(found, s.head.uid) and not paused:
+        if found.uid == snapshot.machine.head.uid and machine_is_ours(found, snapshot.head.uid) and not paused:
             results.patched = found
 
     async def _step(
         self,
-        s: Snapshot,
+        snapshot: Snapshot,
         obj: Object,
         step: Step,
         machines: Resource | None,
-        templates: Mapping[Slot, Resource],
+        templates: Mapping[ChildRole, Resource],
         results: StepResults,
     ) -> None:
         match step:
             case CreateChildren() if machines is not None:
                 try:
-                    await Creation(self._client, s, obj, machines, templates, results).children(step)
+                    await Creation(self._client, snapshot, obj, machines, templates, results).children(step)
                 except Refused:
                     if results.taints_lost is not None:
                         # B2.7: a machine without its taints must not take work, so it goes, even if it has changed.
                         await self._delete(machines, results.taints_lost, None, results)
                     raise
             case CreateReleasingMachine() if machines is not None:
-                await Creation(self._client, s, obj, machines, templates, results).releasing_machine(step)
+                await Creation(self._client, snapshot, obj, machines, templates, results).releasing_machine(step)
             case PatchMachine() if machines is not None:
-                await self._patch(s, step, machines, results)
+                await self._patch(snapshot, step, machines, results)
             case DeleteMachine() if machines is not None:
                 await self._delete(machines, step.machine.head, (results.patched or step.machine.head).version, results)
             case DeleteChildren():
@@ -149,7 +156,7 @@ class StepRunner:
             case _:
                 raise StaleReadError(f"{obj.key}: Machines are no longer served at the version that was decided on")
 
-    async def _patch(self, s: Snapshot, step: PatchMachine, machines: Resource, results: StepResults) -> None:
+    async def _patch(self, snapshot: Snapshot, step: PatchMachine, machines: Resource, results: StepResults) -> None:
         metadata: dict[str, Any] = {}
         change: dict[str, Any] = {}
         annotations = dict(step.annotations)
@@ -167,10 +174,10 @@ class StepRunner:
             # A merge patch replaces the list, and Cluster API adds the Cluster to it.
             kept = [msgspec.to_builtins(owner) for owner in step.machine.head.owners]
             kept = [{name: value for name, value in owner.items() if value} for owner in kept]
-            metadata["ownerReferences"] = [*kept, owner_reference(self._scheduled_machines, s.head)]
+            metadata["ownerReferences"] = [*kept, owner_reference(self._scheduled_machines, snapshot.head)]
         if metadata:
             change["metadata"] = metadata
-        key = Key(s.head.namespace, step.machine.head.name)
+        key = Key(snapshot.head.namespace, step.machine.head.name)
         head = results.patched or step.machine.head
         try:
             patched = await self._client.patch(machines, key, merge_patch(change, head))

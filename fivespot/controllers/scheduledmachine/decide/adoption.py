@@ -15,35 +15,36 @@ from .common_plans import error, known_refusal, waking
 from .plan import PatchMachine, Plan
 
 
-def with_adoption(s: Snapshot, plan: Plan) -> Plan:
+def with_adoption(snapshot: Snapshot, plan: Plan) -> Plan:
     """Begin a plan with the adoption of a restored Machine, which the plan already treats as ours."""
-    machine = s.restored_machine
+    machine = snapshot.restored_machine
     if machine is None or plan.quiet:
         return plan
-    if s.ruling().freezes or (s.world.cluster.exists is Known.UNKNOWN and not plan.steps):
+    if snapshot.ruling().freezes or (snapshot.world.cluster.exists is Known.UNKNOWN and not plan.steps):
         return plan
-    if (refused := known_refusal(s, plan.verdict, plan.want)) is not None:
+    if (refused := known_refusal(snapshot, plan.verdict, plan.want)) is not None:
         return refused
     # The recorded uid stays. Cluster API may overwrite the owners from a stale read, and it is then adopted again.
     step = PatchMachine(machine, adopt=True)
     # Our own patch causes no run, and only the next one sees the other two objects as ours.
-    return waking(replace(plan, steps=(step, *plan.steps)), s.now + timedelta(milliseconds=100))
+    return waking(replace(plan, steps=(step, *plan.steps)), snapshot.now + timedelta(milliseconds=100))
 
 
-def left_alone(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan | None:
+def left_alone(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan | None:
     """Report a Machine that was made for this object and cannot be adopted; nothing of it is deleted."""
-    machine = s.disowned
-    if machine is None or s.head.deleting:
+    machine = snapshot.disowned
+    if machine is None or snapshot.head.deleting:
         return None
     if machine.head.controller is not None:
         cause, remedy = "an earlier ScheduledMachine of this name controls it", "remove that owner reference"
-    elif machine.cluster != s.spec.cluster:
+    elif machine.cluster != snapshot.spec.cluster:
         cause, remedy = "it belongs to another Cluster than spec.clusterName", "create this object with that name"
     else:
         cause, remedy = "its owner reference was removed", "restore the owner reference"
     message = (
-        f"Machine {s.head.namespace}/{s.head.name} is no longer controlled by this ScheduledMachine ({cause}) "
+        f"Machine {snapshot.head.namespace}/{snapshot.head.name} is no longer controlled by this "
+        f"ScheduledMachine ({cause}) "
         f"and is left alone: delete it, or {remedy}"
     )
     reason = Reason.MACHINE_DELETION_FAILED if want.down else Reason.MACHINE_CREATION_FAILED
-    return error(s, verdict, want, reason, message, stalled=True)
+    return error(snapshot, verdict, want, reason, message, stalled=True)

@@ -11,8 +11,8 @@ from fivespot.api import duration_seconds, names
 from fivespot.runtime import Head, Object, Resource, owner_reference
 from fivespot.runtime.objects import group_of
 
+from ..observe.child_kinds import REGISTER_TAINTS, add_kata_file
 from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
-from ..observe.provider_kinds import REGISTER_TAINTS, add_kata_file
 from ..observe.spec import SCHEDULED_MACHINES, template_hash
 
 

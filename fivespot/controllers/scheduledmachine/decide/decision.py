@@ -34,163 +34,183 @@ from .up import decide_up
 _WHILE_RECREATED = (PROVIDER_NOT_FOUND, STATUS_ACTIVE_MISSING)
 
 
-def decide(s: Snapshot) -> Plan:
+def decide(snapshot: Snapshot) -> Plan:
     """Return the plan for one ScheduledMachine at the instant of its snapshot."""
-    s = _without_earlier_shutdown(_without_future_replacement(s))
-    verdict, want = wanted(s)
-    plan = (decide_down if want.down else decide_up)(s, verdict, want)
-    plan = _hold_when_unreadable(s, plan)
-    plan = _respect_pause(s, plan)
-    plan = _respect_stop(s, plan)
-    plan = _await_due_change(s, plan)
-    plan = with_adoption(s, plan)
-    plan = _bridge_recreation(s, plan)
-    plan = _retry_preparation(s, plan)
-    if (reclaim := s.reclaim or s.others.taken_back) is not None:
+    snapshot = _without_earlier_shutdown(_without_future_replacement(snapshot))
+    verdict, want = wanted(snapshot)
+    plan = (decide_down if want.down else decide_up)(snapshot, verdict, want)
+    plan = _wait_when_unreadable(snapshot, plan)
+    plan = _respect_pause(snapshot, plan)
+    plan = _respect_stop(snapshot, plan)
+    plan = _await_due_change(snapshot, plan)
+    plan = with_adoption(snapshot, plan)
+    plan = _bridge_recreation(snapshot, plan)
+    plan = _retry_preparation(snapshot, plan)
+    if (reclaim := snapshot.reclaim or snapshot.others.taken_back) is not None:
         plan = waking(plan, reclaim.until)
-    if s.spec.handback is not None:
-        plan = _await_hand_back(s, plan)
-    if plan.recheck or not isinstance(s.world.resolution, Unresolved | Unreadable):
+    if snapshot.spec.handback is not None:
+        plan = _await_hand_back(snapshot, plan)
+    if plan.recheck or not isinstance(snapshot.world.resolution, Unresolved | Unreadable):
         return plan
     return replace(plan, recheck=True)
 
 
-def wanted(s: Snapshot) -> tuple[EffectiveVerdict, Want]:
+def wanted(snapshot: Snapshot) -> tuple[EffectiveVerdict, Want]:
     """Return the effective verdict, and what is wanted after precedence."""
-    verdict = _effective(s)
-    return verdict, _want(s, verdict)
+    verdict = _effective(snapshot)
+    return verdict, _want(snapshot, verdict)
 
 
-def _without_future_replacement(s: Snapshot) -> Snapshot:
+def _without_future_replacement(snapshot: Snapshot) -> Snapshot:
     """B7: count a replacement delay that begins in the future (the wall clock was set back) from now."""
-    replaced = s.stored.replaced
-    if replaced.last is None or replaced.last <= s.now + timedelta(seconds=1):
-        return s
-    return replace(s, stored=replace(s.stored, replaced=replace(replaced, last=whole_second(s.now))))
+    replaced = snapshot.stored.replaced
+    if replaced.last is None or replaced.last <= snapshot.now + timedelta(seconds=1):
+        return snapshot
+    return replace(
+        snapshot, stored=replace(snapshot.stored, replaced=replace(replaced, last=whole_second(snapshot.now)))
+    )
 
 
-def _without_earlier_shutdown(s: Snapshot) -> Snapshot:
+def _without_earlier_shutdown(snapshot: Snapshot) -> Snapshot:
     """B1.21: ignore the shutdown of an earlier Machine, which status shows if no write followed the next creation."""
-    stored = s.stored
-    if stored.shutdown_requested is None or (machine := s.machine) is None or machine.deleting:
-        return s
+    stored = snapshot.stored
+    if stored.shutdown_requested is None or (machine := snapshot.machine) is None or machine.deleting:
+        return snapshot
     if stored.machine_uid == machine.head.uid or not (stored.machine_uid or stored.infrastructure):
-        return s
-    return replace(s, stored=replace(stored, shutdown_requested=None))
+        return snapshot
+    return replace(snapshot, stored=replace(stored, shutdown_requested=None))
 
 
-def _effective(s: Snapshot) -> EffectiveVerdict:
+def _effective(snapshot: Snapshot) -> EffectiveVerdict:
     made_for = None
-    machine = s.machine
+    machine = snapshot.machine
     if machine is not None:
         made_for = machine.head.annotations.get(names.ANNOTATION_SCHEDULE_REF, "")
-    return effective_verdict(s.world.resolution, s.stored.schedule, s.spec.schedule, machine_made_for=made_for)
+    return effective_verdict(
+        snapshot.world.resolution, snapshot.stored.schedule, snapshot.spec.schedule, machine_made_for=made_for
+    )
 
 
-def _want(s: Snapshot, verdict: EffectiveVerdict) -> Want:
-    return s.ruling(active=verdict.active, handing_back=verdict.active and goes_early(s)).want
+def _want(snapshot: Snapshot, verdict: EffectiveVerdict) -> Want:
+    return snapshot.ruling(active=verdict.active, handing_back=verdict.active and goes_early(snapshot)).want
 
 
-def _await_hand_back(s: Snapshot, plan: Plan) -> Plan:
+def _await_hand_back(snapshot: Snapshot, plan: Plan) -> Plan:
     """B11.2, B11.5: wake when the hand-back begins, at the close that it was for, and when that fails to come."""
     if plan.want is Want.ACTIVE:
-        return waking(plan, s.now + timedelta(seconds=s.due_wait) if s.due_wait > 0 else hand_back_from(s))
-    close = s.stored.handback_close
-    return waking(plan, close) if plan.want is Want.HANDING_BACK and close is not None and s.now < close else plan
+        return waking(
+            plan,
+            snapshot.now + timedelta(seconds=snapshot.due_wait) if snapshot.due_wait > 0 else hand_back_from(snapshot),
+        )
+    close = snapshot.stored.handback_close
+    return (
+        waking(plan, close) if plan.want is Want.HANDING_BACK and close is not None and snapshot.now < close else plan
+    )
 
 
-def _hold_when_unreadable(s: Snapshot, plan: Plan) -> Plan:
+def _wait_when_unreadable(snapshot: Snapshot, plan: Plan) -> Plan:
     """A15: report an unreadable schedule only once that has lasted, so that a restart writes nothing."""
-    if not isinstance(s.world.resolution, Unreadable) or s.head.deleting:
+    if not isinstance(snapshot.world.resolution, Unreadable) or snapshot.head.deleting:
         return plan
-    lasting = s.unreadable_for >= s.timings.unreadable_limit
+    lasting = snapshot.unreadable_for >= snapshot.timings.unreadable_limit
     if not lasting:
-        due = s.now + timedelta(seconds=s.timings.unreadable_limit - s.unreadable_for)
+        due = snapshot.now + timedelta(seconds=snapshot.timings.unreadable_limit - snapshot.unreadable_for)
         plan = waking(plan, due)
     # B14.3: a reclaim that ended during an outage is no activation if the schedule turns out to have closed.
-    wanted_anew = plan.want is Want.ACTIVE and s.stored.scheduled_reason not in ("", Want.ACTIVE)
+    wanted_anew = plan.want is Want.ACTIVE and snapshot.stored.scheduled_reason not in ("", Want.ACTIVE)
     if (plan.verdict.known and not wanted_anew) or not plan.want.by_schedule or plan.steps:
         return plan
     if not lasting:
-        return replace(plan, quiet=True, why_waiting=s.world.resolution.why)
+        return replace(plan, quiet=True, why_waiting=snapshot.world.resolution.why)
     if plan.phase is Phase.INACTIVE:
-        return replace(unreadable(s, plan), phase=Phase.PENDING, settled=False)
+        return replace(unreadable(snapshot, plan), phase=Phase.PENDING, settled=False)
     return plan
 
 
-def _await_due_change(s: Snapshot, plan: Plan) -> Plan:
+def _await_due_change(snapshot: Snapshot, plan: Plan) -> Plan:
     """A3: begin no creation or deletion on a verdict that is about to be replaced, as when a hold ends with it."""
-    if s.due_wait <= 0 or plan.want not in (Want.ACTIVE, Want.INACTIVE):
+    if snapshot.due_wait <= 0 or plan.want not in (Want.ACTIVE, Want.INACTIVE):
         return plan
     begins = CreateChildren if plan.want is Want.ACTIVE else DeleteMachine
     if not any(isinstance(step, begins) for step in plan.steps):
         return plan
-    plan = waiting(s, plan.verdict, plan.want, f"the change that {s.spec.schedule} announced is due")
-    return replace(plan, wake=s.now + timedelta(seconds=s.due_wait))
+    plan = waiting(snapshot, plan.verdict, plan.want, f"the change that {snapshot.spec.schedule} announced is due")
+    return replace(plan, wake=snapshot.now + timedelta(seconds=snapshot.due_wait))
 
 
-def _bridge_recreation(s: Snapshot, plan: Plan) -> Plan:
+def _bridge_recreation(snapshot: Snapshot, plan: Plan) -> Plan:
     """A8: a schedule that is deleted and created again is not reported as missing in between."""
-    resolution, left = s.world.resolution, s.timings.recreation - s.unresolved_for
+    resolution, left = snapshot.world.resolution, snapshot.timings.recreation - snapshot.unresolved_for
     if not isinstance(resolution, Unresolved) or resolution.reason not in _WHILE_RECREATED or left <= 0:
         return plan
-    shown = s.stored.raw.get("spotSchedule")
+    shown = snapshot.stored.raw.get("spotSchedule")
     reported = not isinstance(shown, Mapping) or shown.get("resolved") is not True
-    if reported or plan.steps or plan.events or plan.ask is not None or s.head.deleting or not plan.verdict.known:
+    if (
+        reported
+        or plan.steps
+        or plan.events
+        or plan.ask is not None
+        or snapshot.head.deleting
+        or not plan.verdict.known
+    ):
         return plan
-    due = s.now + timedelta(seconds=left)
+    due = snapshot.now + timedelta(seconds=left)
     return replace(plan, quiet=True, why_waiting=resolution.message, wake=min(plan.wake or due, due))
 
 
-def _retry_preparation(s: Snapshot, plan: Plan) -> Plan:
+def _retry_preparation(snapshot: Snapshot, plan: Plan) -> Plan:
     """Wake when a refused preparation is due: a run in between replaces the wake-up that the refusal asked for."""
-    refused = unprepared(s)
+    refused = unprepared(snapshot)
     if refused is None:
         return plan
-    return waking(plan, s.now + timedelta(seconds=refused.due - s.monotonic))
+    return waking(plan, snapshot.now + timedelta(seconds=refused.due - snapshot.monotonic))
 
 
-def _respect_pause(s: Snapshot, plan: Plan) -> Plan:
+def _respect_pause(snapshot: Snapshot, plan: Plan) -> Plan:
     """B6.2: while paused, create, change and delete nothing; only killSwitch acts."""
-    paused = s.paused
-    unsure = s.world.cluster.exists is Known.UNKNOWN and s.world.capi.installed is not Known.NO
-    if (paused or unsure) and PAUSE not in s.ruling().yields_to:
-        return _killed_while_paused(s, plan) if paused else plan
+    paused = snapshot.paused
+    unsure = snapshot.world.cluster.exists is Known.UNKNOWN and snapshot.world.capi.installed is not Known.NO
+    if (paused or unsure) and PAUSE not in snapshot.ruling().yields_to:
+        return _killed_while_paused(snapshot, plan) if paused else plan
     if not paused:
         if plan.steps and unsure:
-            unknown = waiting(s, plan.verdict, plan.want, f"whether the Cluster is paused: {s.world.cluster.why}")
+            unknown = waiting(
+                snapshot, plan.verdict, plan.want, f"whether the Cluster is paused: {snapshot.world.cluster.why}"
+            )
             return replace(unknown, events=plan.events, overdue=plan.overdue, wake=plan.wake)
         return plan
-    held = tuple(step for step in plan.steps if not isinstance(step, PatchMachine))
+    postponed = tuple(step for step in plan.steps if not isinstance(step, PatchMachine))
     plan = replace(plan, steps=(), paused=True)
-    if not held:
+    if not postponed:
         return plan
-    if any(isinstance(step, CreateChildren) for step in held):
+    if any(isinstance(step, CreateChildren) for step in postponed):
         plan = replace(plan, phase=Phase.PENDING)
-    what = "finalizer removal" if any(isinstance(step, DropFinalizer) for step in held) else "the next step"
+    what = "finalizer removal" if any(isinstance(step, DropFinalizer) for step in postponed) else "the next step"
     return replace(plan, reason="Paused", message=f"paused: {what} waits until the pause ends", settled=False)
 
 
-def _respect_stop(s: Snapshot, plan: Plan) -> Plan:
+def _respect_stop(snapshot: Snapshot, plan: Plan) -> Plan:
     """B8.4: while everything is stopped, create and delete nothing; only killSwitch acts."""
-    if not s.stopped or STOP not in s.ruling().freezes:
+    if not snapshot.stopped or STOP not in snapshot.ruling().freezes:
         return plan
-    held = [step for step in plan.steps if not isinstance(step, PatchMachine)]
-    plan = replace(plan, steps=tuple(step for step in plan.steps if step not in held), stopped=True)
-    if not held:
+    postponed = [step for step in plan.steps if not isinstance(step, PatchMachine)]
+    plan = replace(plan, steps=tuple(step for step in plan.steps if step not in postponed), stopped=True)
+    if not postponed:
         return plan
-    if any(isinstance(step, CreateChildren) for step in held):
+    if any(isinstance(step, CreateChildren) for step in postponed):
         plan = replace(plan, phase=Phase.PENDING)
     # Preparing a deletion that is not sent would only disturb the machine.
-    return replace(plan, steps=(), reason=Reason.STOPPED, message=s.stopped, settled=False)
+    return replace(plan, steps=(), reason=Reason.STOPPED, message=snapshot.stopped, settled=False)
 
 
-def _killed_while_paused(s: Snapshot, plan: Plan) -> Plan:
-    if s.machine is None:
+def _killed_while_paused(snapshot: Snapshot, plan: Plan) -> Plan:
+    if snapshot.machine is None:
         return replace(plan, paused=True)
-    if not s.world.cluster.paused and not s.machine.paused:
+    if not snapshot.world.cluster.paused and not snapshot.machine.paused:
         # The annotation on the ScheduledMachine means nothing to Cluster API.
         return replace(plan, paused=True)
-    what = f"Cluster {s.spec.cluster}" if s.world.cluster.paused else f"Machine {s.machine.head.name}"
+    what = (
+        f"Cluster {snapshot.spec.cluster}" if snapshot.world.cluster.paused else f"Machine {snapshot.machine.head.name}"
+    )
     message = f"{plan.message}; {what} is paused, so Cluster API does not remove the machine until it is resumed"
     return replace(plan, paused=True, message=message)

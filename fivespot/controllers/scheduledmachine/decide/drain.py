@@ -25,12 +25,14 @@ DRAIN_AGAIN: Final = ((EXCLUDE_DRAIN, None), (EXCLUDE_VOLUMES, None), (names.ANN
 """Annotations that undo those of the kill switch, for a machine that outlives it."""
 
 
-def drain_patch(s: Snapshot, want: Want, machine: MachineView, ends: datetime | None) -> tuple[PatchMachine, ...]:
+def drain_patch(
+    snapshot: Snapshot, want: Want, machine: MachineView, ends: datetime | None
+) -> tuple[PatchMachine, ...]:
     """Return the patch that gives a Machine the drain that is wanted now, if it has another.
 
     :param ends: when a deadline or an emergency ends the drain and the wait for volumes.
     """
-    if unprepared(s) is not None:
+    if unprepared(snapshot) is not None:
         return ()
     if CAUSES[want].drain is Drain.NONE:
         return () if machine.excludes_drain else (PatchMachine(machine, _NO_DRAIN_BY_KILL, optional=True),)
@@ -38,18 +40,18 @@ def drain_patch(s: Snapshot, want: Want, machine: MachineView, ends: datetime | 
     if killed and machine.deleting:
         # A drain that was excluded is not resumed half way.
         return ()
-    if ends is not None and s.stopped:
+    if ends is not None and snapshot.stopped:
         # B11.6: the stop prevents a cut-off, and undoes none.
         return ()
-    given = _given(s, machine)
-    wanted = s.spec.drain_seconds if ends is None else _within_deadline(s, machine, ends, given)
+    given = _given(snapshot, machine)
+    wanted = snapshot.spec.drain_seconds if ends is None else _within_deadline(snapshot, machine, ends, given)
     if wanted == given and not killed:
         return ()
     annotations = DRAIN_AGAIN if killed or given == 0 else ()
     return (PatchMachine(machine, annotations, drain_seconds=wanted, optional=True),)
 
 
-def _within_deadline(s: Snapshot, machine: MachineView, ends: datetime, given: int | None) -> int:
+def _within_deadline(snapshot: Snapshot, machine: MachineView, ends: datetime, given: int | None) -> int:
     """Return the drain timeout of a Machine whose drain has to end at ``ends``.
 
     Cluster API adds its timeout for volumes to that of the drain, so timeouts alone would either miss the deadline or
@@ -58,14 +60,14 @@ def _within_deadline(s: Snapshot, machine: MachineView, ends: datetime, given: i
     """
     if given is not None and machine.drained:
         return given
-    if ends <= s.now:
+    if ends <= snapshot.now:
         return 0
-    started = read_instant(machine.head.deletion_timestamp) or s.now
-    seconds = min(max(math.ceil((ends - started).total_seconds()), 1), s.spec.drain_seconds)
+    started = read_instant(machine.head.deletion_timestamp) or snapshot.now
+    seconds = min(max(math.ceil((ends - started).total_seconds()), 1), snapshot.spec.drain_seconds)
     return given if given and seconds and abs(given - seconds) <= SLACK.total_seconds() else seconds
 
 
-def _given(s: Snapshot, machine: MachineView) -> int | None:
+def _given(snapshot: Snapshot, machine: MachineView) -> int | None:
     """Return the ``nodeDrainTimeout`` that the Machine was last given; what a person has set on it since stays."""
     annotations = machine.head.annotations
     noted = annotations.get(names.ANNOTATION_DRAIN_SECONDS, "")
@@ -74,22 +76,22 @@ def _given(s: Snapshot, machine: MachineView) -> int | None:
     made_from = annotations.get(names.ANNOTATION_TEMPLATE_HASH)
     if made_from is None:
         # 5-Spot sets nothing, so a setting of its Machine is a person's.
-        own_setting = machine.excludes_drain or (machine.drain_seconds is not None and s.spec.drains)
-        return s.spec.drain_seconds if own_setting else None
-    if made_from == s.spec.template_hash:
-        return s.spec.drain_seconds
+        own_setting = machine.excludes_drain or (machine.drain_seconds is not None and snapshot.spec.drains)
+        return snapshot.spec.drain_seconds if own_setting else None
+    if made_from == snapshot.spec.template_hash:
+        return snapshot.spec.drain_seconds
     return machine.drain_seconds or (0 if machine.excludes_drain else None)
 
 
-def drain_message(s: Snapshot, want: Want, machine: MachineView, patch: tuple[PatchMachine, ...]) -> str:
+def drain_message(snapshot: Snapshot, want: Want, machine: MachineView, patch: tuple[PatchMachine, ...]) -> str:
     """Describe the drain that the Machine has once it is patched."""
     seconds = patch[0].drain_seconds if patch else machine.drain_seconds
     if want is Want.KILLED:
         text = "the kill switch is on: the machine is deleted without drain"
     elif seconds == 0 if patch else EXCLUDE_DRAIN in machine.head.annotations:
-        text = "the machine is deleted without drain" + ("" if s.spec.drains else " (nodeDrainTimeout is 0s)")
-        if s.spec.drains and (s.emergency or s.spec.handback is not None):
-            cause = "the emergency" if s.emergency else "spec.handback"
+        text = "the machine is deleted without drain" + ("" if snapshot.spec.drains else " (nodeDrainTimeout is 0s)")
+        if snapshot.spec.drains and (snapshot.emergency or snapshot.spec.handback is not None):
+            cause = "the emergency" if snapshot.emergency else "spec.handback"
             text = f"the machine is deleted; {cause} leaves no more time for draining"
     elif seconds:
         text = f"the machine is drained and deleted; draining may take {seconds} s"
@@ -97,5 +99,5 @@ def drain_message(s: Snapshot, want: Want, machine: MachineView, patch: tuple[Pa
         text = "the machine is drained and deleted; draining has no time limit"
     details = machine.deleting_message or machine.deleting_reason
     text = f"{text}: {details}" if details else text
-    refused = unprepared(s)
+    refused = unprepared(snapshot)
     return f"{text}; the Machine could not be prepared for it: {refused.message}" if refused is not None else text

@@ -23,140 +23,154 @@ SLACK: Final = timedelta(seconds=30)
 _OUTRANKING: Final = frozenset(want for want in Want if not want.by_schedule)
 
 
-def close_of(s: Snapshot, verdict: EffectiveVerdict) -> datetime | None:
+def close_of(snapshot: Snapshot, verdict: EffectiveVerdict) -> datetime | None:
     """Return the close, announced or past, that the deadline counts from; None if there is none."""
-    if s.spec.handback is None:
+    if snapshot.spec.handback is None:
         return None
-    kept = s.stored.handback_close
+    kept = snapshot.stored.handback_close
     if not verdict.known:
         # The reference was changed to a schedule that has not spoken, which withdraws nothing.
         return kept
     if not verdict.active:
-        return _past_close(s)
-    announced = announced_close(s.world.resolution, s.now)
-    if kept is not None and went_early(s):
+        return _past_close(snapshot)
+    announced = announced_close(snapshot.world.resolution, snapshot.now)
+    if kept is not None and went_early(snapshot):
         return min(kept, announced or kept)
-    return _unconfirmed_close(s) if no_verdict(s) else announced
+    return _unconfirmed_close(snapshot) if no_verdict(snapshot) else announced
 
 
-def hand_back_from(s: Snapshot) -> datetime | None:
+def hand_back_from(snapshot: Snapshot) -> datetime | None:
     """Return the instant from which an announced close makes the machine unwanted."""
-    if (handback := s.spec.handback) is None:
+    if (handback := snapshot.spec.handback) is None:
         return None
-    close = announced_close(s.world.resolution, s.now)
-    if close is None and _has_failed(s) and (handback.despite_failure or not _running(s)):
+    close = announced_close(snapshot.world.resolution, snapshot.now)
+    if close is None and _has_failed(snapshot) and (handback.despite_failure or not _running(snapshot)):
         # B11.7: a schedule without a verdict may keep a machine past its close, but it brings none.
-        close = _unconfirmed_close(s)
-    return None if close is None else handback.unwanted_from(close, s.spec.drain_timeout, s.shortest_grace)
+        close = _unconfirmed_close(snapshot)
+    return (
+        None if close is None else handback.unwanted_from(close, snapshot.spec.drain_timeout, snapshot.shortest_grace)
+    )
 
 
-def goes_early(s: Snapshot) -> bool:
+def goes_early(snapshot: Snapshot) -> bool:
     """Whether the machine is unwanted for the sake of its deadline, although its schedule is still active."""
-    if s.spec.handback is None:
+    if snapshot.spec.handback is None:
         return False
-    if went_early(s) or (_begun(s) and _unconfirmed(s)):
+    if went_early(snapshot) or (_begun(snapshot) and _unconfirmed(snapshot)):
         return True
-    begins = hand_back_from(s)
-    return begins is not None and begins <= s.now
+    begins = hand_back_from(snapshot)
+    return begins is not None and begins <= snapshot.now
 
 
-def no_verdict(s: Snapshot) -> bool:
+def no_verdict(snapshot: Snapshot) -> bool:
     """Whether the schedule neither confirms nor withdraws what it has announced."""
-    resolution = s.world.resolution
-    return announced_close(resolution, s.now) is None if isinstance(resolution, Unresolved) else _no_news(s)
+    resolution = snapshot.world.resolution
+    return (
+        announced_close(resolution, snapshot.now) is None if isinstance(resolution, Unresolved) else _no_news(snapshot)
+    )
 
 
-def went_early(s: Snapshot) -> bool:
+def went_early(snapshot: Snapshot) -> bool:
     """Whether the Machine was deleted ahead of a close that is not over.
 
     The close is over once its time has come and the provider has spoken since: one that has stopped must not lend the
     server out again in the minute in which its owner needs it.
     """
-    close = _stored_close(s)
-    if close is None or _running(s):
+    close = _stored_close(snapshot)
+    if close is None or _running(snapshot):
         return False
-    if not _begun(s) and not _outranked_since(s, close):
+    if not _begun(snapshot) and not _outranked_since(snapshot, close):
         return False
-    return s.now < close or _unconfirmed(s)
+    return snapshot.now < close or _unconfirmed(snapshot)
 
 
-def cut_off(s: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> datetime | None:
+def cut_off(snapshot: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> datetime | None:
     """Return when the deadline ends the drain and the wait for volumes; None where they keep their whole time."""
-    if (handback := s.spec.handback) is None or (close := close_of(s, verdict)) is None:
+    if (handback := snapshot.spec.handback) is None or (close := close_of(snapshot, verdict)) is None:
         return None
-    started = read_instant(machine.head.deletion_timestamp) or s.now
-    return handback.cut_off(close, started, s.spec.drain_timeout)
+    started = read_instant(machine.head.deletion_timestamp) or snapshot.now
+    return handback.cut_off(close, started, snapshot.spec.drain_timeout)
 
 
-def early_message(s: Snapshot, verdict: EffectiveVerdict) -> str:
+def early_message(snapshot: Snapshot, verdict: EffectiveVerdict) -> str:
     """Say why a machine is down, or going, while its schedule is active."""
-    close = close_of(s, verdict)
-    if close is None or close <= s.now:
-        return f"{s.spec.schedule} announced its close, and now gives no verdict"
-    return f"{s.spec.schedule} closes at {rfc3339(close)}, and spec.handback leaves no more time for the machine"
+    close = close_of(snapshot, verdict)
+    if close is None or close <= snapshot.now:
+        return f"{snapshot.spec.schedule} announced its close, and now gives no verdict"
+    return f"{snapshot.spec.schedule} closes at {rfc3339(close)}, and spec.handback leaves no more time for the machine"
 
 
-def _unconfirmed_close(s: Snapshot) -> datetime | None:
+def _unconfirmed_close(snapshot: Snapshot) -> datetime | None:
     """Return the close that was announced last: by status, or else by a provider that has stopped before it."""
-    resolution, kept = s.world.resolution, s.stored.handback_close
+    resolution, kept = snapshot.world.resolution, snapshot.stored.handback_close
     if kept is not None or not isinstance(resolution, Resolved) or not resolution.active or resolution.display.behind:
         return kept
     return resolution.until and resolution.until.replace(microsecond=0)
 
 
-def _has_failed(s: Snapshot) -> bool:
+def _has_failed(snapshot: Snapshot) -> bool:
     """Whether there is no verdict, and that is not just the moment before a status is written or read."""
-    unread = isinstance(s.world.resolution, Unreadable) and s.unreadable_for < s.timings.unreadable_limit
-    return no_verdict(s) and not unread and s.due_wait <= 0
+    unread = (
+        isinstance(snapshot.world.resolution, Unreadable)
+        and snapshot.unreadable_for < snapshot.timings.unreadable_limit
+    )
+    return no_verdict(snapshot) and not unread and snapshot.due_wait <= 0
 
 
-def _past_close(s: Snapshot) -> datetime:
+def _past_close(snapshot: Snapshot) -> datetime:
     """Return the earliest of what tells when the schedule closed: after an outage that is long before now."""
-    kept, held, resolution = s.stored.handback_close, s.stored.schedule, s.world.resolution
-    known = [whole_second(s.now)] if kept is None else [whole_second(s.now), kept]
-    if held is None or held.reference != s.spec.schedule or (kept is not None and held.active is False):
+    kept, last, resolution = snapshot.stored.handback_close, snapshot.stored.schedule, snapshot.world.resolution
+    known = [whole_second(snapshot.now)] if kept is None else [whole_second(snapshot.now), kept]
+    if last is None or last.reference != snapshot.spec.schedule or (kept is not None and last.active is False):
         return min(known)
     since = read_instant(resolution.display.last_transition_time) if isinstance(resolution, Resolved) else None
-    created = read_instant(s.machine.head.creation_timestamp) if s.machine is not None else None
+    created = read_instant(snapshot.machine.head.creation_timestamp) if snapshot.machine is not None else None
     if since is not None and created is not None and since > created:
         known.append(since.replace(microsecond=0))
     return min(known)
 
 
-def _stored_close(s: Snapshot) -> datetime | None:
-    held = s.stored.schedule
-    return s.stored.handback_close if held is not None and held.reference == s.spec.schedule else None
+def _stored_close(snapshot: Snapshot) -> datetime | None:
+    last = snapshot.stored.schedule
+    return snapshot.stored.handback_close if last is not None and last.reference == snapshot.spec.schedule else None
 
 
-def _begun(s: Snapshot) -> bool:
-    held = s.stored.schedule
-    return held is not None and held.reference == s.spec.schedule and s.stored.last_want == Reason.HANDING_BACK
+def _begun(snapshot: Snapshot) -> bool:
+    last = snapshot.stored.schedule
+    return (
+        last is not None
+        and last.reference == snapshot.spec.schedule
+        and snapshot.stored.last_want == Reason.HANDING_BACK
+    )
 
 
-def _outranked_since(s: Snapshot, close: datetime) -> bool:
+def _outranked_since(snapshot: Snapshot, close: datetime) -> bool:
     """Whether the drain began for the close, although status now gives a switch or a reclaim as the cause."""
-    start, handback = s.stored.handback_start, s.spec.handback
-    if start is None or handback is None or s.stored.last_want not in _OUTRANKING:
+    start, handback = snapshot.stored.handback_start, snapshot.spec.handback
+    if start is None or handback is None or snapshot.stored.last_want not in _OUTRANKING:
         return False
-    return handback.unwanted_from(close, s.spec.drain_timeout, s.shortest_grace) <= start < close and start <= s.now
+    return (
+        handback.unwanted_from(close, snapshot.spec.drain_timeout, snapshot.shortest_grace) <= start < close
+        and start <= snapshot.now
+    )
 
 
-def _running(s: Snapshot) -> bool:
-    return s.machine is not None and not s.machine.deleting
+def _running(snapshot: Snapshot) -> bool:
+    return snapshot.machine is not None and not snapshot.machine.deleting
 
 
-def _unconfirmed(s: Snapshot) -> bool:
+def _unconfirmed(snapshot: Snapshot) -> bool:
     """Whether the schedule has not called a hand-back off."""
-    goes_on = not _running(s) or (s.spec.handback is not None and s.spec.handback.despite_failure)
-    return _no_news(s) or (isinstance(s.world.resolution, Unresolved) and goes_on)
+    goes_on = not _running(snapshot) or (snapshot.spec.handback is not None and snapshot.spec.handback.despite_failure)
+    return _no_news(snapshot) or (isinstance(snapshot.world.resolution, Unresolved) and goes_on)
 
 
-def _no_news(s: Snapshot) -> bool:
+def _no_news(snapshot: Snapshot) -> bool:
     """Whether the schedule neither confirms nor withdraws an announcement: it is unreadable, or its status is stale."""
-    resolution = s.world.resolution
+    resolution = snapshot.world.resolution
     if not isinstance(resolution, Resolved):
         return isinstance(resolution, Unreadable)
     if resolution.display.behind:
         return True
     until, since = resolution.until, read_instant(resolution.display.last_transition_time)
-    return until is not None and until <= s.now and (since is None or since < until)
+    return until is not None and until <= snapshot.now and (since is None or since < until)

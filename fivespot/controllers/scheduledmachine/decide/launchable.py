@@ -16,8 +16,8 @@ from fivespot.contract import Resolved
 from fivespot.lending.controls import Want
 from fivespot.runtime import Condition
 
+from ..observe.child_kinds import NEED_VERSION
 from ..observe.cluster_api import Known
-from ..observe.provider_kinds import NEED_VERSION
 from ..observe.snapshot import Snapshot
 from ..observe.stored_status import LaunchCheck
 from .plan import Plan
@@ -30,128 +30,143 @@ _TOO_LATE: Final = timedelta(minutes=1)
 """The time before an opening in which no check for it begins: the creations would have to share the server."""
 
 
-def spec_problems(s: Snapshot) -> str:
+def spec_problems(snapshot: Snapshot) -> str:
     """B1.17: return why no machine can be created from the spec; "" for a valid one."""
-    if s.spec.bootstrap is not None and s.spec.infrastructure is not None and not s.spec.problems:
+    if snapshot.spec.bootstrap is not None and snapshot.spec.infrastructure is not None and not snapshot.spec.problems:
         return ""
-    return "; ".join(s.spec.problems[:3]) or "bootstrapSpec or infrastructureSpec names no kind"
+    return "; ".join(snapshot.spec.problems[:3]) or "bootstrapSpec or infrastructureSpec names no kind"
 
 
-def cluster_missing(s: Snapshot) -> str:
-    return f"Cluster {s.head.namespace}/{s.spec.cluster} does not exist"
+def cluster_missing(snapshot: Snapshot) -> str:
+    return f"Cluster {snapshot.head.namespace}/{snapshot.spec.cluster} does not exist"
 
 
-def kata_missing(s: Snapshot) -> str:
-    return f"there is no copy of spec.kata yet: {s.spec.kata_pending or 'its source is being read'}"
+def kata_missing(snapshot: Snapshot) -> str:
+    return f"there is no copy of spec.kata yet: {snapshot.spec.kata_pending or 'its source is being read'}"
 
 
-def foreign_objects(s: Snapshot) -> str:
+def foreign_objects(snapshot: Snapshot) -> str:
     """Return the message for objects that occupy the names of the children; "" if there are none."""
-    if s.world.machine is not None and s.machine is None and s.releasing_machine is None:
-        return name_taken(f"Machine {s.head.namespace}/{s.head.name}")
-    kinds = {template.group_kind for template in s.spec.templates}
-    foreign = [str(child) for child in s.world.children if not child.ours and child.group_kind in kinds]
+    if snapshot.world.machine is not None and snapshot.machine is None and snapshot.releasing_machine is None:
+        return name_taken(f"Machine {snapshot.head.namespace}/{snapshot.head.name}")
+    kinds = {template.group_kind for template in snapshot.spec.templates}
+    foreign = [str(child) for child in snapshot.world.children if not child.ours and child.group_kind in kinds]
     return name_taken(", ".join(foreign)) if foreign else ""
 
 
-def version_problem(s: Snapshot) -> str:
+def version_problem(snapshot: Snapshot) -> str:
     """B2.4: return why a Machine would be refused, or never start, for its Kubernetes version; "" otherwise."""
-    if s.spec.version and not _SEMANTIC_VERSION.fullmatch(s.spec.version):
+    if snapshot.spec.version and not _SEMANTIC_VERSION.fullmatch(snapshot.spec.version):
         return "spec.machineTemplate.version must be a whole version with three numbers, such as v1.34.4"
-    if s.spec.needs_version and not s.kubernetes_version:
-        kind = next(t.group_kind.kind for t in s.spec.templates if t.group_kind.kind in NEED_VERSION)
+    if snapshot.spec.needs_version and not snapshot.kubernetes_version:
+        kind = next(t.group_kind.kind for t in snapshot.spec.templates if t.group_kind.kind in NEED_VERSION)
         return (
-            f"{kind} needs the Machine's Kubernetes version, and Cluster {s.spec.cluster} states none: set "
+            f"{kind} needs the Machine's Kubernetes version, and Cluster {snapshot.spec.cluster} states none: set "
             "spec.machineTemplate.version to that of the control plane, such as v1.34.4"
         )
     return ""
 
 
-def launchable(s: Snapshot, plan: Plan) -> Condition | None:
+def launchable(snapshot: Snapshot, plan: Plan) -> Condition | None:
     """Return condition Launchable; None while the caches cannot tell, so that the last one stays."""
-    if not _is_known(s):
+    if not _is_known(snapshot):
         return None
-    if (obstacle := _obstacle(s)) is not None:
+    if (obstacle := _obstacle(snapshot)) is not None:
         return Condition(ConditionType.LAUNCHABLE, "False", *obstacle)
     if _was_refused(plan):
         return Condition(ConditionType.LAUNCHABLE, "False", plan.reason, plan.message)
-    check = launch_check(s)
+    check = launch_check(snapshot)
     return check.condition if check is not None else _NOT_CHECKED
 
 
-def launch_check(s: Snapshot) -> LaunchCheck | None:
+def launch_check(snapshot: Snapshot) -> LaunchCheck | None:
     """Return the result of the last dry runs, unless their inputs have changed."""
-    check = s.launch_check or s.stored.launch_check
-    return check if check is not None and check.inputs == launch_inputs(s) else None
+    check = snapshot.launch_check or snapshot.stored.launch_check
+    return check if check is not None and check.inputs == launch_inputs(snapshot) else None
 
 
-def launch_inputs(s: Snapshot) -> str:
+def launch_inputs(snapshot: Snapshot) -> str:
     """Return a hash of all that is watched and can change the result of the dry runs."""
-    parts = (s.spec.template_hash, s.kubernetes_version, s.world.capi.version, *s.world.templates.definitions)
+    parts = (
+        snapshot.spec.template_hash,
+        snapshot.kubernetes_version,
+        snapshot.world.capi.version,
+        *snapshot.world.templates.definitions,
+    )
     return hashlib.blake2s(" ".join(parts).encode(), digest_size=8).hexdigest()
 
 
-def status_inputs(s: Snapshot, plan: Plan) -> str | None:
+def status_inputs(snapshot: Snapshot, plan: Plan) -> str | None:
     """Return ``status.launchCheckHash``: the inputs of the dry runs whose result the condition shows."""
-    if not _is_known(s):
-        return s.stored.launch_check.inputs if s.stored.launch_check is not None else None
-    check = launch_check(s) if _obstacle(s) is None and not _was_refused(plan) else None
+    if not _is_known(snapshot):
+        return snapshot.stored.launch_check.inputs if snapshot.stored.launch_check is not None else None
+    check = launch_check(snapshot) if _obstacle(snapshot) is None and not _was_refused(plan) else None
     return check.inputs if check is not None else None
 
 
-def check_due(s: Snapshot, plan: Plan, last: datetime) -> datetime | None:
+def check_due(snapshot: Snapshot, plan: Plan, last: datetime) -> datetime | None:
     """Return the time of the next dry runs; None where none are needed.
 
     :param last: the time of the last ones, or since when this process leads if it has made none.
     """
-    if s.head.deleting or s.paused or s.stopped or not _is_known(s) or _obstacle(s) is not None or _was_refused(plan):
+    if (
+        snapshot.head.deleting
+        or snapshot.paused
+        or snapshot.stopped
+        or not _is_known(snapshot)
+        or _obstacle(snapshot) is not None
+        or _was_refused(plan)
+    ):
         return None
-    check = launch_check(s)
+    check = launch_check(snapshot)
     if check is None:
-        return s.now
+        return snapshot.now
     due = []
     if check.condition.status != "True":
         # Rights, quotas, policies and webhooks are not watched.
-        due.append(last + timedelta(seconds=s.timings.launch_retry))
-    resolution = s.world.resolution
+        due.append(last + timedelta(seconds=snapshot.timings.launch_retry))
+    resolution = snapshot.world.resolution
     if plan.want is Want.INACTIVE and isinstance(resolution, Resolved) and resolution.until is not None:
-        lead = timedelta(seconds=s.timings.launch_lead)
-        if resolution.until - last > lead and resolution.until - s.now > _TOO_LATE:
+        lead = timedelta(seconds=snapshot.timings.launch_lead)
+        if resolution.until - last > lead and resolution.until - snapshot.now > _TOO_LATE:
             due.append(resolution.until - lead)
     return min(due, default=None)
 
 
-def _is_known(s: Snapshot) -> bool:
-    world = s.world
-    if spec_problems(s) or world.capi.installed is Known.NO:
+def _is_known(snapshot: Snapshot) -> bool:
+    world = snapshot.world
+    if spec_problems(snapshot) or world.capi.installed is Known.NO:
         return True
-    if s.restored_machine is not None:
+    if snapshot.restored_machine is not None:
         return False
     facts = (world.capi.installed, world.cluster.exists, world.templates.usable, world.machine_known)
     return Known.UNKNOWN not in facts and (world.children_known is not Known.UNKNOWN or world.children_error)
 
 
-def _obstacle(s: Snapshot) -> tuple[Reason, str] | None:
+def _obstacle(snapshot: Snapshot) -> tuple[Reason, str] | None:
     """Return reason and message of the first obstacle that the caches show."""
-    world = s.world
-    if problems := spec_problems(s):
+    world = snapshot.world
+    if problems := spec_problems(snapshot):
         return Reason.REFERENCES_INVALID, problems
     if not world.capi.version:
         return Reason.KIND_UNUSABLE, world.capi.why
     if world.cluster.exists is Known.NO:
-        return Reason.CLUSTER_NOT_FOUND, f"{cluster_missing(s)}: create it, or a ScheduledMachine with its clusterName"
+        return (
+            Reason.CLUSTER_NOT_FOUND,
+            f"{cluster_missing(snapshot)}: create it, or a ScheduledMachine with its clusterName",
+        )
     if world.templates.usable is Known.NO:
         return Reason.KIND_UNUSABLE, world.templates.why
     if world.children_error:
         return Reason.KIND_UNUSABLE, world.children_why
-    if problem := version_problem(s):
+    if problem := version_problem(snapshot):
         return Reason.VERSION_INVALID, problem
-    if foreign := foreign_objects(s):
+    if foreign := foreign_objects(snapshot):
         return Reason.NAME_TAKEN, foreign
-    if s.others.running and (machine := s.machine) is not None and not machine.deleting:
-        return Reason.SERVER_SHARED, s.others.running
-    if s.spec.kata_pending:
-        return Reason.KATA_PENDING, kata_missing(s)
+    if snapshot.others.running and (machine := snapshot.machine) is not None and not machine.deleting:
+        return Reason.SERVER_SHARED, snapshot.others.running
+    if snapshot.spec.kata_pending:
+        return Reason.KATA_PENDING, kata_missing(snapshot)
     return None
 
 

@@ -13,7 +13,7 @@ from fivespot.runtime import Head
 from fivespot.runtime.telemetry import EventNote
 
 from ..observe.cluster_api import MachineView
-from ..observe.snapshot import Child, Question, Slot
+from ..observe.snapshot import Child, ChildRole, Question
 from ..observe.stored_status import ReplacementCount
 from .step_errors import RefusedStep
 
@@ -21,12 +21,12 @@ from .step_errors import RefusedStep
 class CreateChildren(msgspec.Struct, frozen=True):
     """Create the missing children: the bootstrap object, the Machine, then the infrastructure object.
 
-    :param slots: the children to create; the others exist and are reused.
+    :param roles: the children to create; the others exist and are reused.
     :param rehearse: send the Machine with ``dryRun=All`` before anything else (it has taints).
     :param machine: the Machine, if an earlier attempt got that far.
     """
 
-    slots: tuple[Slot, ...]
+    roles: tuple[ChildRole, ...]
     rehearse: bool
     machine: MachineView | None = None
 
@@ -97,7 +97,7 @@ class StepResults(msgspec.Struct):
     """
 
     machine: MachineView | None = None
-    children: dict[Slot, Child] = msgspec.field(default_factory=dict)
+    children: dict[ChildRole, Child] = msgspec.field(default_factory=dict)
     refused: RefusedStep | None = None
     failure: Exception | None = None
     unprepared: RefusedStep | None = None

@@ -12,60 +12,62 @@ from datetime import timedelta
 from fivespot.api import Reason
 from fivespot.runtime.objects import replace
 
+from ..observe.child_kinds import BACK_OFF
 from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import read_instant
-from ..observe.provider_kinds import BACK_OFF
-from ..observe.snapshot import Child, Slot, Snapshot
+from ..observe.snapshot import Child, ChildRole, Snapshot
 from .common_plans import child_in, known_refusal, unprepared, waking
 from .plan import CreateReleasingMachine, DeleteMachine, PatchMachine, Plan
 
 
-def name_bootstrap_data(s: Snapshot, machine: MachineView) -> tuple[PatchMachine, ...]:
+def name_bootstrap_data(snapshot: Snapshot, machine: MachineView) -> tuple[PatchMachine, ...]:
     """Return the patch for a Machine that goes before it has bootstrap data, if a provider holds its infrastructure.
 
     It waits for the deletion of that object, because a provider such as Metal3 would take it as the signal to claim a
     host. Only k0smotron gets it earlier: that deletion may be the last time it looks for a quarter of an hour.
     """
-    infrastructure = child_in(s, Slot.INFRASTRUCTURE)
-    if machine.bootstrap_data or infrastructure is None or not infrastructure.head.finalizers or unprepared(s):
+    infrastructure = child_in(snapshot, ChildRole.INFRASTRUCTURE)
+    if machine.bootstrap_data or infrastructure is None or not infrastructure.head.finalizers or unprepared(snapshot):
         return ()
     if not infrastructure.deleting and infrastructure.group_kind.kind not in BACK_OFF:
         return ()
     return (PatchMachine(machine, no_bootstrap_data=True, optional=True),)
 
 
-def with_release(s: Snapshot, plan: Plan) -> Plan:
+def with_release(snapshot: Snapshot, plan: Plan) -> Plan:
     """Add a Machine to a plan that only waits for leftovers, once an infrastructure object is not released."""
-    held, wait = _held(s), timedelta(seconds=s.timings.release_wait)
+    stuck, wait = _stuck_child(snapshot), timedelta(seconds=snapshot.timings.release_wait)
     if plan.steps:
         # Our own deletion causes no run.
-        return waking(plan, s.now + wait)
-    if held is None or s.world.machine is not None or s.paused or s.stopped:
+        return waking(plan, snapshot.now + wait)
+    if stuck is None or snapshot.world.machine is not None or snapshot.paused or snapshot.stopped:
         return plan
-    if s.world.cluster.exists is not Known.YES or s.spec.problems:
+    if snapshot.world.cluster.exists is not Known.YES or snapshot.spec.problems:
         return plan
-    due = (read_instant(held.head.deletion_timestamp) or s.now) + wait
-    if s.now < due:
+    due = (read_instant(stuck.head.deletion_timestamp) or snapshot.now) + wait
+    if snapshot.now < due:
         return waking(plan, due)
-    if s.others.has_machine:
+    if snapshot.others.has_machine:
         # B15.2: the provider's clean-up would reset the node of the other Machine.
-        return replace(plan, reason=Reason.WAITING_FOR_SERVER, message=s.others.in_use, recheck=True)
-    if s.creation_hold is not None:
-        return replace(waking(plan, s.creation_hold.until), recheck=True)
+        return replace(plan, reason=Reason.WAITING_FOR_SERVER, message=snapshot.others.in_use, recheck=True)
+    if snapshot.creation_delay is not None:
+        return replace(waking(plan, snapshot.creation_delay.until), recheck=True)
     # Cluster API never finishes with a Machine that refers to an unknown kind, and would delete a foreign object.
-    with_bootstrap = s.world.templates.usable is Known.YES and all(child.ours for child in s.world.children)
-    return waking(replace(plan, steps=(CreateReleasingMachine(held, with_bootstrap),)), s.now + wait)
+    with_bootstrap = snapshot.world.templates.usable is Known.YES and all(
+        child.ours for child in snapshot.world.children
+    )
+    return waking(replace(plan, steps=(CreateReleasingMachine(stuck, with_bootstrap),)), snapshot.now + wait)
 
 
-def releasing(s: Snapshot, plan: Plan, machine: MachineView) -> Plan:
+def releasing(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan:
     """Return the plan while a releasing Machine exists. It is deleted as soon as Cluster API holds it, and Cluster API
     then adopts the object and waits for its release.
     """
     plan = replace(plan, message=f"Machine {machine.head.name} exists only so that a provider releases its object")
-    if machine.deleting or (_held(s) is not None and not machine.head.finalizers):
+    if machine.deleting or (_stuck_child(snapshot) is not None and not machine.head.finalizers):
         return plan
-    return known_refusal(s, plan.verdict, plan.want) or replace(plan, steps=(DeleteMachine(machine),))
+    return known_refusal(snapshot, plan.verdict, plan.want) or replace(plan, steps=(DeleteMachine(machine),))
 
 
-def _held(s: Snapshot) -> Child | None:
-    return next((child for child in s.ours if child.slot is Slot.INFRASTRUCTURE and child.deleting), None)
+def _stuck_child(snapshot: Snapshot) -> Child | None:
+    return next((child for child in snapshot.ours if child.role is ChildRole.INFRASTRUCTURE and child.deleting), None)

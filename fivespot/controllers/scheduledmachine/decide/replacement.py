@@ -11,7 +11,7 @@ from fivespot.runtime.telemetry import EventNote
 
 from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import whole_second
-from ..observe.snapshot import Slot, Snapshot
+from ..observe.snapshot import ChildRole, Snapshot
 from ..observe.stored_status import ReplacementCount
 from .common_plans import child_in, known_refusal
 from .launchable import spec_problems
@@ -19,48 +19,48 @@ from .plan import DeleteMachine, Plan
 from .release import name_bootstrap_data
 
 
-def lost_taints(s: Snapshot, machine: MachineView) -> bool:
+def lost_taints(snapshot: Snapshot, machine: MachineView) -> bool:
     """B2.7: whether the run that created the Machine should have deleted it, and did not get that far.
 
     Once there is a Node, somebody may have removed the taints on purpose. A Machine without ``apiVersion`` could not be
     decoded.
     """
-    if not s.spec.taints_on_machine or machine.taints or machine.node or not machine.api_version:
+    if not snapshot.spec.taints_on_machine or machine.taints or machine.node or not machine.api_version:
         return False
-    return machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) == s.spec.template_hash
+    return machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) == snapshot.spec.template_hash
 
 
-def missing_objects(s: Snapshot, machine: MachineView) -> list[Slot]:
+def missing_objects(snapshot: Snapshot, machine: MachineView) -> list[ChildRole]:
     """B1.6: return the objects that the Machine cannot start without and that do not exist. When a name is reused at
     once, Cluster API may adopt the new objects for the previous Machine as long as it has not seen that one go, and
     they are deleted with it.
     """
     started = machine.provisioned or machine.phase not in ("", "Pending", "Provisioning")
-    if spec_problems(s) or (started and not _given_up(s, machine)):
+    if spec_problems(snapshot) or (started and not _given_up(snapshot, machine)):
         return []
     # While its kind is not served, nothing is known about an object.
-    if s.world.children_known is not Known.YES or s.world.templates.usable is not Known.YES:
+    if snapshot.world.children_known is not Known.YES or snapshot.world.templates.usable is not Known.YES:
         return []
-    needed = {Slot.BOOTSTRAP: machine.bootstrap, Slot.INFRASTRUCTURE: machine.infrastructure}
+    needed = {ChildRole.BOOTSTRAP: machine.bootstrap, ChildRole.INFRASTRUCTURE: machine.infrastructure}
     if machine.phase == "Provisioning" and not started:
-        del needed[Slot.BOOTSTRAP]
-    kinds = {template.group_kind for template in s.spec.templates}
-    edited = machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) not in (None, s.spec.template_hash)
-    if edited and machine.infrastructure is not None and s.stored.infrastructure is None:
+        del needed[ChildRole.BOOTSTRAP]
+    kinds = {template.group_kind for template in snapshot.spec.templates}
+    edited = machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) not in (None, snapshot.spec.template_hash)
+    if edited and machine.infrastructure is not None and snapshot.stored.infrastructure is None:
         kinds.add(machine.infrastructure.group_kind)
-    absent = kinds - {child.group_kind for child in s.world.children}
-    return [slot for slot, ref in needed.items() if ref and ref.name == s.head.name and ref.group_kind in absent]
+    absent = kinds - {child.group_kind for child in snapshot.world.children}
+    return [role for role, ref in needed.items() if ref and ref.name == snapshot.head.name and ref.group_kind in absent]
 
 
-def _given_up(s: Snapshot, machine: MachineView) -> bool:
+def _given_up(snapshot: Snapshot, machine: MachineView) -> bool:
     """Whether a Machine has been unready for its whole timeout: after a restore its objects may come later than it."""
-    since = s.stored.start_requested
-    waited = since is not None and s.now >= since + (s.spec.ready_timeout or s.ready_timeout)
-    return waited and not machine.ready and machine.head.uid == s.stored.machine_uid
+    since = snapshot.stored.start_requested
+    waited = since is not None and snapshot.now >= since + (snapshot.spec.ready_timeout or snapshot.ready_timeout)
+    return waited and not machine.ready and machine.head.uid == snapshot.stored.machine_uid
 
 
 def replacing(
-    s: Snapshot,
+    snapshot: Snapshot,
     verdict: EffectiveVerdict,
     machine: MachineView,
     reason: Reason,
@@ -72,49 +72,51 @@ def replacing(
     :param replacement: the cause under which it is counted, which delays the next one (B7); "" for a shutdown.
     """
     want = Want.ACTIVE
-    refused = known_refusal(s, verdict, want)
+    refused = known_refusal(snapshot, verdict, want)
     if refused is not None:
         return refused
-    replaced, counted = count_replacement(s, machine.head.uid) if replacement else (s.stored.replaced, False)
+    replaced, counted = (
+        count_replacement(snapshot, machine.head.uid) if replacement else (snapshot.stored.replaced, False)
+    )
     return Plan(
         want,
         verdict,
         Phase.SHUTTING_DOWN,
         reason,
         message,
-        steps=(*name_bootstrap_data(s, machine), DeleteMachine(machine)),
+        steps=(*name_bootstrap_data(snapshot, machine), DeleteMachine(machine)),
         machine=machine,
-        bootstrap=child_in(s, Slot.BOOTSTRAP),
-        infrastructure=child_in(s, Slot.INFRASTRUCTURE),
-        shutdown_requested=None if replacement else s.shutdown_begun or whole_second(s.now),
+        bootstrap=child_in(snapshot, ChildRole.BOOTSTRAP),
+        infrastructure=child_in(snapshot, ChildRole.INFRASTRUCTURE),
+        shutdown_requested=None if replacement else snapshot.shutdown_begun or whole_second(snapshot.now),
         replaced=replaced,
         replacement=replacement if counted else "",
     )
 
 
-def after_loss(s: Snapshot) -> tuple[ReplacementCount, tuple[EventNote, ...]] | None:
+def after_loss(snapshot: Snapshot) -> tuple[ReplacementCount, tuple[EventNote, ...]] | None:
     """B1.6: return the replacement count after the loss; None when the API server must be asked first."""
-    uid = s.stored.machine_uid
-    own_shutdown = s.stored.shutdown_requested is not None or uid == s.cancelled_uid
-    if not uid or own_shutdown or s.stored.replaced.uid == uid:
-        return s.stored.replaced, ()
-    if uid not in s.answers.gone:
+    uid = snapshot.stored.machine_uid
+    own_shutdown = snapshot.stored.shutdown_requested is not None or uid == snapshot.cancelled_uid
+    if not uid or own_shutdown or snapshot.stored.replaced.uid == uid:
+        return snapshot.stored.replaced, ()
+    if uid not in snapshot.answers.gone:
         return None
-    replaced, _ = count_replacement(s, uid)
-    message = f"Machine {s.head.name} ({uid}) is gone and was not deleted by this controller; it is replaced"
+    replaced, _ = count_replacement(snapshot, uid)
+    message = f"Machine {snapshot.head.name} ({uid}) is gone and was not deleted by this controller; it is replaced"
     return replaced, (EventNote(reason=Reason.MACHINE_LOST, message=message, warning=True, once=uid),)
 
 
-def delayed_until(s: Snapshot, replaced: ReplacementCount) -> datetime | None:
+def delayed_until(snapshot: Snapshot, replaced: ReplacementCount) -> datetime | None:
     if not replaced.count or replaced.last is None:
         return None
-    due = replaced.last + s.timings.replacement_delay(replaced.count)
-    return due if due > s.now else None
+    due = replaced.last + snapshot.timings.replacement_delay(replaced.count)
+    return due if due > snapshot.now else None
 
 
-def count_replacement(s: Snapshot, uid: str) -> tuple[ReplacementCount, bool]:
+def count_replacement(snapshot: Snapshot, uid: str) -> tuple[ReplacementCount, bool]:
     """Count a replacement once per Machine."""
-    before = s.stored.replaced
+    before = snapshot.stored.replaced
     if before.uid == uid:
         return before, False
-    return ReplacementCount(before.count + 1, whole_second(s.now), uid), True
+    return ReplacementCount(before.count + 1, whole_second(snapshot.now), uid), True

@@ -17,7 +17,7 @@ from fivespot.runtime.objects import replace
 
 from ..observe.instants import whole_second
 from ..observe.record import Record
-from ..observe.snapshot import Slot, Snapshot
+from ..observe.snapshot import ChildRole, Snapshot
 from ..observe.stored_status import ReplacementCount
 from ..timings import Timings
 from .common_plans import child_in, removal_phase, undecided
@@ -92,41 +92,41 @@ def plan_to_report(run: Run, lasting: float, timings: Timings) -> Plan | None:
 
     :param lasting: seconds since the first of the runs that ended without a conclusion.
     """
-    s, plan = run.snapshot, run.plan
-    if s is None or plan is None:
+    snapshot, plan = run.snapshot, run.plan
+    if snapshot is None or plan is None:
         return None
     match run.ending:
         case Ending.WAITING if lasting >= timings.unreadable_limit:
             message = f"waiting: {plan.why_waiting}"
-            report = undecided(s, plan.verdict, plan.want, message)
+            report = undecided(snapshot, plan.verdict, plan.want, message)
             return replace(report, events=plan.events, overdue=plan.overdue, wake=plan.wake)
         case Ending.CONFLICT if lasting < timings.conflict_limit:
             return replace(plan, quiet=True, why_waiting=str(run.error))
         case Ending.CONFLICT | Ending.FAILED:
             assert run.error is not None
-            return after_failure(s, plan, run.error)
+            return after_failure(snapshot, plan, run.error)
         case _:
             return plan
 
 
-def with_created(s: Snapshot, plan: Plan, results: StepResults) -> Plan:
+def with_created(snapshot: Snapshot, plan: Plan, results: StepResults) -> Plan:
     """Return the plan with the objects that its steps created."""
     if results.taints_lost is not None:
-        replaced = ReplacementCount(plan.replaced.count + 1, whole_second(s.now), results.taints_lost.uid)
+        replaced = ReplacementCount(plan.replaced.count + 1, whole_second(snapshot.now), results.taints_lost.uid)
         plan = replace(plan, replaced=replaced, replacement="TaintsLost")
     if results.machine is None and not results.children:
         return plan
     return replace(
         plan,
         machine=results.machine or plan.machine,
-        bootstrap=results.children.get(Slot.BOOTSTRAP, plan.bootstrap),
-        infrastructure=results.children.get(Slot.INFRASTRUCTURE, plan.infrastructure),
+        bootstrap=results.children.get(ChildRole.BOOTSTRAP, plan.bootstrap),
+        infrastructure=results.children.get(ChildRole.INFRASTRUCTURE, plan.infrastructure),
     )
 
 
-def after_refusal(s: Snapshot, plan: Plan, refused: RefusedStep, seconds: float) -> Plan:
+def after_refusal(snapshot: Snapshot, plan: Plan, refused: RefusedStep, seconds: float) -> Plan:
     """Return the plan after the server refused one of its steps; the next try comes after ``seconds``."""
-    due = s.now + timedelta(seconds=seconds)
+    due = snapshot.now + timedelta(seconds=seconds)
     return replace(
         plan,
         phase=Phase.ERROR,
@@ -144,22 +144,22 @@ def error_words(error: Exception) -> str:
     return str(error) if isinstance(error, FivespotError) else f"the run failed: {type(error).__name__}"
 
 
-def after_failure(s: Snapshot, plan: Plan, error: Exception) -> Plan:
-    """Return the plan after a failure ended it early; ``s`` includes what was done until then."""
+def after_failure(snapshot: Snapshot, plan: Plan, error: Exception) -> Plan:
+    """Return the plan after a failure ended it early; the snapshot includes what was done until then."""
     message = f"will be retried: {error_words(error)}"
     if plan.ask is not None or plan.quiet:
         verdict, want = plan.verdict, plan.want
         # Only a person can grant a right; other failures may be transient.
-        failed = undecided(s, verdict, want, message, stalled=isinstance(error, ForbiddenError))
+        failed = undecided(snapshot, verdict, want, message, stalled=isinstance(error, ForbiddenError))
         return replace(failed, events=plan.events, overdue=plan.overdue, wake=plan.wake, repeated=True)
-    if s.head.deleting:
-        plan = overdue(s, plan)
+    if snapshot.head.deleting:
+        plan = overdue(snapshot, plan)
     phase, reason = plan.phase, plan.reason
     if any(isinstance(step, CreateChildren) for step in plan.steps):
         phase, reason = Phase.PENDING, Reason.MACHINE_CREATION_FAILED
     elif any(isinstance(step, DeleteMachine | DeleteChildren) for step in plan.steps):
         reason = Reason.MACHINE_DELETION_FAILED
-        phase = removal_phase(s, plan.want)
+        phase = removal_phase(snapshot, plan.want)
     elif any(isinstance(step, DropFinalizer) for step in plan.steps):
         phase, reason = Phase.SHUTTING_DOWN, Reason.RECONCILE_FAILED
         message = f"the finalizer cannot be removed; {message}"
@@ -171,7 +171,7 @@ def after_failure(s: Snapshot, plan: Plan, error: Exception) -> Plan:
         message=message,
         settled=False,
         repeated=True,
-        machine=s.machine,
-        bootstrap=child_in(s, Slot.BOOTSTRAP),
-        infrastructure=child_in(s, Slot.INFRASTRUCTURE),
+        machine=snapshot.machine,
+        bootstrap=child_in(snapshot, ChildRole.BOOTSTRAP),
+        infrastructure=child_in(snapshot, ChildRole.INFRASTRUCTURE),
     )

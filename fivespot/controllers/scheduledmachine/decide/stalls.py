@@ -12,56 +12,56 @@ from fivespot.api import Phase, Reason, names
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry import EventNote
 
+from ..observe.child_kinds import BACK_OFF, REMOTE_FINALIZER
 from ..observe.cluster_api import MachineView
 from ..observe.instants import read_instant
-from ..observe.provider_kinds import BACK_OFF, REMOTE_FINALIZER
-from ..observe.snapshot import Child, Complaint, Question, Slot, Snapshot
+from ..observe.snapshot import Child, ChildRole, Complaint, Question, Snapshot
 from .common_plans import ask, waking
 from .plan import PatchMachine, Plan
 
 
-def while_starting(s: Snapshot, plan: Plan, machine: MachineView) -> Plan:
+def while_starting(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan:
     """Report a provider that has failed, or bootstrap data that do not come although the Cluster is initialized."""
-    child = s.awaited
-    if child is None or child.deleting or not _only_waits(s, plan) or not s.world.cluster.initialized:
+    child = snapshot.awaited
+    if child is None or child.deleting or not _only_waits(snapshot, plan) or not snapshot.world.cluster.initialized:
         return plan
-    due = _after(s, s.timings.stall_limit, machine.head.creation_timestamp)
-    if s.now < due:
+    due = _after(snapshot, snapshot.timings.stall_limit, machine.head.creation_timestamp)
+    if snapshot.now < due:
         return waking(plan, due)
-    complaint = s.answers.complaint
+    complaint = snapshot.answers.complaint
     if complaint is None:
-        return ask(s, plan.verdict, plan.want, Question.COMPLAINT)
-    if not complaint.failed and child.slot is not Slot.BOOTSTRAP:
+        return ask(snapshot, plan.verdict, plan.want, Question.COMPLAINT)
+    if not complaint.failed and child.role is not ChildRole.BOOTSTRAP:
         return plan
-    what = "has no bootstrap data" if child.slot is Slot.BOOTSTRAP else "is not provisioned"
+    what = "has no bootstrap data" if child.role is ChildRole.BOOTSTRAP else "is not provisioned"
     remedy = (
-        f"correct spec.{child.slot.field}, which replaces the Machine, or what the provider names: "
+        f"correct spec.{child.role.field}, which replaces the Machine, or what the provider names: "
         f"{_kubectl('describe', child)}{_wake(child)}"
     )
     return _stalled(plan, Reason.PROVISIONING_STALLED, child, what, complaint, remedy)
 
 
-def while_removing(s: Snapshot, plan: Plan) -> Plan:
+def while_removing(snapshot: Snapshot, plan: Plan) -> Plan:
     """Report an object that its provider does not release.
 
     Tearing down a provisioned machine may take long, so a provider that says nothing is given more time for it.
     """
-    child = s.awaited
-    if child is None or not child.deleting or not _only_waits(s, plan):
+    child = snapshot.awaited
+    if child is None or not child.deleting or not _only_waits(snapshot, plan):
         return plan
-    releaser = s.releasing_machine
+    releaser = snapshot.releasing_machine
     since = (child.head.deletion_timestamp, releaser.head.creation_timestamp if releaser is not None else None)
-    due = _after(s, s.timings.stall_limit, *since)
-    if s.now < due:
+    due = _after(snapshot, snapshot.timings.stall_limit, *since)
+    if snapshot.now < due:
         return waking(plan, due)
-    complaint = s.answers.complaint
+    complaint = snapshot.answers.complaint
     if complaint is None:
-        return ask(s, plan.verdict, plan.want, Question.COMPLAINT)
+        return ask(snapshot, plan.verdict, plan.want, Question.COMPLAINT)
     if not complaint.failed:
         if complaint.removing:
             return plan
-        due = _after(s, s.timings.teardown_limit, *since)
-        if s.machine is not None and s.machine.provider_id and s.now < due:
+        due = _after(snapshot, snapshot.timings.teardown_limit, *since)
+        if snapshot.machine is not None and snapshot.machine.provider_id and snapshot.now < due:
             return waking(plan, due)
     remedy = f"check that the provider runs, and give the object what it lacks: {_kubectl('edit', child)}{_wake(child)}"
     if complaint.hostless and REMOTE_FINALIZER in child.head.finalizers:
@@ -69,15 +69,15 @@ def while_removing(s: Snapshot, plan: Plan) -> Plan:
     return _stalled(plan, Reason.DELETION_STALLED, child, "is not released", complaint, remedy)
 
 
-def _only_waits(s: Snapshot, plan: Plan) -> bool:
+def _only_waits(snapshot: Snapshot, plan: Plan) -> bool:
     """A patch of a Machine that is going already, such as the kill switch's, does not end the wait for a provider."""
     acts = any(not (isinstance(step, PatchMachine) and step.machine.deleting) for step in plan.steps)
     others_first = plan.reason == Reason.WAITING_FOR_SERVER
-    return not (acts or plan.quiet or plan.phase is Phase.ERROR or s.paused or others_first)
+    return not (acts or plan.quiet or plan.phase is Phase.ERROR or snapshot.paused or others_first)
 
 
-def _after(s: Snapshot, seconds: float, *timestamps: str | None) -> datetime:
-    return max(filter(None, map(read_instant, timestamps)), default=s.now) + timedelta(seconds=seconds)
+def _after(snapshot: Snapshot, seconds: float, *timestamps: str | None) -> datetime:
+    return max(filter(None, map(read_instant, timestamps)), default=snapshot.now) + timedelta(seconds=seconds)
 
 
 def _kubectl(verb: str, child: Child) -> str:

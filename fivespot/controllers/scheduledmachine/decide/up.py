@@ -11,7 +11,7 @@ from fivespot.runtime.objects import replace, rfc3339
 
 from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import whole_second
-from ..observe.snapshot import Child, CreationHold, Question, Slot, Snapshot
+from ..observe.snapshot import Child, ChildRole, CreationDelay, Question, Snapshot
 from ..observe.stored_status import ReplacementCount
 from .adoption import left_alone
 from .common_plans import ask, child_in, error, invalid, known_refusal, search_needed, unprepared, unreadable, waiting
@@ -27,151 +27,162 @@ from .stalls import while_removing, while_starting
 _WAITING_FOR_NODE = "waiting for the machine's node to be ready"
 
 
-def decide_up(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+def decide_up(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     """Return the plan for a machine that should exist."""
-    capi = s.world.capi
+    capi = snapshot.world.capi
     if capi.installed is Known.UNKNOWN:
-        return waiting(s, verdict, want, capi.why)
+        return waiting(snapshot, verdict, want, capi.why)
     if capi.installed is Known.NO or not capi.version:
         remedy = capi.why or "Cluster API is not installed: install version 1.9 or newer"
-        return error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, remedy, stalled=True)
-    if s.world.machine_known is Known.UNKNOWN:
-        return waiting(s, verdict, want, s.world.machine_why or "Machines are not listed yet")
-    machine = s.machine
+        return error(snapshot, verdict, want, Reason.MACHINE_CREATION_FAILED, remedy, stalled=True)
+    if snapshot.world.machine_known is Known.UNKNOWN:
+        return waiting(snapshot, verdict, want, snapshot.world.machine_why or "Machines are not listed yet")
+    machine = snapshot.machine
     if machine is not None and not machine.deleting:
-        return _present(s, verdict, machine)
+        return _present(snapshot, verdict, machine)
     if machine is not None:
-        plan = _deleting(s, verdict, want, machine)
-    elif s.releasing_machine is not None:
-        plan = releasing(s, _awaiting_leftovers(s, verdict), s.releasing_machine)
-    elif s.world.machine is not None:
-        taken = error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, foreign_objects(s), stalled=True)
-        plan = left_alone(s, verdict, want) or taken
+        plan = _deleting(snapshot, verdict, want, machine)
+    elif snapshot.releasing_machine is not None:
+        plan = releasing(snapshot, _awaiting_leftovers(snapshot, verdict), snapshot.releasing_machine)
+    elif snapshot.world.machine is not None:
+        taken = error(snapshot, verdict, want, Reason.MACHINE_CREATION_FAILED, foreign_objects(snapshot), stalled=True)
+        plan = left_alone(snapshot, verdict, want) or taken
     else:
-        plan = _absent(s, verdict, want)
-    return while_removing(s, plan)
+        plan = _absent(snapshot, verdict, want)
+    return while_removing(snapshot, plan)
 
 
-def _present(s: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> Plan:
+def _present(snapshot: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> Plan:
     if machine.remediate:
         message = "a MachineHealthCheck found the machine unhealthy; it is deleted and replaced"
-        return replacing(s, verdict, machine, Reason.REMEDIATING, message, "Remediated")
-    if lost_taints(s, machine):
+        return replacing(snapshot, verdict, machine, Reason.REMEDIATING, message, "Remediated")
+    if lost_taints(snapshot, machine):
         message = "the Machine was created without its taints; it is deleted and replaced"
-        return replacing(s, verdict, machine, Reason.NODE_TAINTS_UNSUPPORTED, message, "TaintsLost")
+        return replacing(snapshot, verdict, machine, Reason.NODE_TAINTS_UNSUPPORTED, message, "TaintsLost")
     if machine.bootstrap_data == names.NO_BOOTSTRAP_DATA:
         message = "the Machine was about to be deleted and cannot start any more; it is replaced"
-        return replacing(s, verdict, machine, Reason.MACHINE_DELETING, message)
-    plan = _active(s, verdict, Want.ACTIVE, machine)
+        return replacing(snapshot, verdict, machine, Reason.MACHINE_DELETING, message)
+    plan = _active(snapshot, verdict, Want.ACTIVE, machine)
     if not verdict.may_begin:
         return plan
     made_from = machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH)
-    taken = any(child.slot is Slot.INFRASTRUCTURE and not child.ours for child in s.world.children)
-    if taken and made_from == s.spec.template_hash and not machine.provisioned and (foreign := foreign_objects(s)):
-        return error(s, verdict, Want.ACTIVE, Reason.MACHINE_CREATION_FAILED, foreign, stalled=True)
-    missing = missing_objects(s, machine)
-    never_made = s.stored.infrastructure is None and not machine.provisioned
-    if missing == [Slot.INFRASTRUCTURE] and made_from is not None and never_made:
-        if made_from == s.spec.template_hash:
-            return _complete(s, plan, machine)
+    taken = any(child.role is ChildRole.INFRASTRUCTURE and not child.ours for child in snapshot.world.children)
+    if (
+        taken
+        and made_from == snapshot.spec.template_hash
+        and not machine.provisioned
+        and (foreign := foreign_objects(snapshot))
+    ):
+        return error(snapshot, verdict, Want.ACTIVE, Reason.MACHINE_CREATION_FAILED, foreign, stalled=True)
+    missing = missing_objects(snapshot, machine)
+    never_made = snapshot.stored.infrastructure is None and not machine.provisioned
+    if missing == [ChildRole.INFRASTRUCTURE] and made_from is not None and never_made:
+        if made_from == snapshot.spec.template_hash:
+            return _complete(snapshot, plan, machine)
     elif missing:
         # Caches lag independently: the Machine may have been provisioned long before the object was deleted. The
         # resourceVersion precondition of the deletion catches that case.
-        ref = machine.bootstrap if missing[0] is Slot.BOOTSTRAP else machine.infrastructure
-        what = f"{ref.group_kind.kind if ref else missing[0]} {s.head.name}"
+        ref = machine.bootstrap if missing[0] is ChildRole.BOOTSTRAP else machine.infrastructure
+        what = f"{ref.group_kind.kind if ref else missing[0]} {snapshot.head.name}"
         when = "and the machine is not ready" if machine.provisioned else "before the machine was provisioned"
         message = f"{what} was deleted {when}; the Machine is deleted and replaced"
-        return replacing(s, verdict, machine, Reason.MACHINE_DELETING, message, "Lost")
+        return replacing(snapshot, verdict, machine, Reason.MACHINE_DELETING, message, "Lost")
     else:
-        plan = while_starting(s, plan, machine)
-        if plan.reason != Reason.PROVISIONING_STALLED or made_from in (None, s.spec.template_hash):
+        plan = while_starting(snapshot, plan, machine)
+        if plan.reason != Reason.PROVISIONING_STALLED or made_from in (None, snapshot.spec.template_hash):
             return plan
     # B2.4: the edit may be the correction, and a machine that never started has nothing to lose.
     return replacing(
-        s, verdict, machine, Reason.MACHINE_DELETING, "the Machine did not start; it is created from the edited spec"
+        snapshot,
+        verdict,
+        machine,
+        Reason.MACHINE_DELETING,
+        "the Machine did not start; it is created from the edited spec",
     )
 
 
-def _complete(s: Snapshot, plan: Plan, machine: MachineView) -> Plan:
+def _complete(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan:
     """B1.1: go on with a creation that ended after the Machine."""
-    if s.world.cluster.exists is not Known.YES:
+    if snapshot.world.cluster.exists is not Known.YES:
         return plan
-    refused = known_refusal(s, plan.verdict, plan.want)
+    refused = known_refusal(snapshot, plan.verdict, plan.want)
     if refused is not None:
         return refused
-    if (hold := _server_hold(s) or s.creation_hold) is not None:
-        return _held(hold, plan)
-    step = CreateChildren((Slot.INFRASTRUCTURE,), rehearse=False, machine=machine)
+    if (delay := _server_delay(snapshot) or snapshot.creation_delay) is not None:
+        return _delayed(delay, plan)
+    step = CreateChildren((ChildRole.INFRASTRUCTURE,), rehearse=False, machine=machine)
     # Our own creation causes no run, and the next one wakes the Machine.
-    return replace(plan, steps=(step,), wake=s.now + timedelta(milliseconds=100))
+    return replace(plan, steps=(step,), wake=snapshot.now + timedelta(milliseconds=100))
 
 
-def _server_hold(s: Snapshot) -> CreationHold | None:
+def _server_delay(snapshot: Snapshot) -> CreationDelay | None:
     """B15.2: wait until nothing of another name is left on the server."""
-    return CreationHold(Reason.WAITING_FOR_SERVER, s.others.in_use) if s.others.in_use else None
+    return CreationDelay(Reason.WAITING_FOR_SERVER, snapshot.others.in_use) if snapshot.others.in_use else None
 
 
-def _held(hold: CreationHold, plan: Plan) -> Plan:
+def _delayed(delay: CreationDelay, plan: Plan) -> Plan:
     """B8.4: report why nothing is created yet."""
     return replace(
         plan,
         phase=Phase.PENDING,
-        reason=hold.reason,
-        message=hold.message,
+        reason=delay.reason,
+        message=delay.message,
         steps=(),
-        wake=hold.until,
-        recheck=hold.until is None,
+        wake=delay.until,
+        recheck=delay.until is None,
     )
 
 
-def _deleting(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView) -> Plan:
+def _deleting(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView) -> Plan:
     # B1.3: the name is free only once the Machine is gone, whoever deleted it.
-    requested = s.stored.shutdown_requested
-    if requested is None and machine.head.uid == s.cancelled_uid:
+    requested = snapshot.stored.shutdown_requested
+    if requested is None and machine.head.uid == snapshot.cancelled_uid:
         # B5.5: this controller sent the deletion before the shutdown was cancelled.
-        requested = whole_second(s.now)
+        requested = whole_second(snapshot.now)
     own_shutdown = requested is not None
-    replaced, counted = (s.stored.replaced, False) if own_shutdown else count_replacement(s, machine.head.uid)
+    replaced, counted = (
+        (snapshot.stored.replaced, False) if own_shutdown else count_replacement(snapshot, machine.head.uid)
+    )
     return Plan(
         want,
         verdict,
         Phase.SHUTTING_DOWN,
         Reason.MACHINE_DELETING,
         _with_details("the Machine is being deleted; a new one is created once it is gone", machine.deleting_message),
-        steps=name_bootstrap_data(s, machine),
+        steps=name_bootstrap_data(snapshot, machine),
         machine=machine,
-        bootstrap=child_in(s, Slot.BOOTSTRAP),
-        infrastructure=child_in(s, Slot.INFRASTRUCTURE),
+        bootstrap=child_in(snapshot, ChildRole.BOOTSTRAP),
+        infrastructure=child_in(snapshot, ChildRole.INFRASTRUCTURE),
         shutdown_requested=requested,
         replaced=replaced,
         replacement="Deleted" if counted else "",
     )
 
 
-def _active(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView) -> Plan:
-    replaced, wake = s.stored.replaced, None
+def _active(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView) -> Plan:
+    replaced, wake = snapshot.stored.replaced, None
     if replaced.count and machine.ready:
         # B7.1: only lasting readiness resets the replacement delay.
-        since = max(filter(None, (machine.ready_since, replaced.last)), default=s.now)
-        calm = min(since, s.now) + timedelta(seconds=s.timings.replacement_reset)
-        replaced, wake = (ReplacementCount(), None) if s.now >= calm else (replaced, calm)
+        since = max(filter(None, (machine.ready_since, replaced.last)), default=snapshot.now)
+        calm = min(since, snapshot.now) + timedelta(seconds=snapshot.timings.replacement_reset)
+        replaced, wake = (ReplacementCount(), None) if snapshot.now >= calm else (replaced, calm)
     steps: tuple[PatchMachine, ...] = ()
-    if machine.head.labels.get(names.LABEL_MACHINE) != s.head.name:
+    if machine.head.labels.get(names.LABEL_MACHINE) != snapshot.head.name:
         # B2.2: a lost label is restored.
-        refused = known_refusal(s, verdict, want)
+        refused = known_refusal(snapshot, verdict, want)
         if refused is not None:
             return refused
-        steps = (PatchMachine(machine, labels=((names.LABEL_MACHINE, s.head.name),)),)
-    if names.ANNOTATION_DRAIN_EXCLUDED_BY in machine.head.annotations and unprepared(s) is None:
+        steps = (PatchMachine(machine, labels=((names.LABEL_MACHINE, snapshot.head.name),)),)
+    if names.ANNOTATION_DRAIN_EXCLUDED_BY in machine.head.annotations and unprepared(snapshot) is None:
         # The kill switch was cleared before the machine was deleted, so the drain is allowed again.
         steps = (*steps, PatchMachine(machine, annotations=DRAIN_AGAIN, optional=True))
-    if (marks := _outdated_marks(s, verdict, machine)) and s.refusal is None:
+    if (marks := _outdated_marks(snapshot, verdict, machine)) and snapshot.refusal is None:
         steps = (*steps, PatchMachine(machine, annotations=marks, optional=True))
-    infrastructure = child_in(s, Slot.INFRASTRUCTURE)
+    infrastructure = child_in(snapshot, ChildRole.INFRASTRUCTURE)
     if machine.misses_infrastructure and infrastructure is not None and not infrastructure.machine_uid:
         # B1.1: Cluster API looks again after 30 s, or when the Machine changes.
         wake_up = (names.ANNOTATION_INFRASTRUCTURE_UID, infrastructure.head.uid)
-        if wake_up not in machine.head.annotations.items() and s.refusal is None:
+        if wake_up not in machine.head.annotations.items() and snapshot.refusal is None:
             steps = (*steps, PatchMachine(machine, annotations=(wake_up,), optional=True))
     if machine.ready:
         reason, message = Reason.MACHINE_READY, "the machine is up and its node is ready"
@@ -187,143 +198,145 @@ def _active(s: Snapshot, verdict: EffectiveVerdict, want: Want, machine: Machine
         steps=steps,
         settled=machine.ready,
         machine=machine,
-        bootstrap=child_in(s, Slot.BOOTSTRAP),
+        bootstrap=child_in(snapshot, ChildRole.BOOTSTRAP),
         infrastructure=infrastructure,
         replaced=replaced,
         wake=wake,
     )
 
 
-def _outdated_marks(s: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> tuple[tuple[str, str], ...]:
+def _outdated_marks(snapshot: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> tuple[tuple[str, str], ...]:
     """Return what the Machine has to record for the time when the spec is edited, or status is lost."""
     noted, marks = machine.head.annotations, []
-    unedited = noted.get(names.ANNOTATION_TEMPLATE_HASH) == s.spec.template_hash
-    if s.spec.server is not None and unedited and names.ANNOTATION_SERVER not in noted:
-        marks.append((names.ANNOTATION_SERVER, s.spec.server.encode()))
-    if verdict.fresh and noted.get(names.ANNOTATION_SCHEDULE_REF) not in (None, str(s.spec.schedule)):
-        marks.append((names.ANNOTATION_SCHEDULE_REF, str(s.spec.schedule)))
+    unedited = noted.get(names.ANNOTATION_TEMPLATE_HASH) == snapshot.spec.template_hash
+    if snapshot.spec.server is not None and unedited and names.ANNOTATION_SERVER not in noted:
+        marks.append((names.ANNOTATION_SERVER, snapshot.spec.server.encode()))
+    if verdict.fresh and noted.get(names.ANNOTATION_SCHEDULE_REF) not in (None, str(snapshot.spec.schedule)):
+        marks.append((names.ANNOTATION_SCHEDULE_REF, str(snapshot.spec.schedule)))
     return tuple(marks)
 
 
-def _absent(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
-    refused = invalid(s, verdict, want)
+def _absent(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+    refused = invalid(snapshot, verdict, want)
     if refused is not None:
         return refused
-    lost = after_loss(s)
+    lost = after_loss(snapshot)
     if lost is None:
-        return ask(s, verdict, want, Question.MACHINE_GONE)
+        return ask(snapshot, verdict, want, Question.MACHINE_GONE)
     replaced, events = lost
-    plan = _create(s, verdict, want, replaced)
+    plan = _create(snapshot, verdict, want, replaced)
     if events and not plan.quiet:
         plan = replace(plan, replacement="Lost", events=events + plan.events)
     return replace(plan, replaced=replaced)
 
 
-def _create(s: Snapshot, verdict: EffectiveVerdict, want: Want, replaced: ReplacementCount) -> Plan:
-    world = s.world
+def _create(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, replaced: ReplacementCount) -> Plan:
+    world = snapshot.world
     if world.children_error:
-        return error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, world.children_why, stalled=True)
+        return error(snapshot, verdict, want, Reason.MACHINE_CREATION_FAILED, world.children_why, stalled=True)
     if world.children_known is Known.UNKNOWN:
-        return waiting(s, verdict, want, world.children_why)
-    if search_needed(s):
-        return ask(s, verdict, want, Question.LEFTOVERS)
-    ready, unusable = _leftovers(s)
-    base = _pending(s, verdict, want)
+        return waiting(snapshot, verdict, want, world.children_why)
+    if search_needed(snapshot):
+        return ask(snapshot, verdict, want, Question.LEFTOVERS)
+    ready, unusable = _leftovers(snapshot)
+    base = _pending(snapshot, verdict, want)
     # B1.21: a shutdown lasts until its leftovers are gone.
     if unusable or ready:
-        base = replace(base, shutdown_requested=s.stored.shutdown_requested)
+        base = replace(base, shutdown_requested=snapshot.stored.shutdown_requested)
     if unusable:
         # B1.5
-        refused = known_refusal(s, verdict, want)
+        refused = known_refusal(snapshot, verdict, want)
         if refused is not None:
             return refused
-        if not verdict.may_begin and s.stored.shutdown_requested is None:
-            return unreadable(s, base)
+        if not verdict.may_begin and snapshot.stored.shutdown_requested is None:
+            return unreadable(snapshot, base)
         begun = tuple(child for child in unusable if not child.deleting)
-        if s.may_be_in_use(begun):
-            return ask(s, verdict, want, Question.MACHINE_GONE)
-        plan = _awaiting_leftovers(s, verdict, unusable)
-        return with_release(s, replace(plan, steps=(DeleteChildren(begun),) if begun else ()))
+        if snapshot.may_be_in_use(begun):
+            return ask(snapshot, verdict, want, Question.MACHINE_GONE)
+        plan = _awaiting_leftovers(snapshot, verdict, unusable)
+        return with_release(snapshot, replace(plan, steps=(DeleteChildren(begun),) if begun else ()))
     if world.cluster.exists is Known.UNKNOWN:
-        return waiting(s, verdict, want, world.cluster.why)
+        return waiting(snapshot, verdict, want, world.cluster.why)
     if world.cluster.exists is Known.NO:
-        message = f"{cluster_missing(s)}; the machine is created when it does"
+        message = f"{cluster_missing(snapshot)}; the machine is created when it does"
         return replace(base, reason=Reason.CLUSTER_NOT_FOUND, message=message)
     if world.templates.usable is Known.UNKNOWN:
-        return waiting(s, verdict, want, world.templates.why)
-    if foreign := foreign_objects(s):
-        return error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, foreign, stalled=True)
+        return waiting(snapshot, verdict, want, world.templates.why)
+    if foreign := foreign_objects(snapshot):
+        return error(snapshot, verdict, want, Reason.MACHINE_CREATION_FAILED, foreign, stalled=True)
     if world.templates.usable is Known.NO:
-        return error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, world.templates.why, stalled=True)  # B2.4
-    if problem := version_problem(s):
-        return error(s, verdict, want, Reason.MACHINE_CREATION_FAILED, problem, stalled=True)
+        return error(snapshot, verdict, want, Reason.MACHINE_CREATION_FAILED, world.templates.why, stalled=True)  # B2.4
+    if problem := version_problem(snapshot):
+        return error(snapshot, verdict, want, Reason.MACHINE_CREATION_FAILED, problem, stalled=True)
     if not verdict.may_begin:
-        return unreadable(s, base)
-    if s.spec.kata_pending is not None:
-        return _held(CreationHold(Reason.KATA_PENDING, kata_missing(s)), base)  # F7
+        return unreadable(snapshot, base)
+    if snapshot.spec.kata_pending is not None:
+        return _delayed(CreationDelay(Reason.KATA_PENDING, kata_missing(snapshot)), base)  # F7
     # Checked before the delay: B2.7 refuses and delays at once, and the remedy is what a person needs to read.
-    refused = known_refusal(s, verdict, want)
+    refused = known_refusal(snapshot, verdict, want)
     if refused is not None:
         return refused
-    braked = delayed_until(s, replaced)
+    braked = delayed_until(snapshot, replaced)
     if braked is not None:
         message = f"replacement {replaced.count} is created at {rfc3339(braked)}; each loss doubles the delay"
         return replace(base, reason="ReplacementDelayed", message=message, wake=braked)
-    if (taken := _server_hold(s)) is not None:
-        return _held(taken, base)
-    if names.ANNOTATION_AWAIT_TURN in s.head.annotations and (owner := s.head.labels.get(names.LABEL_SET)):
+    if (taken := _server_delay(snapshot)) is not None:
+        return _delayed(taken, base)
+    if names.ANNOTATION_AWAIT_TURN in snapshot.head.annotations and (
+        owner := snapshot.head.labels.get(names.LABEL_SET)
+    ):
         # D5
         message = f"waiting for its turn: {names.SET_KIND} {owner} limits how many hosts start at once (maxStarting)"
         return replace(base, reason=Reason.WAITING_FOR_TURN, message=message)
-    if s.creation_hold is not None:
-        return _held(s.creation_hold, base)
-    missing = tuple(slot for slot in Slot if slot not in {child.slot for child in ready})
+    if snapshot.creation_delay is not None:
+        return _delayed(snapshot.creation_delay, base)
+    missing = tuple(role for role in ChildRole if role not in {child.role for child in ready})
     return replace(
         base,
         phase=Phase.ACTIVE,
         reason=Reason.MACHINE_CREATED,
         message=_WAITING_FOR_NODE,
-        steps=(CreateChildren(missing, rehearse=s.spec.taints_on_machine),),
+        steps=(CreateChildren(missing, rehearse=snapshot.spec.taints_on_machine),),
         shutdown_requested=None,
     )
 
 
-def _awaiting_leftovers(s: Snapshot, verdict: EffectiveVerdict, leftovers: tuple[Child, ...] = ()) -> Plan:
+def _awaiting_leftovers(snapshot: Snapshot, verdict: EffectiveVerdict, leftovers: tuple[Child, ...] = ()) -> Plan:
     return replace(
-        _pending(s, verdict, Want.ACTIVE),
+        _pending(snapshot, verdict, Want.ACTIVE),
         reason=Reason.WAITING_FOR_DELETION,
         message=f"waiting for the deletion of an earlier machine's leftovers: {', '.join(map(str, leftovers))}",
-        shutdown_requested=s.stored.shutdown_requested,
+        shutdown_requested=snapshot.stored.shutdown_requested,
     )
 
 
-def _pending(s: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+def _pending(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     return Plan(
         want,
         verdict,
         Phase.PENDING,
         Reason.AWAITING_SCHEDULE,
         "",
-        bootstrap=child_in(s, Slot.BOOTSTRAP),
-        infrastructure=child_in(s, Slot.INFRASTRUCTURE),
-        replaced=s.stored.replaced,
+        bootstrap=child_in(snapshot, ChildRole.BOOTSTRAP),
+        infrastructure=child_in(snapshot, ChildRole.INFRASTRUCTURE),
+        replaced=snapshot.stored.replaced,
     )
 
 
-def _leftovers(s: Snapshot) -> tuple[tuple[Child, ...], tuple[Child, ...]]:
+def _leftovers(snapshot: Snapshot) -> tuple[tuple[Child, ...], tuple[Child, ...]]:
     """Return our objects without a Machine: those that a new Machine can use (B1.4), and the others."""
-    templates = {Slot.BOOTSTRAP: s.spec.bootstrap, Slot.INFRASTRUCTURE: s.spec.infrastructure}
+    templates = {ChildRole.BOOTSTRAP: snapshot.spec.bootstrap, ChildRole.INFRASTRUCTURE: snapshot.spec.infrastructure}
     ready: list[Child] = []
     unusable: list[Child] = []
-    for child in s.ours:
-        template = templates[child.slot]
+    for child in snapshot.ours:
+        template = templates[child.role]
         current = template is not None and child.group_kind == template.group_kind
-        current = current and child.template_hash == s.spec.template_hash
-        if child.slot is Slot.BOOTSTRAP and s.spec.tainted and not s.spec.taints_on_machine:
+        current = current and child.template_hash == snapshot.spec.template_hash
+        if child.role is ChildRole.BOOTSTRAP and snapshot.spec.tainted and not snapshot.spec.taints_on_machine:
             # B2.7: release 0.2.0 made it from the same template without the taints.
             current = current and names.ANNOTATION_TAINTS in child.head.annotations
         # B15.2: two names that each keep a leftover would wait for each other.
-        usable = current and not child.deleting and not child.head.owners and not s.others.in_use
+        usable = current and not child.deleting and not child.head.owners and not snapshot.others.in_use
         (ready if usable else unusable).append(child)
     return tuple(ready), tuple(unusable)
 

@@ -14,7 +14,7 @@ from fivespot.runtime.objects import rfc3339
 
 from ..observe.informers import MachineInformers
 from ..observe.instants import read_instant, whole_second
-from ..observe.snapshot import CreationHold
+from ..observe.snapshot import CreationDelay
 from ..observe.stored_status import stored_status_of
 from ..settings import ActivationLimits
 from .activation_limiter import ActivationLimiter, Exceeded
@@ -48,10 +48,10 @@ class CreationGate:
         if self._limits.any:
             self._limiter.begin_term(self._created_lately())
 
-    def hold(self, key: Key, now: datetime, monotonic: float, *, in_set: bool) -> CreationHold | None:
+    def delay(self, key: Key, now: datetime, monotonic: float, *, in_set: bool) -> CreationDelay | None:
         """Return the reason why the machine cannot be created yet, or reserve a slot and return None."""
         exceeded = self._limiter.exceeded(key, monotonic, partial(self._machines, key.namespace))
-        return None if exceeded is None else _hold(key, exceeded, now, in_set=in_set)
+        return None if exceeded is None else _delay(key, exceeded, now, in_set=in_set)
 
     def used(self, key: Key) -> None:
         """Note that the machine was created."""
@@ -90,14 +90,14 @@ def _of_a_scheduled_machine(head: Head) -> bool:
     return owner is not None and owner.kind == names.KIND and owner.api_version.startswith(f"{names.GROUP}/")
 
 
-def _hold(key: Key, exceeded: Exceeded, now: datetime, *, in_set: bool) -> CreationHold:
+def _delay(key: Key, exceeded: Exceeded, now: datetime, *, in_set: bool) -> CreationDelay:
     allowed = exceeded.allowed
     if exceeded.wait is None:
         message = (
             f"namespace {key.namespace} has {allowed} machines, the most that the manager allows "
             "(--max-machines-per-namespace); the machine is created once there are fewer"
         )
-        return CreationHold(Reason.NAMESPACE_LIMIT_REACHED, message)
+        return CreationDelay(Reason.NAMESPACE_LIMIT_REACHED, message)
     until = whole_second(now + timedelta(seconds=exceeded.wait + 1))
     what, flag = (
         ("a machine", "--max-activations-per-hour")
@@ -109,4 +109,4 @@ def _hold(key: Key, exceeded: Exceeded, now: datetime, *, in_set: bool) -> Creat
     )
     # D5: a set passes a turn on only where another host could use it, which it tells by the reason.
     shared = in_set and exceeded.limit == "per_namespace"
-    return CreationHold(Reason.NAMESPACE_LIMIT_REACHED if shared else Reason.ACTIVATION_RATE_LIMITED, message, until)
+    return CreationDelay(Reason.NAMESPACE_LIMIT_REACHED if shared else Reason.ACTIVATION_RATE_LIMITED, message, until)

@@ -13,7 +13,7 @@ from fivespot.api import Reason, names
 
 from ..observe.instants import read_instant
 from ..observe.record import Attempt, Record
-from ..observe.snapshot import CreationHold, Snapshot
+from ..observe.snapshot import CreationDelay, Snapshot
 
 _RAPID: Final = 1.0
 """Seconds after an attempt within which the next one belongs to the same burst."""
@@ -26,32 +26,32 @@ _LOOP: Final = (
 )
 
 
-def await_restore(record: Record, s: Snapshot) -> CreationHold | None:
+def await_restore(record: Record, snapshot: Snapshot) -> CreationDelay | None:
     """B16.2: hold back the creation for a copy that has just arrived: its running Machine may be the next object.
 
     A copy comes with our finalizer and without a status. Call this for every snapshot, the first one above all.
     """
     if record.restored_until is None:
-        age = (s.now - (read_instant(s.head.creation_timestamp) or s.now)).total_seconds()
+        age = (snapshot.now - (read_instant(snapshot.head.creation_timestamp) or snapshot.now)).total_seconds()
         # The server cuts the time of creation down to a whole second.
-        arrived = age <= s.leading_for + 1 and s.head.generation == 1
-        copied = arrived and names.FINALIZER in s.head.finalizers and not s.stored.phase
-        record.restored_until = s.monotonic + s.timings.restore_wait if copied else 0.0
-    if s.machine is not None:
+        arrived = age <= snapshot.leading_for + 1 and snapshot.head.generation == 1
+        copied = arrived and names.FINALIZER in snapshot.head.finalizers and not snapshot.stored.phase
+        record.restored_until = snapshot.monotonic + snapshot.timings.restore_wait if copied else 0.0
+    if snapshot.machine is not None:
         record.restored_until = 0.0
-    if not record.restored_until or record.restored_until <= s.monotonic:
+    if not record.restored_until or record.restored_until <= snapshot.monotonic:
         return None
     message = "this object was restored or moved a moment ago, and its Machine may still arrive"
-    until = s.now + timedelta(seconds=record.restored_until - s.monotonic)
-    return CreationHold(Reason.WAITING_FOR_RESTORE, message, until)
+    until = snapshot.now + timedelta(seconds=record.restored_until - snapshot.monotonic)
+    return CreationDelay(Reason.WAITING_FOR_RESTORE, message, until)
 
 
-def begin_attempt(record: Record, s: Snapshot) -> None:
+def begin_attempt(record: Record, snapshot: Snapshot) -> None:
     """Note an attempt before its first request is sent."""
     last = record.attempt
-    before = last.in_burst if last is not None and s.monotonic - last.at < _RAPID else 0
+    before = last.in_burst if last is not None and snapshot.monotonic - last.at < _RAPID else 0
     # With a Machine, each of Cluster API's first writes brings a retry; that is no loop.
-    record.attempt = Attempt(s.monotonic, before + (s.machine is None))
+    record.attempt = Attempt(snapshot.monotonic, before + (snapshot.machine is None))
 
 
 def confirm_attempt(record: Record, machine_uid: str) -> None:
@@ -60,17 +60,17 @@ def confirm_attempt(record: Record, machine_uid: str) -> None:
         record.attempt = record.attempt._replace(machine_uid=machine_uid)
 
 
-def next_attempt(record: Record, s: Snapshot) -> CreationHold | None:
+def next_attempt(record: Record, snapshot: Snapshot) -> CreationDelay | None:
     """Return the hold on the next attempt, if any. Call it for every snapshot, so that no status is missed."""
     last = record.attempt
-    if last is None or (last.machine_uid and s.stored.machine_uid == last.machine_uid):
+    if last is None or (last.machine_uid and snapshot.stored.machine_uid == last.machine_uid):
         record.attempt = None
         return None
     if last.machine_uid:
-        delay, message = s.timings.replacement_delay(1), _LOST
+        delay, message = snapshot.timings.replacement_delay(1), _LOST
     elif last.in_burst >= _BURST:
-        delay, message = timedelta(seconds=s.timings.refusal_base), _LOOP
+        delay, message = timedelta(seconds=snapshot.timings.refusal_base), _LOOP
     else:
         return None
-    left = delay - timedelta(seconds=s.monotonic - last.at)
-    return CreationHold("ReplacementDelayed", message, s.now + left) if left > timedelta(0) else None
+    left = delay - timedelta(seconds=snapshot.monotonic - last.at)
+    return CreationDelay("ReplacementDelayed", message, snapshot.now + left) if left > timedelta(0) else None

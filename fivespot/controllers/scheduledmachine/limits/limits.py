@@ -28,14 +28,14 @@ from ..settings import MachineSettings
 from .creation_gate import CreationGate
 from .creations import await_restore, next_attempt
 from .deletion_limiter import DeletionLimiter
-from .holds import Holds
 from .refusals import with_refusal
+from .restrictions import Restrictions
 
 _MINUTE: Final = 60.0
 
 
 class MachineLimits:
-    """The limits on deletions and activations, and the holds on creations.
+    """The limits on deletions and activations, and the delays of creations.
 
     :param enqueue: enqueues a machine when its turn has come.
     """
@@ -45,14 +45,14 @@ class MachineLimits:
         settings: MachineSettings,
         informers: MachineInformers,
         lookup: LiveLookup,
-        holds: Holds,
+        restrictions: Restrictions,
         clock: Clock,
         enqueue: Callable[[Key, float], None],
     ) -> None:
         self._settings = settings
         self._informers = informers
         self._lookup = lookup
-        self._holds = holds
+        self._restrictions = restrictions
         self._clock = clock
         self._limiter = DeletionLimiter(settings.max_deletions_per_minute, enqueue)
         self._activations = CreationGate(settings.activations, informers, clock, enqueue)
@@ -63,39 +63,49 @@ class MachineLimits:
             self._limiter.begin_term(self._begun_lately(self._clock.monotonic()))
         self._activations.begin_term()
 
-    def constrain(self, record: Record, s: Snapshot) -> Snapshot:
+    def constrain(self, record: Record, snapshot: Snapshot) -> Snapshot:
         """Return the snapshot with the administrator's stop and the last refusal."""
         if record.restored_until != 0:
-            await_restore(record, s)
-        return with_refusal(record, replace(s, stopped=self._holds.stopped) if self._holds.stopped else s)
+            await_restore(record, snapshot)
+        return with_refusal(
+            record, replace(snapshot, stopped=self._restrictions.stopped) if self._restrictions.stopped else snapshot
+        )
 
-    def judge(self, record: Record, s: Snapshot) -> Plan:
+    def judge(self, record: Record, snapshot: Snapshot) -> Plan:
         """Return the plan; the administrator's limits are consulted only for one that would create a machine, or begin
         a deletion by schedule.
         """
-        key = Key(s.head.namespace, s.head.name)
-        plan = self._within_limits(key, record, s)
-        self._informers.servers.claim(key, s.spec.server if s.spec.server is not None and _creates(plan) else None)
+        key = Key(snapshot.head.namespace, snapshot.head.name)
+        plan = self._within_limits(key, record, snapshot)
+        self._informers.servers.claim(
+            key, snapshot.spec.server if snapshot.spec.server is not None and _creates(plan) else None
+        )
         return plan
 
-    def _within_limits(self, key: Key, record: Record, s: Snapshot) -> Plan:
-        plan, delayed = decide(s), next_attempt(record, s)
-        hold = (self._holds.creation or delayed or await_restore(record, s)) if _creates(plan) else None
-        if plan.nothing_left and plan.want is Want.DISABLED and (awaited := await_restore(record, s)) is not None:
+    def _within_limits(self, key: Key, record: Record, snapshot: Snapshot) -> Plan:
+        plan, backoff = decide(snapshot), next_attempt(record, snapshot)
+        delay = (self._restrictions.creation or backoff or await_restore(record, snapshot)) if _creates(plan) else None
+        if (
+            plan.nothing_left
+            and plan.want is Want.DISABLED
+            and (awaited := await_restore(record, snapshot)) is not None
+        ):
             # B16.2: a set deletes a member that is Disabled, and its Machine would then arrive to nobody.
             plan = replace(plan, phase=Phase.PENDING, reason=awaited.reason, message=awaited.message, settled=False)
             plan = waking(plan, awaited.until)
         if not any(isinstance(step, CreateChildren) and step.machine is None for step in plan.steps):
             self._activations.release(key)
-        elif hold is None:
-            hold = self._activations.hold(key, s.now, s.monotonic, in_set=names.LABEL_SET in s.head.labels)
-        if hold is not None:
-            return decide(replace(s, creation_hold=hold))
-        if not is_limited(s, plan.want) or DeleteMachine not in map(type, plan.steps):
-            self._limiter.release(key, s.monotonic)
+        elif delay is None:
+            delay = self._activations.delay(
+                key, snapshot.now, snapshot.monotonic, in_set=names.LABEL_SET in snapshot.head.labels
+            )
+        if delay is not None:
+            return decide(replace(snapshot, creation_delay=delay))
+        if not is_limited(snapshot, plan.want) or DeleteMachine not in map(type, plan.steps):
+            self._limiter.release(key, snapshot.monotonic)
             return plan
-        wait = self._limiter.wait(key, s.monotonic)
-        return decide(replace(s, deletion_wait=wait)) if wait > 0 else plan
+        wait = self._limiter.wait(key, snapshot.monotonic)
+        return decide(replace(snapshot, deletion_wait=wait)) if wait > 0 else plan
 
     def release(self, key: Key) -> None:
         """Give back the turns of a plan whose steps were not carried out."""
@@ -103,12 +113,12 @@ class MachineLimits:
         self._activations.release(key)
         self._informers.servers.claim(key, None)
 
-    async def settle(self, key: Key, s: Snapshot, results: StepResults, machines: Resource | None) -> None:
+    async def settle(self, key: Key, snapshot: Snapshot, results: StepResults, machines: Resource | None) -> None:
         """Count the turn that the steps used, or give it back; after an error that leaves it open, a read decides."""
         done: bool | None = results.failure is None and results.refused is None
         limited = self._limiter.has_turn(key) or self._settings.activations.any
         if limited and machines is not None and isinstance(results.failure, TransportError | ServerError):
-            done = await self._lookup.took_effect(s, machines)
+            done = await self._lookup.took_effect(snapshot, machines)
         now = self._clock.monotonic()
         # A deletion in doubt counts, which costs a minute; a creation does not, which would cost an hour.
         if done is not False or isinstance(results.failure, TransportError | ServerTimeoutError):

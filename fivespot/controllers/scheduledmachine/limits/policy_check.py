@@ -15,7 +15,7 @@ from fivespot.runtime.client.identity import user_name
 from fivespot.runtime.clock import Clock
 from fivespot.runtime.errors import NotServedError, ProtocolError
 
-from .holds import Holds
+from .restrictions import Restrictions
 
 POLICIES: Final = Resource(
     "admissionregistration.k8s.io", "v1", "validatingadmissionpolicies", "ValidatingAdmissionPolicy", namespaced=False
@@ -91,7 +91,7 @@ def unnamed_reason(policy: Mapping[str, Any] | None, user: str, name: str = name
 
 
 class PolicyCheck:
-    """A runnable that keeps :class:`Holds` informed about the admission policies.
+    """A runnable that keeps :class:`Restrictions` informed about the admission policies.
 
     :param whole_cluster: as :func:`unbound_reason` takes it.
     :param policies: their names. One that ends in ``-controller`` has to name the manager's own account.
@@ -101,7 +101,7 @@ class PolicyCheck:
         self,
         client: Client,
         clock: Clock,
-        holds: Holds,
+        restrictions: Restrictions,
         *,
         whole_cluster: bool,
         policies: Sequence[str] = names.ADMISSION_POLICIES,
@@ -109,7 +109,7 @@ class PolicyCheck:
         self._policies = policies
         self._client = client
         self._clock = clock
-        self._holds = holds
+        self._restrictions = restrictions
         self._whole_cluster = whole_cluster
         self._user = ""
         self._logged: Mapping[str, str] = {}
@@ -120,7 +120,7 @@ class PolicyCheck:
         while True:
             found = {name: await self._problem(name) for name in self._policies}
             self._log(found)
-            self._holds.policies_observed(found)
+            self._restrictions.policies_observed(found)
             await asyncio.sleep(_WHILE_UNBOUND if any(found.values()) else _INTERVAL)
 
     async def _problem(self, name: str) -> str:
@@ -135,7 +135,7 @@ class PolicyCheck:
             return f"ValidatingAdmissionPolicy {name} does not exist: the API server does not serve that kind"
         except (ApiError, TransportError, ProtocolError, TimeoutError) as error:
             # Keep the last known state during a brief API server outage.
-            known = self._holds.unbound.get(name)
+            known = self._restrictions.unbound.get(name)
             return known if known is not None else f"whether ValidatingAdmissionPolicy {name} is bound: {error}"
         return problem
 

@@ -20,10 +20,14 @@ _VARYING = re.compile(r"(?<![A-Za-z-])[A-Za-z-]*[0-9](?:[0-9A-Za-z-]|[.:](?=[0-9
 """Counters, times and ids of requests: words with a digit in them."""
 
 
-def with_refusal(record: Record, s: Snapshot) -> Snapshot:
+def with_refusal(record: Record, snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with the last refusal, if nothing relevant has changed since."""
     refusal = record.refusal[0] if record.refusal is not None else None
-    return replace(s, refusal=refusal) if refusal is not None and refusal.fingerprint == fingerprint(s) else s
+    return (
+        replace(snapshot, refusal=refusal)
+        if refusal is not None and refusal.fingerprint == fingerprint(snapshot)
+        else snapshot
+    )
 
 
 def note_refusal(
@@ -63,17 +67,17 @@ def outdate_refusal(record: Record, want: Want) -> None:
         record.refusal = (replace(record.refusal[0], fingerprint=_OUTDATED), want)
 
 
-def fingerprint(s: Snapshot) -> str:
+def fingerprint(snapshot: Snapshot) -> str:
     """Return everything watched that could make the next try of a refused step end differently."""
-    world = s.world
+    world = snapshot.world
     children = sorted((str(c.group_kind), c.head.uid, c.deleting, c.ours) for c in world.children)
     machine = (world.machine.head.uid, world.machine.deleting) if world.machine else None
     # The schedule matters only where it decides, so that it cannot end a back-off by flapping.
-    _, want = wanted(s)
+    _, want = wanted(snapshot)
     parts = (
-        s.head.uid,
-        s.head.generation,
-        s.head.deleting,
+        snapshot.head.uid,
+        snapshot.head.generation,
+        snapshot.head.deleting,
         world.capi,
         world.cluster,
         world.templates,

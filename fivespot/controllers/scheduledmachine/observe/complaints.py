@@ -67,9 +67,9 @@ def read_complaint(obj: Object) -> Complaint:
     unmet = [c for part in parts for c in part.conditions or () if c.status != "True" and c.type != "Paused"]
     failures = [part.failure_message for part in parts if part.failure_message]
     failures += [_words(c) for c in unmet if c.severity == "Error" or _FAILURE.search(c.reason)]
-    said = failures or [_words(c) for c in unmet if c.message]
+    messages = failures or [_words(c) for c in unmet if c.message]
     embedded: Mapping[str, Any] = {"spec": reported.spec}
-    text = clean(conceal_text(said[0], embedded), _LIMIT) if said else ""
+    text = clean(conceal_text(messages[0], embedded), _LIMIT) if messages else ""
     removing = any(_REMOVAL.match(c.reason) for c in unmet)
     return Complaint(text, failed=bool(failures), removing=removing, hostless=_hostless(reported.spec))
 

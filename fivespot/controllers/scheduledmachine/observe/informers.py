@@ -76,7 +76,7 @@ class MachineInformers:
         # The facts of the kinds that decisions rest on; each entry is removed with the last machine that names the
         # kind.
         self._required: dict[GroupKind, KindInfo] = {}
-        self._held: dict[GroupKind, Subscription] = {}
+        self._groups: dict[GroupKind, Subscription] = {}
 
     # What an evaluation reads --------------------------------------------------------------------------------------
 
@@ -93,7 +93,7 @@ class MachineInformers:
 
     def in_group(self, group: str) -> tuple[KindState, ...] | KindUnknown:
         if group in names.BOOTSTRAP_GROUPS or group in names.INFRASTRUCTURE_GROUPS:
-            # Searched although no machine names them. Other groups are held by the machines that do.
+            # Searched although no machine names them. Other groups are watched while a machine names them.
             self._kinds.watch_group(group)
         return self._kinds.in_group(group)
 
@@ -117,8 +117,8 @@ class MachineInformers:
         if isinstance(state, KindState) and state.usable and state.namespaced:
             self._schedules.open(schedule, state)
         for named in children:
-            if named.group_kind not in self._held:
-                self._held[named.group_kind] = self._kinds.hold_group(named.group_kind.group)
+            if named.group_kind not in self._groups:
+                self._groups[named.group_kind] = self._kinds.hold_group(named.group_kind.group)
             state = self._required[named.group_kind] = self._kinds.lookup(named.group_kind)
             usable = isinstance(state, KindState) and state.established and state.served
             if isinstance(state, KindState) and usable and self._children.get(named.group_kind) is None:
@@ -246,7 +246,7 @@ class MachineInformers:
         A run may be under way while its object is deleted or edited, and requires the kinds of the old one again.
         """
         opened = {*self._schedules.kinds(), *self._children.kinds()}
-        self._close([group_kind for group_kind in {*self._required, *self._held} if group_kind not in opened])
+        self._close([group_kind for group_kind in {*self._required, *self._groups} if group_kind not in opened])
 
     def _close(self, kinds: Iterable[GroupKind]) -> None:
         for group_kind in kinds:
@@ -254,5 +254,5 @@ class MachineInformers:
                 self._schedules.close(group_kind)
                 self._children.close(group_kind)
                 self._required.pop(group_kind, None)
-                if (held := self._held.pop(group_kind, None)) is not None:
-                    held.close()
+                if (subscription := self._groups.pop(group_kind, None)) is not None:
+                    subscription.close()

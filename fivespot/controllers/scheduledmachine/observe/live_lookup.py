@@ -27,7 +27,7 @@ from fivespot.runtime.objects import replace
 from .complaints import read_complaint
 from .ownership import child_is_ours, machine_is_ours
 from .protocols import Inputs
-from .snapshot import Answers, Child, Complaint, Question, Slot, Snapshot
+from .snapshot import Answers, Child, ChildRole, Complaint, Question, Snapshot
 from .world import named_kinds, template_resources
 
 _BRIEF: Final = 10.0
@@ -52,19 +52,19 @@ class LiveLookup:
         self._client = client
         self._inputs = inputs
 
-    async def answer(self, question: Question, s: Snapshot, machines: Resource | None) -> Answers | Unanswered:
+    async def answer(self, question: Question, snapshot: Snapshot, machines: Resource | None) -> Answers | Unanswered:
         """Add this answer to those of the snapshot.
 
         :param machines: the resource of Machines; None where they are not served.
         """
         if question is Question.COMPLAINT:
-            return replace(s.answers, complaint=await self._complaint(s.awaited))
+            return replace(snapshot.answers, complaint=await self._complaint(snapshot.awaited))
         try:
             if question is Question.MACHINE_GONE:
-                return await self._machine_gone(s, machines)
+                return await self._machine_gone(snapshot, machines)
             if question is Question.UNSEEN_CHILDREN:
-                return await self._unseen_children(s)
-            return await self._leftovers(s)
+                return await self._unseen_children(snapshot)
+            return await self._leftovers(snapshot)
         except (ApiError, TransportError, ProtocolError) as error:
             return Unanswered(str(error), error)
 
@@ -78,15 +78,15 @@ class LiveLookup:
         except TimeoutError:
             raise DeadlineError(f"get {resource.qualified} {key}: no answer within {_BRIEF:g} s") from None
 
-    async def took_effect(self, s: Snapshot, machines: Resource) -> bool | None:
+    async def took_effect(self, snapshot: Snapshot, machines: Resource) -> bool | None:
         """Whether the Machine was created, or deleted, since the snapshot; None if that cannot be read."""
         try:
-            found = await self.head(machines, Key(s.head.namespace, s.head.name))
+            found = await self.head(machines, Key(snapshot.head.namespace, snapshot.head.name))
         except (ApiError, TransportError, ProtocolError):
             return None
-        if s.machine is None:
-            return found is not None and machine_is_ours(found, s.head.uid)
-        return found is None or found.deleting or found.uid != s.machine.head.uid
+        if snapshot.machine is None:
+            return found is not None and machine_is_ours(found, snapshot.head.uid)
+        return found is None or found.deleting or found.uid != snapshot.machine.head.uid
 
     async def _complaint(self, child: Child | None) -> Complaint:
         """Read a provider's report. Without it less is explained, but nothing is held up."""
@@ -98,9 +98,9 @@ class LiveLookup:
                     )
         return Complaint()
 
-    async def _machine_gone(self, s: Snapshot, machines: Resource | None) -> Answers | Unanswered:
-        key = Key(s.head.namespace, s.head.name)
-        uids = s.unseen_machines([s.stored.machine_uid, *(child.machine_uid for child in s.ours)])
+    async def _machine_gone(self, snapshot: Snapshot, machines: Resource | None) -> Answers | Unanswered:
+        key = Key(snapshot.head.namespace, snapshot.head.name)
+        uids = snapshot.unseen_machines([snapshot.stored.machine_uid, *(child.machine_uid for child in snapshot.ours)])
         if machines is None:
             return Unanswered("Machines are not served")
         try:
@@ -108,23 +108,23 @@ class LiveLookup:
         except NotFoundError:
             pass
         else:
-            if found.head.uid in uids or machine_is_ours(found.head, s.head.uid):
+            if found.head.uid in uids or machine_is_ours(found.head, snapshot.head.uid):
                 return Unanswered("the cache of Machines is behind")
-        return replace(s.answers, gone=s.answers.gone | uids, no_machine=True)
+        return replace(snapshot.answers, gone=snapshot.answers.gone | uids, no_machine=True)
 
-    async def _unseen_children(self, s: Snapshot) -> Answers:
-        found = list(s.answers.found)
-        for slot, resource in template_resources(self._inputs, s.spec).items():
-            found += await self._list_ours(s, slot, resource)
-        return replace(s.answers, templates_listed=True, found=tuple(found))
+    async def _unseen_children(self, snapshot: Snapshot) -> Answers:
+        found = list(snapshot.answers.found)
+        for role, resource in template_resources(self._inputs, snapshot.spec).items():
+            found += await self._list_ours(snapshot, role, resource)
+        return replace(snapshot.answers, templates_listed=True, found=tuple(found))
 
-    async def _leftovers(self, s: Snapshot) -> Answers | Unanswered:
+    async def _leftovers(self, snapshot: Snapshot) -> Answers | Unanswered:
         """B2.3: list by label every kind that a child can have; asked only where status names no children."""
-        known = {named.group_kind for named in named_kinds(s.spec, s.stored, None)}
+        known = {named.group_kind for named in named_kinds(snapshot.spec, snapshot.stored, None)}
         found: list[Child] = []
-        for slot, groups in (
-            (Slot.BOOTSTRAP, names.BOOTSTRAP_GROUPS),
-            (Slot.INFRASTRUCTURE, names.INFRASTRUCTURE_GROUPS),
+        for role, groups in (
+            (ChildRole.BOOTSTRAP, names.BOOTSTRAP_GROUPS),
+            (ChildRole.INFRASTRUCTURE, names.INFRASTRUCTURE_GROUPS),
         ):
             for group in groups:
                 states = self._inputs.in_group(group)
@@ -133,22 +133,22 @@ class LiveLookup:
                     return Unanswered(f"{group} cannot be searched for leftovers: {states.why}")
                 for state in states:
                     if state.namespaced and state.served and state.resource().group_kind not in known:
-                        found += await self._list_ours(s, slot, state.resource())
-        seen = {(child.group_kind, child.head.uid) for child in s.world.children}
+                        found += await self._list_ours(snapshot, role, state.resource())
+        seen = {(child.group_kind, child.head.uid) for child in snapshot.world.children}
         extra = tuple(child for child in found if (child.group_kind, child.head.uid) not in seen)
-        return replace(s.answers, searched=True, found=extra, nothing_left=not extra)
+        return replace(snapshot.answers, searched=True, found=extra, nothing_left=not extra)
 
-    async def _list_ours(self, s: Snapshot, slot: Slot, resource: Resource) -> list[Child]:
-        selector = Selector.labels({names.LABEL_MACHINE: s.head.name})
-        objects = await self._client.list(resource, s.head.namespace, selector=selector, metadata_only=True)
+    async def _list_ours(self, snapshot: Snapshot, role: ChildRole, resource: Resource) -> list[Child]:
+        selector = Selector.labels({names.LABEL_MACHINE: snapshot.head.name})
+        objects = await self._client.list(resource, snapshot.head.namespace, selector=selector, metadata_only=True)
         return [
-            Child(slot, resource, found.head, ours=True)
+            Child(role, resource, found.head, ours=True)
             for found in objects
             if child_is_ours(
                 found.head,
                 resource.group_kind,
-                owner_uid=s.head.uid,
-                owner_name=s.head.name,
-                machine=s.world.machine,
+                owner_uid=snapshot.head.uid,
+                owner_name=snapshot.head.name,
+                machine=snapshot.world.machine,
             )
         ]

@@ -47,12 +47,12 @@ ALONE: Final = Others()
 def reported_others(stored: StoredStatus) -> Others:
     """Return the others as status reports them, for a reader that sees one ScheduledMachine alone."""
 
-    def said(type_: str, reason: str) -> str:
+    def message_of(type_: str, reason: str) -> str:
         found = find_condition(stored.raw.get("conditions"), type_) or {}
         return str(found.get("message", "")) if found.get("reason") == reason else ""
 
-    taken_back = said(ConditionType.SCHEDULED, Want.TAKEN_BACK)
+    taken_back = message_of(ConditionType.SCHEDULED, Want.TAKEN_BACK)
     at_once = stored.raw.get("nextCleanup") is None
-    in_use = said(ConditionType.RECONCILING, Reason.WAITING_FOR_SERVER)
-    running = said(ConditionType.LAUNCHABLE, Reason.SERVER_SHARED)
+    in_use = message_of(ConditionType.RECONCILING, Reason.WAITING_FOR_SERVER)
+    running = message_of(ConditionType.LAUNCHABLE, Reason.SERVER_SHARED)
     return Others(TakenBack(taken_back, at_once=at_once) if taken_back else None, in_use, bool(in_use), running)

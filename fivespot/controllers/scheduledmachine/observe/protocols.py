@@ -11,7 +11,7 @@ from fivespot.contract.reader import CacheStatus
 from fivespot.runtime import GroupKind, Key, KindAbsent, KindUnknown, Object, Resource
 from fivespot.runtime.objects import KindState
 
-from .snapshot import Slot
+from .snapshot import ChildRole
 
 
 class NamedKind(msgspec.Struct, frozen=True):
@@ -21,7 +21,7 @@ class NamedKind(msgspec.Struct, frozen=True):
     :param referred: the Machine or status names such an object, so it may exist while its kind is not served.
     """
 
-    slot: Slot
+    role: ChildRole
     group_kind: GroupKind
     version: str = ""
     referred: bool = False

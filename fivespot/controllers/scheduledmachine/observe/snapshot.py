@@ -25,8 +25,8 @@ from .spec import SpecView
 from .stored_status import LaunchCheck, StoredStatus
 
 
-class Slot(StrEnum):
-    """The two children beside the Machine."""
+class ChildRole(StrEnum):
+    """What an object beside the Machine is for."""
 
     BOOTSTRAP = "bootstrap"
     INFRASTRUCTURE = "infrastructure"
@@ -53,10 +53,10 @@ class Child(msgspec.Struct, frozen=True):
     """A bootstrap or infrastructure object that has our name.
 
     :param ours: by the rules of ownership; a foreign one only matters because it occupies the name.
-    :param slot: its role; of an object whose kind only an older template named, the role in that one.
+    :param role: for an object whose kind only an older template named, the role that it had in that template.
     """
 
-    slot: Slot
+    role: ChildRole
     resource: Resource
     head: Head
     ours: bool
@@ -146,7 +146,7 @@ class Refusal(msgspec.Struct, frozen=True):
     cause: str = ""
 
 
-class CreationHold(msgspec.Struct, frozen=True):
+class CreationDelay(msgspec.Struct, frozen=True):
     """A reason for which a machine that is wanted is not created yet.
 
     :param until: when it ends by itself; None if that is unknown.
@@ -193,7 +193,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     :param shortest_grace: the administrator's shortest grace for shutdowns by schedule.
     :param ready_timeout: the administrator's default of ``spec.readyTimeout``.
     :param stopped: the administrator's stop of everything, with its reason; "" where there is none.
-    :param creation_hold: the reason for which nothing is created for this machine yet.
+    :param creation_delay: the reason for which nothing is created for this machine yet.
     :param cancelled_uid: the Machine whose shutdown this process cancelled a moment ago: a deletion that another
         process had sent before may still arrive.
     :param creation_in_doubt: the last creation of children failed, perhaps after it took effect, so that objects may
@@ -222,7 +222,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     shortest_grace: timedelta = timedelta()
     ready_timeout: timedelta = READY_TIMEOUT
     stopped: str = ""
-    creation_hold: CreationHold | None = None
+    creation_delay: CreationDelay | None = None
     cancelled_uid: str = ""
     creation_in_doubt: bool = False
     machines_outage: str = ""
@@ -260,9 +260,9 @@ class Snapshot(msgspec.Struct, frozen=True):
         """Return the object whose provider has to act next: to release it, or to provision it for our Machine."""
         machine = self.machine
         if machine is None or machine.deleting:
-            return max((child for child in self.ours if child.deleting), key=lambda child: child.slot, default=None)
-        slot = Slot.INFRASTRUCTURE if machine.bootstrap_data else Slot.BOOTSTRAP
-        return None if machine.provisioned else next((child for child in self.ours if child.slot is slot), None)
+            return max((child for child in self.ours if child.deleting), key=lambda child: child.role, default=None)
+        role = ChildRole.INFRASTRUCTURE if machine.bootstrap_data else ChildRole.BOOTSTRAP
+        return None if machine.provisioned else next((child for child in self.ours if child.role is role), None)
 
     @property
     def kubernetes_version(self) -> str:

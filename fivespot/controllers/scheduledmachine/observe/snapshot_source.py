@@ -59,8 +59,8 @@ class SnapshotSource:
         resolution = world.resolution
         now, monotonic = self._clock.now(), self._clock.monotonic()
 
-        def lasting(since: float | None, holds: bool) -> tuple[float | None, float]:
-            since = None if not holds else monotonic if since is None else since
+        def lasting(since: float | None, applies: bool) -> tuple[float | None, float]:
+            since = None if not applies else monotonic if since is None else since
             return since, 0.0 if since is None else monotonic - since
 
         record.unreadable_since, unreadable_for = lasting(record.unreadable_since, isinstance(resolution, Unreadable))
@@ -95,9 +95,9 @@ class SnapshotSource:
             leading_for=running,
         )
 
-    def refreshed(self, s: Snapshot) -> Snapshot:
+    def refreshed(self, snapshot: Snapshot) -> Snapshot:
         """Return a snapshot with the world as the caches show it now."""
-        return replace(s, world=self._world(s.head, s.spec, s.stored))
+        return replace(snapshot, world=self._world(snapshot.head, snapshot.spec, snapshot.stored))
 
     def _world(self, head: Head, spec: SpecView, stored: StoredStatus) -> World:
         world = observe_machine(self._informers, head, spec, stored, self._settings.capi_version)

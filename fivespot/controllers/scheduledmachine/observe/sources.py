@@ -130,8 +130,8 @@ def kept_part_changed(change: Change) -> bool:
     if change.type is not ChangeType.MODIFIED or old is None:
         return True
     # B9.2: a releasing Machine is deleted as soon as it has Cluster API's finalizer.
-    held = names.ANNOTATION_RELEASING in change.head.annotations and old.head.finalizers != change.head.finalizers
-    return held or old.raw != change.object.raw or _belongs(old.head) != _belongs(change.head)
+    finalized = names.ANNOTATION_RELEASING in change.head.annotations and old.head.finalizers != change.head.finalizers
+    return finalized or old.raw != change.object.raw or _belongs(old.head) != _belongs(change.head)
 
 
 def schedule_changed(change: Change) -> bool:

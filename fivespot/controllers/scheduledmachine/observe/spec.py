@@ -25,8 +25,8 @@ from fivespot.runtime.objects import group_of, replace, share, version_of
 from fivespot.runtime.objects.depth import is_deeper_than
 from fivespot.schedule.durations import whole_seconds
 
+from .child_kinds import NEED_VERSION, REGISTER_TAINTS
 from .large_objects import DEEPEST, around_spec
-from .provider_kinds import NEED_VERSION, REGISTER_TAINTS
 
 SCHEDULED_MACHINES: Final = Resource(names.GROUP, names.VERSION, names.PLURAL, names.KIND)
 

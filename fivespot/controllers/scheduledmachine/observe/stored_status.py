@@ -14,7 +14,7 @@ import msgspec
 
 from fivespot.api import ConditionType
 from fivespot.contract import HeldVerdict
-from fivespot.contract.verdict_status import held_verdict
+from fivespot.contract.verdict_status import last_verdict
 from fivespot.lending.controls import Cause
 from fivespot.runtime import Condition, GroupKind, Object, find_condition
 from fivespot.runtime.objects import group_of
@@ -118,7 +118,7 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
     return StoredStatus(
         raw=status,
         phase=_text(status.get("phase")),
-        schedule=held_verdict(status.get("spotSchedule")),
+        schedule=last_verdict(status.get("spotSchedule")),
         reference_changed=read_instant(_mapping(status.get("spotSchedule")).get("referenceChangedTime")),
         machine_uid=_text(_mapping(status.get("machineRef")).get("uid")),
         bootstrap=_child(status.get("bootstrapRef")),

@@ -9,7 +9,7 @@ from fivespot.contract import clean
 from fivespot.runtime import find_condition
 from fivespot.runtime.objects import replace
 
-from .provider_kinds import KATA_PATHS
+from .child_kinds import KATA_PATHS
 from .spec import SpecView
 from .stored_status import StoredStatus
 

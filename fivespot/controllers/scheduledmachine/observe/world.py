@@ -16,7 +16,7 @@ from fivespot.runtime.objects import KindState
 from .cluster_api import ChildRef, ClusterApi, ClusterView, Known, MachineView, read_cluster, read_machine
 from .ownership import child_is_ours, machine_is_ours
 from .protocols import Inputs, NamedKind
-from .snapshot import Child, Slot, TemplateState, World
+from .snapshot import Child, ChildRole, TemplateState, World
 from .spec import SpecView, TemplateKind
 from .stored_status import StoredStatus
 
@@ -32,7 +32,7 @@ def named_kinds(spec: SpecView, stored: StoredStatus, machine: MachineView | Non
     What is to be deleted is never derived from spec alone (contract B2.3), so the Machine's own references and those
     in status count too.
     """
-    return _kinds_in_slots(
+    return _kinds_in_roles(
         spec.bootstrap,
         _kinds(machine.bootstrap if machine else None, stored.bootstrap),
         spec.infrastructure,
@@ -45,7 +45,7 @@ def _kinds(*refs: ChildRef | None) -> tuple[GroupKind, ...]:
 
 
 @lru_cache(maxsize=128)
-def _kinds_in_slots(
+def _kinds_in_roles(
     bootstrap: TemplateKind | None,
     bootstrap_refs: tuple[GroupKind, ...],
     infrastructure: TemplateKind | None,
@@ -54,13 +54,13 @@ def _kinds_in_slots(
     # Cached, because thousands of machines name the same few kinds.
     referred = bootstrap_refs + infrastructure_refs
     found: dict[GroupKind, NamedKind] = {}
-    for slot, template, refs in (
-        (Slot.BOOTSTRAP, bootstrap, bootstrap_refs),
-        (Slot.INFRASTRUCTURE, infrastructure, infrastructure_refs),
+    for role, template, refs in (
+        (ChildRole.BOOTSTRAP, bootstrap, bootstrap_refs),
+        (ChildRole.INFRASTRUCTURE, infrastructure, infrastructure_refs),
     ):
         candidates = [(template.group_kind, template.version)] if template else []
         for group_kind, version in candidates + [(ref, "") for ref in refs]:
-            found.setdefault(group_kind, NamedKind(slot, group_kind, version, group_kind in referred))
+            found.setdefault(group_kind, NamedKind(role, group_kind, version, group_kind in referred))
     return tuple(found.values())
 
 
@@ -234,7 +234,7 @@ def _child(inputs: Inputs, named: NamedKind, head: Head, machine: MachineView | 
     if found is None:
         return None, "", False
     ours = child_is_ours(found.head, group_kind, owner_uid=head.uid, owner_name=head.name, machine=machine)
-    return Child(named.slot, opened.resource, found.head, ours), "", False
+    return Child(named.role, opened.resource, found.head, ours), "", False
 
 
 def _templates(inputs: Inputs, spec: SpecView) -> TemplateState:
@@ -309,12 +309,12 @@ def machine_resource(inputs: Inputs, version: str) -> Resource | None:
     return state.resource(version) if isinstance(state, KindState) and version in state.served else None
 
 
-def template_resources(inputs: Inputs, spec: SpecView) -> dict[Slot, Resource]:
+def template_resources(inputs: Inputs, spec: SpecView) -> dict[ChildRole, Resource]:
     """Return the resources of the templates that are served."""
     resources = {}
-    for slot, template in ((Slot.BOOTSTRAP, spec.bootstrap), (Slot.INFRASTRUCTURE, spec.infrastructure)):
+    for role, template in ((ChildRole.BOOTSTRAP, spec.bootstrap), (ChildRole.INFRASTRUCTURE, spec.infrastructure)):
         if template is not None:
             state = inputs.lookup(template.group_kind)
             if isinstance(state, KindState) and template.version in state.served:
-                resources[slot] = state.resource(template.version)
+                resources[role] = state.resource(template.version)
     return resources

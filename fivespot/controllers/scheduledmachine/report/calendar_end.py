@@ -14,26 +14,29 @@ from ..decide.plan import Plan
 from ..observe.snapshot import Snapshot
 
 
-def calendar_warning(s: Snapshot, plan: Plan) -> Condition | None:
+def calendar_warning(snapshot: Snapshot, plan: Plan) -> Condition | None:
     """Return the condition; None if the calendar does not end, or the machine does not follow its schedule."""
-    resolution = s.world.resolution
+    resolution = snapshot.world.resolution
     if not plan.want.by_schedule:
         return None
     if isinstance(resolution, Unreadable):
-        kept = find_condition(s.stored.raw.get("conditions"), ConditionType.CALENDAR_ENDING)
+        kept = find_condition(snapshot.stored.raw.get("conditions"), ConditionType.CALENDAR_ENDING)
         if kept is None:
             return None
         return Condition(ConditionType.CALENDAR_ENDING, "True", kept.get("reason", ""), kept.get("message", ""))
     if not isinstance(resolution, Resolved) or resolution.calendar_end is None:
         return None
-    end = resolution.calendar_end.of(str(s.spec.schedule))
+    end = resolution.calendar_end.of(str(snapshot.spec.schedule))
     reason = "StaysAsItIs" if end.active is None else "StaysUp" if end.active else "StaysDown"
     return Condition(ConditionType.CALENDAR_ENDING, "True", reason, end.message)
 
 
-def calendar_events(s: Snapshot, new: Mapping[str, Any]) -> list[EventNote]:
+def calendar_events(snapshot: Snapshot, new: Mapping[str, Any]) -> list[EventNote]:
     """Return the Warning of a status in which the condition appears."""
     found = find_condition(new.get("conditions"), ConditionType.CALENDAR_ENDING)
-    if found is None or find_condition(s.stored.raw.get("conditions"), ConditionType.CALENDAR_ENDING) is not None:
+    if (
+        found is None
+        or find_condition(snapshot.stored.raw.get("conditions"), ConditionType.CALENDAR_ENDING) is not None
+    ):
         return []
     return [EventNote(reason=ConditionType.CALENDAR_ENDING, message=found["message"], warning=True)]

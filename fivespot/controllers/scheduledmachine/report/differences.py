@@ -18,16 +18,16 @@ _AWAITED: Final = ("ready", "nodeRef", "providerID")
 _TELLING: Final = (ConditionType.READY, ConditionType.RECONCILING)
 
 
-def provider_text_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+def schedule_text_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
     """A3: whether only displayed values of the provider differ, which are written at most every few minutes."""
     # Compared first because most changes differ here; the rest is more expensive.
     same = old.get("phase") == new.get("phase") and old.get("message") == new.get("message")
     return same and _without_display(old) == _without_display(new)
 
 
-def schedule_edited(s: Snapshot, old: Mapping[str, Any]) -> bool:
+def schedule_edited(snapshot: Snapshot, old: Mapping[str, Any]) -> bool:
     """A3: whether the shown values are those of an edited schedule, whose controller has seen the edit."""
-    display = getattr(s.world.resolution, "display", None)
+    display = getattr(snapshot.world.resolution, "display", None)
     if not isinstance(display, Display) or display.observed_generation != display.generation:
         return False
     shown = old.get("spotSchedule")

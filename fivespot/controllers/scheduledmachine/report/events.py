@@ -30,63 +30,65 @@ class _Metadata(TypedDict, total=False):
 _metadata_decoder: msgspec.json.Decoder[Mapping[str, Any]] = msgspec.json.Decoder(_Metadata)
 
 
-def status_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
+def status_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
     """B4.7: return the events of this run: a change of phase, a resolution lost or regained, a new obstacle."""
-    events = [*plan.events, *calendar_events(s, new)]
-    if plan.phase != s.stored.phase and plan.phase is Phase.EMERGENCY_REMOVE:
-        events.append(EventNote(reason=Reason.EMERGENCY_RECLAIM, message=str(s.reclaim), warning=True))
-    elif plan.phase != s.stored.phase:
+    events = [*plan.events, *calendar_events(snapshot, new)]
+    if plan.phase != snapshot.stored.phase and plan.phase is Phase.EMERGENCY_REMOVE:
+        events.append(EventNote(reason=Reason.EMERGENCY_RECLAIM, message=str(snapshot.reclaim), warning=True))
+    elif plan.phase != snapshot.stored.phase:
         warning = plan.phase is Phase.ERROR
         events.append(EventNote(reason=plan.reason, message=plan.message[:MESSAGE_LIMIT], warning=warning))
     resolved = find_condition(new.get("conditions"), ConditionType.SPOT_SCHEDULE_RESOLVED)
-    before = find_condition(s.stored.raw.get("conditions"), ConditionType.SPOT_SCHEDULE_RESOLVED)
+    before = find_condition(snapshot.stored.raw.get("conditions"), ConditionType.SPOT_SCHEDULE_RESOLVED)
     if resolved is not None and resolved["status"] != (before or {}).get("status", "True"):
         lost = resolved["status"] != "True"
-        message = resolved["message"] or f"{s.spec.schedule} gives a verdict again"
+        message = resolved["message"] or f"{snapshot.spec.schedule} gives a verdict again"
         events.append(EventNote(reason=resolved["reason"], message=message, warning=lost))
     launch = find_condition(new.get("conditions"), ConditionType.LAUNCHABLE) or {}
-    known = find_condition(s.stored.raw.get("conditions"), ConditionType.LAUNCHABLE) or {}
+    known = find_condition(snapshot.stored.raw.get("conditions"), ConditionType.LAUNCHABLE) or {}
     if launch.get("status") == "False" and launch["reason"] != known.get("reason") and plan.phase is not Phase.ERROR:
         events.append(EventNote(reason=Reason.NOT_LAUNCHABLE, message=launch["message"], warning=True))
-    events += [*_late_events(s, plan, new), *_deadline_events(s, plan)]
-    fields = find_condition(new.get("conditions"), ConditionType.UNSUPPORTED_FIELDS) if s.spec.unsupported else None
-    if fields is not None and find_condition(s.stored.raw.get("conditions"), fields["type"]) is None:
+    events += [*_late_events(snapshot, plan, new), *_deadline_events(snapshot, plan)]
+    fields = (
+        find_condition(new.get("conditions"), ConditionType.UNSUPPORTED_FIELDS) if snapshot.spec.unsupported else None
+    )
+    if fields is not None and find_condition(snapshot.stored.raw.get("conditions"), fields["type"]) is None:
         events.append(EventNote(reason="UnsupportedFields", message=fields["message"], warning=True))
     return events
 
 
-def _late_events(s: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
+def _late_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
     """B12.1: return one Warning for each new reason of condition Late."""
     late = find_condition(new.get("conditions"), ConditionType.LATE)
-    if late is None or late["reason"] == (find_condition(s.stored.raw.get("conditions"), late["type"]) or {}).get(
-        "reason"
-    ):
+    if late is None or late["reason"] == (
+        find_condition(snapshot.stored.raw.get("conditions"), late["type"]) or {}
+    ).get("reason"):
         return []
     message = f"{late['message']}; now: {plan.message}" if late["status"] == "True" else late["message"]
     return [EventNote(reason=late["reason"], message=message[:MESSAGE_LIMIT], warning=True)]
 
 
-def _deadline_events(s: Snapshot, plan: Plan) -> Iterator[EventNote]:
+def _deadline_events(snapshot: Snapshot, plan: Plan) -> Iterator[EventNote]:
     """Yield the Warnings for what no condition shows: a missed deadline, a skipped window, an unmet reclaim."""
-    before, machine = s.stored.scheduled_reason, s.machine
-    if s.spec.handback is not None and (missed := timeliness(s, plan).missed) is not None:
+    before, machine = snapshot.stored.scheduled_reason, snapshot.machine
+    if snapshot.spec.handback is not None and (missed := timeliness(snapshot, plan).missed) is not None:
         message = f"the machine was to be gone by {rfc3339(missed)}, and stayed: no manager acted at that time"
         yield EventNote(reason=HANDBACK_OVERDUE, message=message, warning=True)
     if plan.want is Want.HANDING_BACK and plan.nothing_left and before == Want.INACTIVE:
         message = f"no machine is lent in this window: {plan.message}; shorten nodeDrainTimeout or the reserve"
         yield EventNote(reason=Reason.WINDOW_SKIPPED, message=message, warning=True)
     lendable = plan.want is Want.ACTIVE and before in (Want.RECLAIMED, Want.TAKEN_BACK)
-    if lendable and machine is not None and machine.head.uid == s.stored.machine_uid:
+    if lendable and machine is not None and machine.head.uid == snapshot.stored.machine_uid:
         message = "the reclaim has ended before the machine was gone, so the server was not given back"
         yield EventNote(reason=Reason.RECLAIM_UNMET, message=message, warning=True)
 
 
-def switch_events(s: Snapshot, plan: Plan, written: Object) -> Iterator[EventNote]:
+def switch_events(snapshot: Snapshot, plan: Plan, written: Object) -> Iterator[EventNote]:
     """B8.4: yield an event for each switch or reclaim that began or ceased to decide, with who set it.
 
     :param written: the server's answer to the status write; caches do not keep who wrote a field.
     """
-    before = s.stored.scheduled_reason
+    before = snapshot.stored.scheduled_reason
     if plan.want == before:
         return
 
@@ -94,13 +96,15 @@ def switch_events(s: Snapshot, plan: Plan, written: Object) -> Iterator[EventNot
         return field_writer(written.decode_as(_metadata_decoder, truncate=True), *path)
 
     for want, field, value, is_set in (
-        (Want.KILLED, "killSwitch", "on" if s.spec.kill_switch else "off", s.spec.kill_switch),
-        (Want.DISABLED, "enabled", "true" if s.spec.enabled else "false", not s.spec.enabled),
+        (Want.KILLED, "killSwitch", "on" if snapshot.spec.kill_switch else "off", snapshot.spec.kill_switch),
+        (Want.DISABLED, "enabled", "true" if snapshot.spec.enabled else "false", not snapshot.spec.enabled),
     ):
         if (want is plan.want or (want == before and not is_set)) and (who := writer("spec", field)) is not None:
             yield EventNote(reason=Reason.SWITCHED, message=f"spec.{field} is {value}, {who}", warning=False)
-    if plan.want is Want.RECLAIMED and not s.emergency:
+    if plan.want is Want.RECLAIMED and not snapshot.emergency:
         who = writer("metadata", "annotations", ANNOTATION_RECLAIM)
-        yield EventNote(reason=Reason.RECLAIMED, message=f"{s.reclaim}" + (f" ({who})" if who else ""), warning=False)
-    elif before == Want.RECLAIMED and s.reclaim is None:
+        yield EventNote(
+            reason=Reason.RECLAIMED, message=f"{snapshot.reclaim}" + (f" ({who})" if who else ""), warning=False
+        )
+    elif before == Want.RECLAIMED and snapshot.reclaim is None:
         yield EventNote(reason=Reason.RECLAIM_ENDED, message="the reclaim has ended", warning=False)

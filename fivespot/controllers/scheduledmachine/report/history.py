@@ -20,17 +20,17 @@ _DRAINING: Final = ("WaitingForPreDrainHook", "DrainingNode", "WaitingForVolumeD
 """Reasons of the Machine's condition Deleting."""
 
 
-def with_history(s: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
+def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
     """Add the history to a status. It changes only together with something else, so it never causes a write."""
-    stored, machine = s.stored, plan.machine
+    stored, machine = snapshot.stored, plan.machine
     if "history" in stored.raw:
         status["history"] = stored.raw["history"]
     if status == stored.raw:
         return status
     exists = "machineRef" in status or "infrastructureRef" in status or "bootstrapRef" in status
-    exists = exists or s.disowned is not None
+    exists = exists or snapshot.disowned is not None
     facts = Facts(
-        now=s.now,
+        now=snapshot.now,
         wanted=not plan.want.down,
         ready=status.get("ready"),
         exists=exists,
@@ -44,7 +44,7 @@ def with_history(s: Snapshot, plan: Plan, times: Timeliness, status: dict[str, A
         missed=times.missed is not None,
         returned=times.returned,
         requested=stored.start_requested,
-        watched_for=0.0 if stored.problem_reason == Reason.DELETION_STALLED else s.leading_for,
+        watched_for=0.0 if stored.problem_reason == Reason.DELETION_STALLED else snapshot.leading_for,
     )
     status["history"] = advance(stored.history, facts)
     return status
@@ -69,9 +69,9 @@ class HistoryCounters:
         )
         self._exported: set[str] = set()
 
-    def stored(self, record: Record, s: Snapshot, status: Mapping[str, Any]) -> None:
+    def stored(self, record: Record, snapshot: Snapshot, status: Mapping[str, Any]) -> None:
         """Count up to a status that the server is known to hold."""
-        namespace = s.head.namespace
+        namespace = snapshot.head.namespace
         if namespace not in self._exported:
             # Exported as 0 beforehand, or increase() would miss the first count after a restart.
             self._exported.add(namespace)
@@ -79,8 +79,8 @@ class HistoryCounters:
                 family.child(namespace)
         before, record.counted = record.counted, None
         if before is None:
-            before = s.stored.raw.get("history")
-            if before is None and s.machine is not None:
+            before = snapshot.stored.raw.get("history")
+            if before is None and snapshot.machine is not None:
                 # The status was lost, and this period counted before.
                 return
         if before is not (after := status.get("history")):
@@ -88,10 +88,10 @@ class HistoryCounters:
                 if amount:
                     family.child(namespace).inc(amount)
 
-    def in_doubt(self, record: Record, s: Snapshot) -> None:
+    def in_doubt(self, record: Record, snapshot: Snapshot) -> None:
         """Note a write that failed and may have taken effect: the next status that is read or written tells."""
         if record.counted is None:
-            record.counted = s.stored.raw.get("history") or ({} if s.machine is None else None)
+            record.counted = snapshot.stored.raw.get("history") or ({} if snapshot.machine is None else None)
 
     def forget(self, namespace: str) -> None:
         """Remove the series of a namespace without machines."""

@@ -97,17 +97,17 @@ class MachineMetrics:
             leader_only=True,
         )
 
-    def evaluated(self, record: Record, s: Snapshot, plan: Plan) -> None:
+    def evaluated(self, record: Record, snapshot: Snapshot, plan: Plan) -> None:
         """Count one evaluation of the schedule (A8, A15), and time the machine's transition."""
-        key, kind = Key(s.head.namespace, s.head.name), s.spec.schedule.kind
-        self._times.observe(record, s)
-        resolution, before = s.world.resolution, record.unresolved
+        key, kind = Key(snapshot.head.namespace, snapshot.head.name), snapshot.spec.schedule.kind
+        self._times.observe(record, snapshot)
+        resolution, before = snapshot.world.resolution, record.unresolved
         record.unresolved = None
         if before is not None and before[0] != kind:
             self._forget_kind(key.namespace, *before)
         if isinstance(resolution, Unreadable):
             # As in status, a restart or a short outage is not an error.
-            if s.unreadable_for >= s.timings.unreadable_limit:
+            if snapshot.unreadable_for >= snapshot.timings.unreadable_limit:
                 self._errors.child("provider_unreadable").inc()
             return
         self._evaluations.child("active" if plan.verdict.active else "inactive").inc()
@@ -129,19 +129,19 @@ class MachineMetrics:
         at_stake = record.spec is not None and record.spec.protected and plan.machine and not plan.machine.deleting
         record.unprotected = _why_unprotected(status) if at_stake else ""
 
-    def status_written(self, s: Snapshot, plan: Plan) -> None:
+    def status_written(self, snapshot: Snapshot, plan: Plan) -> None:
         """Count the changes of a status that was written."""
-        self.status_remembered(s, plan)
-        if plan.want is Want.KILLED and s.stored.scheduled_reason != plan.want:
+        self.status_remembered(snapshot, plan)
+        if plan.want is Want.KILLED and snapshot.stored.scheduled_reason != plan.want:
             self._kills.inc()
 
-    def status_remembered(self, s: Snapshot, plan: Plan) -> None:
+    def status_remembered(self, snapshot: Snapshot, plan: Plan) -> None:
         """Count the changes that later runs know of even if the status could not be written."""
-        before = s.stored.schedule.active if s.stored.schedule is not None else None
-        if isinstance(s.world.resolution, Resolved) and before is (not s.world.resolution.active):
-            self._transitions.child(s.head.namespace, s.spec.schedule.kind).inc()
+        before = snapshot.stored.schedule.active if snapshot.stored.schedule is not None else None
+        if isinstance(snapshot.world.resolution, Resolved) and before is (not snapshot.world.resolution.active):
+            self._transitions.child(snapshot.head.namespace, snapshot.spec.schedule.kind).inc()
         if plan.replacement:
-            self._replacements.child(s.head.namespace, plan.replacement).inc()
+            self._replacements.child(snapshot.head.namespace, plan.replacement).inc()
 
     def refused(self, reason: str) -> None:
         """Count a step that the API server refused."""

@@ -37,7 +37,7 @@ from ..observe.sources import CONTROLLER, phase_of
 from ..observe.spec import SCHEDULED_MACHINES
 from ..observe.stored_status import read_stored_status, stored_status_of
 from ..timings import Timings
-from .differences import machine_progress_only, provider_text_only, schedule_edited, text_only
+from .differences import machine_progress_only, schedule_edited, schedule_text_only, text_only
 from .events import status_events, switch_events
 from .metrics import MachineMetrics
 from .status import build_status
@@ -120,11 +120,11 @@ class Reporter:
         :raises NotFoundError: the object is gone.
         :raises ConflictError, StaleReadError: the object has changed.
         """
-        s, plan = run.decided
-        new = build_status(s, plan)
+        snapshot, plan = run.decided
+        new = build_status(snapshot, plan)
         self.metrics.judged(run.record, plan, new)
-        self._record(s, [event for event in plan.events if event.once])
-        written = None if _is_retry(s, plan, new) else await self._write(run, plan, new, None)
+        self._record(snapshot, [event for event in plan.events if event.once])
+        written = None if _is_retry(snapshot, plan, new) else await self._write(run, plan, new, None)
         if written is None:
             await self._writer.confirm(run.obj, run.record.status)
         return written
@@ -136,31 +136,34 @@ class Reporter:
 
     async def _report(self, run: Run, plan: Plan) -> float | None:
         """Report a plan in at most one status write; return the seconds until the next run, if any."""
-        s, record = run.decided[0], run.record
-        if _cancels_shutdown(s, plan) and not self._settings.dry_run:
-            record.cancelled = (s.stored.machine_uid, self._clock.monotonic())
-        self.metrics.evaluated(record, s, plan)
+        snapshot, record = run.decided[0], run.record
+        if _cancels_shutdown(snapshot, plan) and not self._settings.dry_run:
+            record.cancelled = (snapshot.stored.machine_uid, self._clock.monotonic())
+        self.metrics.evaluated(record, snapshot, plan)
         self._note(run.obj.key, plan)
         if plan.overdue:
             self.metrics.overdue(record)
         if run.results.let_go:
-            self._record(s, list(plan.events))
+            self._record(snapshot, list(plan.events))
             # No status is left to record the last hand-back.
-            self.metrics.history.stored(record, s, build_status(s, plan))
+            self.metrics.history.stored(record, snapshot, build_status(snapshot, plan))
             # The cache will show that the finalizer is gone; in case it does not, the key is requeued.
             return self._timings.next_look
         # Before the status write: a run that is interrupted in between repeats it, and its token prevents a second
         # event.
-        self._record(s, [event for event in plan.events if event.once])
-        times = timeliness(s, plan)
-        waits, new = [self._seconds_to(s, plan), None if times.due is None else _seconds_until(times.due, s)], None
+        self._record(snapshot, [event for event in plan.events if event.once])
+        times = timeliness(snapshot, plan)
+        waits, new = (
+            [self._seconds_to(snapshot, plan), None if times.due is None else _seconds_until(times.due, snapshot)],
+            None,
+        )
         if plan.quiet:
             _log.debug("waiting", why=plan.why_waiting)
         elif plan is not run.announced:
-            status = new = build_status(s, plan, times)
+            status = new = build_status(snapshot, plan, times)
             self.metrics.judged(record, plan, status)
             try:
-                await self._write(run, plan, status, lambda: self._interval(s, plan, status))
+                await self._write(run, plan, status, lambda: self._interval(snapshot, plan, status))
             except NotFoundError:
                 waits.append(self._timings.next_look)
             if record.status.due is not None:
@@ -168,72 +171,78 @@ class Reporter:
         if record.nothing_left:
             # Children that a status of ours does not name do not exist; if the status is lost, a search is needed.
             # The written status counts, not the current one: it may have been lost before its answer came.
-            left = s.stored if new is None or self._settings.dry_run else read_stored_status({"status": new})
+            left = snapshot.stored if new is None or self._settings.dry_run else read_stored_status({"status": new})
             record.nothing_left = not is_our_status(left)
         return min((wait for wait in waits if wait is not None), default=None)
 
     async def _write(
         self, run: Run, plan: Plan, new: dict[str, Any], interval: Callable[[], float] | None
     ) -> Object | None:
-        s, status = run.decided[0], run.record.status
+        snapshot, status = run.decided[0], run.record.status
         cause = error_words(run.error) if run.error is not None else ""
         try:
-            written, _ = await self._writer.write(run.obj, status, s.stored.raw, new, interval=interval, cause=cause)
+            written, _ = await self._writer.write(
+                run.obj, status, snapshot.stored.raw, new, interval=interval, cause=cause
+            )
         except (ConflictError, StaleReadError):
             raise
         except BaseException:
-            self.metrics.history.in_doubt(run.record, s)
+            self.metrics.history.in_doubt(run.record, snapshot)
             raise
         finally:
             # Also when the run is cancelled for taking too long.
             if status.unwritten is new:
-                self.metrics.status_remembered(s, plan)
-        self.metrics.history.stored(run.record, s, s.stored.raw if written is None else new)
+                self.metrics.status_remembered(snapshot, plan)
+        self.metrics.history.stored(run.record, snapshot, snapshot.stored.raw if written is None else new)
         if written is None:
             return None
-        self.metrics.status_written(s, plan)
+        self.metrics.status_written(snapshot, plan)
         self._record(
-            s, [*switch_events(s, plan, written), *(each for each in status_events(s, plan, new) if not each.once)]
+            snapshot,
+            [
+                *switch_events(snapshot, plan, written),
+                *(each for each in status_events(snapshot, plan, new) if not each.once),
+            ],
         )
-        if plan.phase != s.stored.phase:
+        if plan.phase != snapshot.stored.phase:
             _log.info(
                 "phase changed",
-                before=s.stored.phase or None,
+                before=snapshot.stored.phase or None,
                 after=plan.phase.value,
                 reason=plan.reason,
                 why=plan.message,
             )
         return written
 
-    def _interval(self, s: Snapshot, plan: Plan, new: dict[str, Any]) -> float:
+    def _interval(self, snapshot: Snapshot, plan: Plan, new: dict[str, Any]) -> float:
         """A3, B5.2: seconds between writes that change displayed values alone; 0 for any other change."""
-        old = s.stored.raw
-        if provider_text_only(old, new):
-            return self._timings.edit_interval if schedule_edited(s, old) else self._timings.display_interval
+        old = snapshot.stored.raw
+        if schedule_text_only(old, new):
+            return self._timings.edit_interval if schedule_edited(snapshot, old) else self._timings.display_interval
         if plan.repeated and text_only(old, new):
             return self._timings.display_interval
         if not plan.steps and not plan.events and machine_progress_only(old, new):
             return self._timings.mirror_interval
         return 0.0
 
-    def _seconds_to(self, s: Snapshot, plan: Plan) -> float | None:
+    def _seconds_to(self, snapshot: Snapshot, plan: Plan) -> float | None:
         waits = []
         if plan.wake is not None:
-            waits.append(_seconds_until(plan.wake, s))
+            waits.append(_seconds_until(plan.wake, snapshot))
         if plan.recheck:
             jitter = self._timings.unresolved_jitter
             waits.append(self._timings.unresolved_recheck * (1 + self._rng.uniform(-jitter, jitter)))
         if not waits and not plan.settled:
             # B8.5: what it waits for may happen without an event, or the event may be lost.
             waits.append(self._timings.next_look * (1 + self._rng.uniform(0, self._timings.unresolved_jitter)))
-        if plan.paused and (pause := s.own_pause) is not None and pause.until is not None:
-            waits.append(_seconds_until(pause.until, s))
+        if plan.paused and (pause := snapshot.own_pause) is not None and pause.until is not None:
+            waits.append(_seconds_until(pause.until, snapshot))
         return min(waits) if waits else None
 
-    def _record(self, s: Snapshot, events: list[EventNote]) -> None:
+    def _record(self, snapshot: Snapshot, events: list[EventNote]) -> None:
         if not events:
             return
-        regarding = ObjectRef.of(SCHEDULED_MACHINES, s.head)
+        regarding = ObjectRef.of(SCHEDULED_MACHINES, snapshot.head)
         for event in events:
             self._events.note(regarding, event)
 
@@ -255,22 +264,24 @@ def sooner(result: Result, seconds: float | None) -> Result:
     return replace(result, requeue_after=seconds)
 
 
-def _seconds_until(instant: datetime, s: Snapshot) -> float:
+def _seconds_until(instant: datetime, snapshot: Snapshot) -> float:
     # A wall clock that reads slightly before the boundary must not make the key run twice.
-    return max((instant - s.now).total_seconds() + 0.001, 0.0)
+    return max((instant - snapshot.now).total_seconds() + 0.001, 0.0)
 
 
-def _cancels_shutdown(s: Snapshot, plan: Plan) -> bool:
+def _cancels_shutdown(snapshot: Snapshot, plan: Plan) -> bool:
     machine = plan.machine
-    stays = machine is not None and machine.head.uid == s.stored.machine_uid and not machine.deleting
-    cancelled = s.stored.shutdown_requested is not None and plan.shutdown_requested is None and not plan.want.down
+    stays = machine is not None and machine.head.uid == snapshot.stored.machine_uid and not machine.deleting
+    cancelled = (
+        snapshot.stored.shutdown_requested is not None and plan.shutdown_requested is None and not plan.want.down
+    )
     return stays and cancelled and not plan.quiet
 
 
-def _is_retry(s: Snapshot, plan: Plan, new: dict[str, Any]) -> bool:
+def _is_retry(snapshot: Snapshot, plan: Plan, new: dict[str, Any]) -> bool:
     """Whether status reports an earlier failure of the same steps, which stays true until they succeed."""
-    old = s.stored.raw
+    old = snapshot.stored.raw
     if plan.repeated:
         return text_only(old, new)
     recorded = all(old.get(name) == new.get(name) for name in _RECORDED)
-    return recorded and s.stored.problem_reason == Reason.MACHINE_DELETION_FAILED
+    return recorded and snapshot.stored.problem_reason == Reason.MACHINE_DELETION_FAILED

@@ -38,27 +38,27 @@ class TransitionTimes:
             leader_only=True,
         )
 
-    def observe(self, record: Record, s: Snapshot) -> None:
+    def observe(self, record: Record, snapshot: Snapshot) -> None:
         """Start or finish the transition of the snapshot's Machine."""
-        if s.world.machine_known is Known.UNKNOWN:
+        if snapshot.world.machine_known is Known.UNKNOWN:
             return
-        machine, transition = s.machine, record.transition
+        machine, transition = snapshot.machine, record.transition
         if transition is not None and (machine is None or machine.head.uid != transition.machine_uid):
             if transition.direction == "down":
-                self._drain.observe(_seconds(transition.since, s.now))
+                self._drain.observe(_seconds(transition.since, snapshot.now))
             record.transition = transition = None
         if machine is None:
             return
         head = machine.head
         if machine.deleting:
             if transition is None or transition.direction == "up":
-                record.transition = Transition("down", head.uid, read_instant(head.deletion_timestamp) or s.now)
+                record.transition = Transition("down", head.uid, read_instant(head.deletion_timestamp) or snapshot.now)
         elif transition is None:
             # A Machine that has a node may have been ready before; its recovery is not a start.
             if not machine.ready and not machine.node:
-                record.transition = Transition("up", head.uid, read_instant(head.creation_timestamp) or s.now)
+                record.transition = Transition("up", head.uid, read_instant(head.creation_timestamp) or snapshot.now)
         elif machine.ready:
-            self._lead.observe(_seconds(transition.since, machine.ready_since or s.now))
+            self._lead.observe(_seconds(transition.since, machine.ready_since or snapshot.now))
             record.transition = None
 
     def _oldest(self) -> dict[tuple[str, ...], float]:

@@ -20,7 +20,7 @@ from fivespot.cli.demo.pool import POOLS, build_pools, pool_definition
 from fivespot.cli.doctor.installation import Installation
 from fivespot.controllers import scheduledcapacity as capacities
 from fivespot.controllers import scheduledmachineset as sets
-from fivespot.controllers.scheduledmachine import Holds
+from fivespot.controllers.scheduledmachine import Restrictions
 from fivespot.runtime import CRDS, Key, Resource, find_condition, json_patch
 from fivespot.testing.clusterapi import SIMULATED, SIMULATED_REMOTE
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
@@ -38,7 +38,7 @@ pytestmark = pytest.mark.programs
 LEASES = Resource("coordination.k8s.io", "v1", "leases", "Lease")
 SECRETS = Resource("", "v1", "secrets", "Secret")
 REMOTE = SIMULATED_REMOTE.machine
-HOLDS = Holds()
+HOLDS = Restrictions()
 CHANGES = re.compile(
     r"`(fivespot (?:reclaim|release|hold) [^`]+|kubectl (?:-n \S+ )?(?:annotate|apply|delete|label|patch|scale) [^`]+)`"
 )

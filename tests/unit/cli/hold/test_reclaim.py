@@ -11,7 +11,7 @@ from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.session import Session
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Emergency, Reclaim, read_reclaim
-from fivespot.controllers.scheduledmachine import Holds
+from fivespot.controllers.scheduledmachine import Restrictions
 from fivespot.runtime import Cache, Key
 from fivespot.runtime.clock import system_random
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
@@ -175,7 +175,7 @@ def test_it_says_what_keeps_the_machine_and_promises_no_deletion(
     elif obstacle == "Machine":
         terminal.patch(MACHINES, "web", metadata={"annotations": {ANNOTATION_PAUSED: ""}})
     else:
-        monkeypatch.setattr(Holds, "stopped", property(lambda _: "stopped for an audit"), raising=False)
+        monkeypatch.setattr(Restrictions, "stopped", property(lambda _: "stopped for an audit"), raising=False)
         terminal.patch(SCHEDULED_MACHINES, "web", spec={"gracefulShutdownTimeout": "3m"})
     terminal.wait(5)
     [result] = terminal.json("reclaim web --for 5h")

@@ -12,7 +12,7 @@ import pytest
 from fivespot.cli.why.command import EXIT
 from fivespot.cli.why.render import render
 from fivespot.contract import Display, Resolved
-from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Snapshot
 from fivespot.explanation.document import to_json
 from fivespot.explanation.explain import Settled, explain
 from fivespot.explanation.judge import Evaluated
@@ -174,6 +174,6 @@ def test_every_verdict_has_an_exit_code(settled: Settled) -> None:
 
 
 def test_a_foreign_object_is_looked_at_before_it_is_deleted() -> None:
-    s = snapshot(children=(child(Slot.BOOTSTRAP, ours=False),), stored=stored_status(bootstrapRef={}))
+    s = snapshot(children=(child(ChildRole.BOOTSTRAP, ours=False),), stored=stored_status(bootstrapRef={}))
     found = explain(judgement(s))
     assert f"kubectl -n team-a get {BOOTSTRAP.qualified} web-1 -o yaml" in [r.command for r in found.remedies]

@@ -21,7 +21,7 @@ from fivespot.controllers.scheduledmachine.observe.cluster_api import (
     Known,
     MachineView,
 )
-from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, Refusal, Slot, Snapshot, World
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, ChildRole, Refusal, Snapshot, World
 from fivespot.controllers.scheduledmachine.observe.spec import SpecView, TemplateKind
 from fivespot.controllers.scheduledmachine.observe.stored_status import StoredStatus, read_stored_status
 from fivespot.controllers.scheduledmachine.report.status import build_status
@@ -46,7 +46,7 @@ BLIND = Unreadable("timebasedspotschedules cannot be listed: 403")
 BOOTSTRAP = Resource("bootstrap.cluster.x-k8s.io", "v1beta2", "standinbootstraps", "StandInBootstrap")
 INFRASTRUCTURE = Resource("infrastructure.cluster.x-k8s.io", "v1beta2", "standinmachines", "StandInMachine")
 OLD_INFRASTRUCTURE = Resource("infrastructure.cluster.x-k8s.io", "v1beta2", "oldmachines", "OldMachine")
-RESOURCES = {Slot.BOOTSTRAP: BOOTSTRAP, Slot.INFRASTRUCTURE: INFRASTRUCTURE}
+RESOURCES = {ChildRole.BOOTSTRAP: BOOTSTRAP, ChildRole.INFRASTRUCTURE: INFRASTRUCTURE}
 
 CAPI = ClusterApi(Known.YES, "v1beta2")
 NO_CAPI = ClusterApi(Known.NO, why="Cluster API is not installed: install 1.9 or newer")
@@ -142,7 +142,7 @@ def ready_machine(**changes: Any) -> MachineView:
 
 
 def child(
-    slot: Slot,
+    slot: ChildRole,
     *,
     uid: str = "",
     ours: bool = True,
@@ -167,7 +167,7 @@ def child(
 def adopted(uid: str = "m-1") -> tuple[Child, Child]:
     """Both children as they are while the Machine ``uid`` lives."""
     owner = controller("Machine", uid)
-    return child(Slot.BOOTSTRAP, owner=owner), child(Slot.INFRASTRUCTURE, owner=owner)
+    return child(ChildRole.BOOTSTRAP, owner=owner), child(ChildRole.INFRASTRUCTURE, owner=owner)
 
 
 def status(reference: Reference | None = HOURS, *, active: bool | None = True, **more: Any) -> Json:

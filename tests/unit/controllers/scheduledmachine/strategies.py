@@ -27,8 +27,8 @@ from fivespot.controllers.scheduledmachine.observe.cluster_api import (
 from fivespot.controllers.scheduledmachine.observe.snapshot import (
     Answers,
     Child,
+    ChildRole,
     Refusal,
-    Slot,
     Snapshot,
     TemplateState,
     World,
@@ -139,7 +139,7 @@ def _machine() -> MachineView | None:
 
 
 def _child() -> Child:
-    slot = _one(*Slot)
+    slot = _one(*ChildRole)
     owner = _one(None, None, controller("Machine", "m-1"), OwnerReference("v1", "Other", "x", "y"))
     return child(
         slot,
@@ -148,7 +148,7 @@ def _child() -> Child:
         deleting=_maybe(0.3),
         owner=owner,
         made_from=_one(HASH, HASH, "", "older"),
-        resource=OLD_INFRASTRUCTURE if slot is Slot.INFRASTRUCTURE and _maybe(0.3) else RESOURCES[slot],
+        resource=OLD_INFRASTRUCTURE if slot is ChildRole.INFRASTRUCTURE and _maybe(0.3) else RESOURCES[slot],
     )
 
 

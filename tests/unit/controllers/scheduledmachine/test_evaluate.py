@@ -11,7 +11,7 @@ import pytest
 from fivespot.controllers.scheduledmachine.decide.plan import DeleteChildren, Plan
 from fivespot.controllers.scheduledmachine.evaluation import MachineEvaluation, evaluate, with_answers
 from fivespot.controllers.scheduledmachine.observe.live_lookup import LiveLookup, Unanswered
-from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Question, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, ChildRole, Question, Snapshot
 from fivespot.controllers.scheduledmachine.observe.world import MACHINE_KIND, observe_machine
 from fivespot.runtime import Resource
 from fivespot.runtime.objects import replace
@@ -135,8 +135,8 @@ async def test_answers_of_an_earlier_round_of_the_run_are_not_asked_for_again() 
 
 @pytest.mark.contract("B2.3")
 def test_objects_that_a_search_found_count_as_children_once() -> None:
-    cached = child(Slot.INFRASTRUCTURE, uid="i-1")
-    found = child(Slot.INFRASTRUCTURE, uid="i-0", resource=OLD_INFRASTRUCTURE)
+    cached = child(ChildRole.INFRASTRUCTURE, uid="i-1")
+    found = child(ChildRole.INFRASTRUCTURE, uid="i-0", resource=OLD_INFRASTRUCTURE)
     s = with_answers(snapshot(DOWN, children=(cached,)), Answers(searched=True, found=(found, cached)))
     assert s.world.children == (cached, found)
     assert s.answers.searched

@@ -23,7 +23,7 @@ from fivespot.controllers.scheduledmachine.decide.common_plans import (
     waiting,
 )
 from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
-from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Question, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, ChildRole, Question, Snapshot
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
@@ -78,10 +78,10 @@ def test_an_error_is_tried_again_after_the_longest_wait_unless_another_is_named(
     ("changes", "kept"),
     [
         ({"machine": machine()}, True),
-        ({"children": (child(Slot.BOOTSTRAP),)}, True),
+        ({"children": (child(ChildRole.BOOTSTRAP),)}, True),
         ({"machine_known": Known.UNKNOWN}, True),
         ({}, False),
-        ({"children": (child(Slot.BOOTSTRAP, ours=False),)}, False),
+        ({"children": (child(ChildRole.BOOTSTRAP, ours=False),)}, False),
     ],
 )
 def test_an_error_forgets_a_shutdown_only_when_nothing_of_the_machine_is_left(
@@ -177,14 +177,14 @@ def test_a_run_without_a_conclusion_keeps_the_shutdown_and_the_count() -> None:
 
 @pytest.mark.contract("B2.3")
 def test_of_several_children_of_a_role_the_one_of_an_older_template_is_reported() -> None:
-    current = child(Slot.INFRASTRUCTURE)
-    older = child(Slot.INFRASTRUCTURE, resource=OLD_INFRASTRUCTURE, uid="old")
-    foreign = child(Slot.BOOTSTRAP, ours=False)
+    current = child(ChildRole.INFRASTRUCTURE)
+    older = child(ChildRole.INFRASTRUCTURE, resource=OLD_INFRASTRUCTURE, uid="old")
+    foreign = child(ChildRole.BOOTSTRAP, ours=False)
     for children in ((current, older), (older, current)):
-        assert child_in(snapshot(UP, children=(foreign, *children)), Slot.INFRASTRUCTURE) is older
+        assert child_in(snapshot(UP, children=(foreign, *children)), ChildRole.INFRASTRUCTURE) is older
     s = snapshot(UP, children=(foreign, current))
-    assert child_in(s, Slot.INFRASTRUCTURE) is current
-    assert child_in(s, Slot.BOOTSTRAP) is None, "it is not ours"
+    assert child_in(s, ChildRole.INFRASTRUCTURE) is current
+    assert child_in(s, ChildRole.BOOTSTRAP) is None, "it is not ours"
 
 
 OURS = status(phase="Inactive")

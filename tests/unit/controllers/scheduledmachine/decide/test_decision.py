@@ -12,7 +12,7 @@ from fivespot.contract import Resolution, Unresolved
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteChildren, DeleteMachine
 from fivespot.controllers.scheduledmachine.observe.cluster_api import ClusterView, Known
-from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Snapshot
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
@@ -213,12 +213,12 @@ def test_nothing_is_created_for_a_schedule_that_cannot_be_read(seconds: float) -
     plan = decide(blind(seconds))
     assert plan.steps == ()
     assert plan.quiet is (seconds < 30)
-    assert decide(blind(seconds, spec=spec(tainted=True), children=(child(Slot.BOOTSTRAP),))).steps == ()
+    assert decide(blind(seconds, spec=spec(tainted=True), children=(child(ChildRole.BOOTSTRAP),))).steps == ()
 
 
 @pytest.mark.contract("A15")
 def test_an_old_leftover_is_not_deleted_to_make_room_either() -> None:
-    assert decide(blind(children=(child(Slot.BOOTSTRAP, made_from="old"),))).steps == ()
+    assert decide(blind(children=(child(ChildRole.BOOTSTRAP, made_from="old"),))).steps == ()
 
 
 @pytest.mark.contract("A15")
@@ -230,7 +230,7 @@ def test_no_deletion_is_begun_for_a_schedule_that_cannot_be_read(remembered: Any
     other = REFERENCES_OTHER if remembered.schedule is None else spec()
     with_machine = decide(blind(seconds, stored=remembered, machine=ready_machine(), spec=other))
     assert (with_machine.steps, with_machine.shutdown_requested) == ((), None)
-    left = (child(Slot.BOOTSTRAP), child(Slot.INFRASTRUCTURE))
+    left = (child(ChildRole.BOOTSTRAP), child(ChildRole.INFRASTRUCTURE))
     assert decide(blind(seconds, stored=remembered, children=left, fresh=True)).steps == ()
 
 
@@ -238,7 +238,7 @@ def test_no_deletion_is_begun_for_a_schedule_that_cannot_be_read(remembered: Any
 def test_a_shutdown_already_begun_continues() -> None:
     begun = stored_status(active=False, shutdownRequestedTime=at(minutes=5))
     assert steps(decide(blind(stored=begun, machine=machine())), DeleteMachine)
-    assert steps(decide(blind(stored=begun, children=(child(Slot.BOOTSTRAP),))), DeleteChildren)
+    assert steps(decide(blind(stored=begun, children=(child(ChildRole.BOOTSTRAP),))), DeleteChildren)
     early = stored_status(active=False, shutdownRequestedTime=at(minutes=4))
     assert decide(blind(stored=early, machine=machine())).next_cleanup == NOW + timedelta(minutes=1)
 
@@ -354,5 +354,5 @@ def test_the_kill_switch_names_only_a_pause_that_stops_cluster_api() -> None:
 @pytest.mark.contract("B1.1")
 @pytest.mark.parametrize("exists", list(Known))
 def test_a_creation_is_completed_only_in_a_cluster_that_exists(exists: Known) -> None:
-    s = snapshot(machine=machine(), children=(child(Slot.BOOTSTRAP),), cluster=ClusterView(exists))
+    s = snapshot(machine=machine(), children=(child(ChildRole.BOOTSTRAP),), cluster=ClusterView(exists))
     assert bool(steps(decide(s), CreateChildren)) is (exists is Known.YES)

@@ -14,7 +14,7 @@ from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.down import FINALIZER_TIMEOUT
 from fivespot.controllers.scheduledmachine.decide.plan import DeleteChildren, DeleteMachine, DropFinalizer, PatchMachine
 from fivespot.controllers.scheduledmachine.observe.cluster_api import EXCLUDE_DRAIN, Known
-from fivespot.controllers.scheduledmachine.observe.snapshot import Question, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Question, Snapshot
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.runtime import merge_diff
@@ -40,7 +40,7 @@ from unit.controllers.scheduledmachine.build import (
     stored_status,
 )
 
-LEFT = (child(Slot.BOOTSTRAP), child(Slot.INFRASTRUCTURE))
+LEFT = (child(ChildRole.BOOTSTRAP), child(ChildRole.INFRASTRUCTURE))
 
 
 def deleted(resolution: Resolution = UP, *, ago: float = 1.0, **changes: Any) -> Snapshot:
@@ -67,7 +67,7 @@ def test_deletion_takes_the_machine_without_grace_and_with_drain(resolution: Res
 def test_then_what_is_left_and_the_finalizer_last(resolution: Resolution) -> None:
     assert decide(deleted(resolution, machine=machine(deleting=True))).steps == ()
     assert decide(deleted(resolution, children=LEFT)).steps == (DeleteChildren(LEFT),)
-    going = (child(Slot.BOOTSTRAP, deleting=True),)
+    going = (child(ChildRole.BOOTSTRAP, deleting=True),)
     assert decide(deleted(resolution, children=going)).steps == ()
     assert decide(deleted(resolution)).steps == (DropFinalizer(),)
 

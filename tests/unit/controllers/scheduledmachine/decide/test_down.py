@@ -25,7 +25,7 @@ from fivespot.controllers.scheduledmachine.observe.cluster_api import (
     Known,
 )
 from fivespot.controllers.scheduledmachine.observe.others import Others
-from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, Question, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, ChildRole, Question, Snapshot
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
@@ -58,7 +58,7 @@ NO_DRAIN_BY_KILL = (*NO_DRAIN, ("5spot.finos.org/drain-excluded-by", "killSwitch
 KILL = spec(kill_switch=True)
 OFF = spec(enabled=False)
 DELETING_CLUSTER = ClusterView(Known.YES, deleting=True)
-LEFT = (child(Slot.BOOTSTRAP), child(Slot.INFRASTRUCTURE, deleting=True))
+LEFT = (child(ChildRole.BOOTSTRAP), child(ChildRole.INFRASTRUCTURE, deleting=True))
 
 
 def down(resolution: Resolution = DOWN, **changes: Any) -> Snapshot:
@@ -174,13 +174,13 @@ def test_leftovers_are_deleted_at_once() -> None:
 
 @pytest.mark.contract("B2.3")
 def test_leftovers_of_kinds_that_spec_no_longer_names_are_deleted() -> None:
-    older = child(Slot.INFRASTRUCTURE, resource=OLD_INFRASTRUCTURE)
+    older = child(ChildRole.INFRASTRUCTURE, resource=OLD_INFRASTRUCTURE)
     assert decide(down(children=(older,))).steps == (DeleteChildren((older,)),)
 
 
 @pytest.mark.contract("B2.2")
 def test_what_is_foreign_is_not_touched_and_not_waited_for() -> None:
-    foreign: tuple[Child, ...] = (child(Slot.BOOTSTRAP, ours=False), child(Slot.INFRASTRUCTURE, ours=False))
+    foreign: tuple[Child, ...] = (child(ChildRole.BOOTSTRAP, ours=False), child(ChildRole.INFRASTRUCTURE, ours=False))
     for s in (down(children=foreign), down(machine=machine(ours=False), children=foreign, spec=KILL)):
         plan = decide(s)
         assert (plan.steps, plan.nothing_left) == ((), True)
@@ -432,7 +432,7 @@ def test_a_start_one_second_ahead_does_not_restart_grace() -> None:
 
 @pytest.mark.contract("B15.2")
 def test_a_leftover_is_not_released_while_another_name_has_a_machine_on_its_server():
-    stuck = child(Slot.INFRASTRUCTURE, deleting=True)
+    stuck = child(ChildRole.INFRASTRUCTURE, deleting=True)
     s = snapshot(DOWN, children=(stuck,), now=NOW + timedelta(minutes=20))
     waits = decide(replace(s, others=Others(in_use="in use by b", has_machine=True)))
     assert (waits.steps, waits.reason, waits.ask) == ((), "WaitingForServer", None)

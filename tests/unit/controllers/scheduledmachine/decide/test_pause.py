@@ -10,7 +10,7 @@ from fivespot.api import Phase, names
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine, DropFinalizer
 from fivespot.controllers.scheduledmachine.observe.cluster_api import ClusterView, Known
-from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Snapshot
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     DOWN,
@@ -53,11 +53,11 @@ def pause(request: pytest.FixtureRequest) -> Any:
     "s",
     [
         snapshot(UP),
-        snapshot(UP, children=(child(Slot.BOOTSTRAP, made_from="old"),)),
+        snapshot(UP, children=(child(ChildRole.BOOTSTRAP, made_from="old"),)),
         snapshot(UP, machine=ready_machine(labels={})),
         snapshot(UP, machine=ready_machine(remediate=True)),
         snapshot(DOWN, machine=ready_machine(), stored=OVER),
-        snapshot(DOWN, children=(child(Slot.BOOTSTRAP),)),
+        snapshot(DOWN, children=(child(ChildRole.BOOTSTRAP),)),
         snapshot(DOWN, head=head(deleted=at()), machine=machine()),
         snapshot(DOWN, head=head(deleted=at())),
         snapshot(DOWN, head=head(deleted=at(days=1)), force_finalizer=True, machine=machine(deleting=True)),

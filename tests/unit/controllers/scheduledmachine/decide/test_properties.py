@@ -23,7 +23,7 @@ from fivespot.controllers.scheduledmachine.decide.plan import (
 )
 from fivespot.controllers.scheduledmachine.limits.refusals import fingerprint
 from fivespot.controllers.scheduledmachine.observe.cluster_api import EXCLUDE_DRAIN, MACHINE, Known
-from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, Snapshot
+from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Snapshot
 from fivespot.controllers.scheduledmachine.observe.spec import read_spec
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.controllers.scheduledmachine.report.status import build_status
@@ -88,15 +88,15 @@ def test_children_are_never_deleted_beside_a_machine_and_creation_stands_alone(s
         assert not steps(plan, DeleteChildren)
         if steps(plan, CreateChildren):
             # B1.1: a creation that ended after the Machine is completed.
-            assert plan.steps == (CreateChildren((Slot.INFRASTRUCTURE,), rehearse=False, machine=s.machine),)
+            assert plan.steps == (CreateChildren((ChildRole.INFRASTRUCTURE,), rehearse=False, machine=s.machine),)
     elif steps(plan, CreateChildren):
         assert len(plan.steps) == 1
         (step,) = steps(plan, CreateChildren)
-        event(f"creates {len(step.slots)}")
+        event(f"creates {len(step.roles)}")
         assert step.rehearse is s.spec.tainted
         assert s.world.machine is None
         assert not any(child.deleting for child in s.ours)
-        assert {child.slot for child in s.ours} == set(Slot) - set(step.slots)
+        assert {child.role for child in s.ours} == set(ChildRole) - set(step.roles)
 
 
 @many

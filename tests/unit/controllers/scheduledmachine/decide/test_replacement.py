@@ -10,7 +10,7 @@ import pytest
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteMachine
 from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
-from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Slot, TemplateState
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, ChildRole, TemplateState
 from fivespot.controllers.scheduledmachine.observe.stored_status import ReplacementCount
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
@@ -143,8 +143,8 @@ def test_a_machine_whose_objects_are_gone_before_it_began_is_deleted_and_replace
         {"machine": machine(phase="Running"), "children": ()},
         {"machine": machine(phase="Pending", provider_id="x://1"), "children": ()},
         {"machine": machine(phase="Pending", node="node-1"), "children": ()},
-        {"machine": machine(phase="Pending"), "children": (child(Slot.BOOTSTRAP, deleting=True), INFRASTRUCTURE)},
-        {"machine": machine(phase="Pending"), "children": (child(Slot.BOOTSTRAP, ours=False), INFRASTRUCTURE)},
+        {"machine": machine(phase="Pending"), "children": (child(ChildRole.BOOTSTRAP, deleting=True), INFRASTRUCTURE)},
+        {"machine": machine(phase="Pending"), "children": (child(ChildRole.BOOTSTRAP, ours=False), INFRASTRUCTURE)},
         {"machine": machine(phase="Pending"), "children": (), "children_known": Known.UNKNOWN},
         {"machine": machine(phase="Pending"), "children": (), "templates": TemplateState(Known.NO, "not installed")},
         {"machine": machine(phase="Pending"), "children": (), "templates": TemplateState(Known.UNKNOWN, "not read")},

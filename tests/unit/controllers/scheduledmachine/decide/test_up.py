@@ -16,7 +16,7 @@ from fivespot.controllers.scheduledmachine.decide.plan import (
     PatchMachine,
 )
 from fivespot.controllers.scheduledmachine.observe.cluster_api import ClusterApi, Known
-from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, Question, Slot, TemplateState
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, ChildRole, Question, TemplateState
 from fivespot.runtime import OwnerReference
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
@@ -46,7 +46,7 @@ from unit.controllers.scheduledmachine.build import (
     stored_status,
 )
 
-BOTH = (child(Slot.BOOTSTRAP), child(Slot.INFRASTRUCTURE))
+BOTH = (child(ChildRole.BOOTSTRAP), child(ChildRole.INFRASTRUCTURE))
 
 
 # B1.1 -----------------------------------------------------------------------------------------------------------
@@ -55,7 +55,7 @@ BOTH = (child(Slot.BOOTSTRAP), child(Slot.INFRASTRUCTURE))
 @pytest.mark.contract("B1.1")
 def test_all_three_are_created_and_the_phase_is_active_at_once() -> None:
     plan, stored = judged(snapshot(UP))
-    assert plan.steps == (CreateChildren((Slot.BOOTSTRAP, Slot.INFRASTRUCTURE), rehearse=False),)
+    assert plan.steps == (CreateChildren((ChildRole.BOOTSTRAP, ChildRole.INFRASTRUCTURE), rehearse=False),)
     assert (plan.phase, plan.reason) == (Phase.ACTIVE, Reason.MACHINE_CREATED)
     assert condition(stored, "Ready") == ("False", "MachineCreated")
     assert condition(stored, "Reconciling") == ("True", "MachineCreated")
@@ -151,12 +151,12 @@ def test_a_machine_of_our_own_shutdown_is_not_a_replacement_and_the_shutdown_is_
     ("left", "missing"),
     [
         (BOTH, ()),
-        ((BOTH[0],), (Slot.INFRASTRUCTURE,)),
-        ((BOTH[1],), (Slot.BOOTSTRAP,)),
+        ((BOTH[0],), (ChildRole.INFRASTRUCTURE,)),
+        ((BOTH[1],), (ChildRole.BOOTSTRAP,)),
     ],
 )
 def test_leftovers_made_from_the_current_template_are_reused(
-    left: tuple[Child, ...], missing: tuple[Slot, ...]
+    left: tuple[Child, ...], missing: tuple[ChildRole, ...]
 ) -> None:
     assert decide(snapshot(UP, children=left)).steps == (CreateChildren(missing, rehearse=False),)
 
@@ -165,11 +165,11 @@ def test_leftovers_made_from_the_current_template_are_reused(
 @pytest.mark.parametrize(
     "left",
     [
-        child(Slot.INFRASTRUCTURE, made_from="f" * 16),
-        child(Slot.INFRASTRUCTURE, made_from=""),
-        child(Slot.INFRASTRUCTURE, owner=controller("Machine", "gone")),
-        child(Slot.INFRASTRUCTURE, owner=OwnerReference("cluster.x-k8s.io/v1beta2", "Machine", "web-1", "gone")),
-        child(Slot.INFRASTRUCTURE, resource=OLD_INFRASTRUCTURE),
+        child(ChildRole.INFRASTRUCTURE, made_from="f" * 16),
+        child(ChildRole.INFRASTRUCTURE, made_from=""),
+        child(ChildRole.INFRASTRUCTURE, owner=controller("Machine", "gone")),
+        child(ChildRole.INFRASTRUCTURE, owner=OwnerReference("cluster.x-k8s.io/v1beta2", "Machine", "web-1", "gone")),
+        child(ChildRole.INFRASTRUCTURE, resource=OLD_INFRASTRUCTURE),
     ],
     ids=["older-template", "no-hash", "controlled", "owned", "another-kind"],
 )
@@ -193,26 +193,26 @@ def test_what_a_machine_has_adopted_is_deleted_only_when_the_server_says_that_it
     assert another.ask is Question.MACHINE_GONE
     assert steps(decide(replace(s, answers=Answers(gone=frozenset({"m-2"})))), DeleteChildren)
     owner = controller("Machine", "m-2")
-    going = tuple(child(slot, owner=owner, deleting=True) for slot in Slot)
+    going = tuple(child(slot, owner=owner, deleting=True) for slot in ChildRole)
     assert decide(replace(s, world=replace(s.world, children=going))).ask is None, "nothing is left to be spared"
 
 
 @pytest.mark.contract("B2.2")
 def test_what_a_foreign_machine_that_is_seen_controls_is_no_question() -> None:
     foreign = machine(ours=False)
-    left = child(Slot.INFRASTRUCTURE, owner=controller("Machine", foreign.head.uid))
+    left = child(ChildRole.INFRASTRUCTURE, owner=controller("Machine", foreign.head.uid))
     assert decide(snapshot(DOWN, machine=foreign, children=(left,))).steps == (DeleteChildren((left,)),)
 
 
 @pytest.mark.contract("B1.5")
 def test_a_leftover_that_is_going_is_waited_for_without_another_delete() -> None:
-    plan = decide(snapshot(UP, children=(child(Slot.INFRASTRUCTURE, deleting=True),)))
+    plan = decide(snapshot(UP, children=(child(ChildRole.INFRASTRUCTURE, deleting=True),)))
     assert (plan.phase, plan.reason, plan.steps) == (Phase.PENDING, Reason.WAITING_FOR_DELETION, ())
 
 
 @pytest.mark.contract("B1.21")
 def test_a_shutdown_is_remembered_until_its_leftovers_are_gone_though_up_is_wanted_again() -> None:
-    going = (child(Slot.INFRASTRUCTURE, deleting=True),)
+    going = (child(ChildRole.INFRASTRUCTURE, deleting=True),)
     s = snapshot(
         UP, children=going, stored=stored_status(shutdownRequestedTime=at(minutes=9), machineRef=machine_ref())
     )
@@ -227,7 +227,7 @@ def test_a_shutdown_is_remembered_until_its_leftovers_are_gone_though_up_is_want
 
 @pytest.mark.contract("B2.3")
 def test_of_two_leftovers_in_one_place_status_names_the_one_that_spec_does_not() -> None:
-    older = child(Slot.INFRASTRUCTURE, uid="old", resource=OLD_INFRASTRUCTURE)
+    older = child(ChildRole.INFRASTRUCTURE, uid="old", resource=OLD_INFRASTRUCTURE)
     _, stored = judged(snapshot(UP, children=(*BOTH, older)))
     assert stored["infrastructureRef"]["kind"] == "OldMachine"
 
@@ -270,7 +270,7 @@ def test_a_machine_that_we_shut_down_ourselves_is_not_lost() -> None:
     ("changes", "named"),
     [
         ({"machine": machine(ours=False)}, "Machine team-a/web-1"),
-        ({"children": (child(Slot.BOOTSTRAP, ours=False),)}, "StandInBootstrap"),
+        ({"children": (child(ChildRole.BOOTSTRAP, ours=False),)}, "StandInBootstrap"),
         ({"templates": TemplateState(Known.NO, "kind Infra of group x is not installed: install it")}, "install it"),
         ({"capi": NO_CAPI}, "install 1.9 or newer"),
         ({"capi": ClusterApi(Known.YES, why="Machines are served at v1alpha4")}, "v1alpha4"),
@@ -290,7 +290,7 @@ def test_what_is_in_the_way_of_creation_is_an_error_with_its_remedy(changes: dic
 
 @pytest.mark.contract("B1.7")
 def test_a_foreign_object_of_a_kind_that_only_status_names_is_not_in_the_way() -> None:
-    foreign = child(Slot.INFRASTRUCTURE, ours=False, resource=OLD_INFRASTRUCTURE)
+    foreign = child(ChildRole.INFRASTRUCTURE, ours=False, resource=OLD_INFRASTRUCTURE)
     assert steps(decide(snapshot(UP, children=(foreign,))), CreateChildren)
 
 
@@ -423,6 +423,6 @@ def test_nothing_is_created_before_clusters_are_listed() -> None:
 
 
 def test_status_does_not_name_a_child_at_the_version_that_it_was_read_at() -> None:
-    older = child(Slot.BOOTSTRAP, resource=replace(BOOTSTRAP, version="v1beta1"))
+    older = child(ChildRole.BOOTSTRAP, resource=replace(BOOTSTRAP, version="v1beta1"))
     _, stored = judged(snapshot(machine=ready_machine(), children=(older, adopted()[1])))
     assert stored["bootstrapRef"]["apiVersion"] == BOOTSTRAP.api_version

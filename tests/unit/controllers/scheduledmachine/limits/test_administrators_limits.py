@@ -10,7 +10,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine import MachineSettings
-from fivespot.controllers.scheduledmachine.limits.holds import Holds
+from fivespot.controllers.scheduledmachine.limits.restrictions import Restrictions
 from fivespot.controllers.scheduledmachine.settings import ActivationLimits
 from fivespot.runtime import Key, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
@@ -105,7 +105,7 @@ async def test_grace_is_at_least_the_administrators(fivespot_cluster: EmbeddedCl
 
 
 async def test_a_stop_holds_everything_but_the_kill_switch_and_ends(fivespot_cluster: EmbeddedCluster) -> None:
-    holds = Holds()
+    holds = Restrictions()
     async with EmbeddedSystem(fivespot_cluster) as system:
         await system.add_cluster("default")
         await add_switch(system, "on", enabled=True)
@@ -139,7 +139,7 @@ async def test_a_stop_holds_everything_but_the_kill_switch_and_ends(fivespot_clu
 
 
 async def test_nothing_is_created_until_the_policy_is_in_force(fivespot_cluster: EmbeddedCluster) -> None:
-    holds = Holds(require_policy=True)
+    holds = Restrictions(require_policy=True)
     async with EmbeddedSystem(fivespot_cluster) as system:
         await system.add_cluster("default")
         await add_switch(system, "on", enabled=True)

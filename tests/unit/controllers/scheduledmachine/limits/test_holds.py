@@ -11,8 +11,8 @@ import pytest
 from fivespot.api import Phase, names
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteMachine, DropFinalizer
-from fivespot.controllers.scheduledmachine.limits.holds import Holds
-from fivespot.controllers.scheduledmachine.observe.snapshot import CreationHold, Slot, Snapshot
+from fivespot.controllers.scheduledmachine.limits.restrictions import Restrictions
+from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, CreationDelay, Snapshot
 from fivespot.controllers.scheduledmachine.observe.spec import SpecView
 from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.runtime import Object, find_condition
@@ -46,10 +46,10 @@ def stopped(s: Snapshot) -> Snapshot:
     "s",
     [
         snapshot(UP),
-        snapshot(UP, children=(child(Slot.BOOTSTRAP, made_from="old"),)),
+        snapshot(UP, children=(child(ChildRole.BOOTSTRAP, made_from="old"),)),
         snapshot(UP, machine=ready_machine(remediate=True)),
         snapshot(DOWN, machine=ready_machine(), stored=OVER),
-        snapshot(DOWN, children=(child(Slot.BOOTSTRAP),)),
+        snapshot(DOWN, children=(child(ChildRole.BOOTSTRAP),)),
         replace(snapshot(DOWN), head=head(deleted=at(seconds=5))),
         replace(snapshot(UP, machine=ready_machine()), head=head(deleted=at(seconds=5))),
         replace(snapshot(UP, machine=ready_machine()), spec=spec(enabled=False, grace=timedelta())),
@@ -66,7 +66,9 @@ def test_nothing_is_created_or_deleted_while_everything_is_stopped(s: Snapshot) 
     assert (paused["status"], paused["reason"], paused["message"]) == ("True", "Stopped", STOP)
 
 
-@pytest.mark.parametrize("s", [snapshot(UP, machine=ready_machine()), snapshot(UP, children=(child(Slot.BOOTSTRAP),))])
+@pytest.mark.parametrize(
+    "s", [snapshot(UP, machine=ready_machine()), snapshot(UP, children=(child(ChildRole.BOOTSTRAP),))]
+)
 def test_the_kill_switch_acts_all_the_same(s: Snapshot) -> None:
     s = replace(s, spec=KILLED)
     assert decide(stopped(s)).steps == decide(s).steps != ()
@@ -93,8 +95,8 @@ def test_grace_goes_on_and_the_deletion_waits() -> None:
 
 def test_a_creation_that_is_held_back_says_why_and_until_when() -> None:
     until = NOW + timedelta(minutes=7)
-    hold = CreationHold("ActivationRateLimited", "later", until)
-    plan = decide(replace(snapshot(UP), creation_hold=hold))
+    hold = CreationDelay("ActivationRateLimited", "later", until)
+    plan = decide(replace(snapshot(UP), creation_delay=hold))
     assert (plan.steps, plan.phase, plan.reason, plan.message, plan.wake) == (
         (),
         Phase.PENDING,
@@ -102,9 +104,9 @@ def test_a_creation_that_is_held_back_says_why_and_until_when() -> None:
         "later",
         until,
     )
-    assert decide(replace(snapshot(UP), creation_hold=CreationHold("x", "y"))).recheck
+    assert decide(replace(snapshot(UP), creation_delay=CreationDelay("x", "y"))).recheck
     up = snapshot(UP, machine=machine())
-    assert decide(replace(up, creation_hold=hold)) == decide(up), "what exists stays"
+    assert decide(replace(up, creation_delay=hold)) == decide(up), "what exists stays"
 
 
 @pytest.mark.parametrize(
@@ -145,7 +147,7 @@ def lease(stop: str | None = None, **metadata: Any) -> Object:
 
 
 def test_the_annotation_stops_and_its_removal_ends_the_stop() -> None:
-    holds, changes = Holds(), list[str]()
+    holds, changes = Restrictions(), list[str]()
     holds.subscribe(lambda: changes.append(holds.stopped))
     assert holds.lease_observed(lease()) is None
     managed = [
@@ -172,7 +174,7 @@ def test_the_annotation_stops_and_its_removal_ends_the_stop() -> None:
 
 @pytest.mark.parametrize("text", ["", "\x1b[31m", "x" * 100_000, "\u202etxt"])
 def test_hostile_words_are_shown_short_and_clean(text: str) -> None:
-    holds = Holds()
+    holds = Restrictions()
     holds.lease_observed(lease(text))
     assert holds.stopped.startswith("stopped by annotation")
     assert holds.stopped.isprintable()
@@ -181,20 +183,20 @@ def test_hostile_words_are_shown_short_and_clean(text: str) -> None:
 
 @pytest.mark.parametrize("managed", ["x", [1], [{}], [{"fieldsV1": []}], [{"fieldsV1": {"f:metadata": 1}}]])
 def test_managed_fields_of_any_shape_are_read(managed: Any) -> None:
-    holds = Holds()
+    holds = Restrictions()
     holds.lease_observed(lease("x", managedFields=managed))
     assert holds.set_by == ""
 
 
 def test_creations_wait_for_the_policy_only_where_it_is_required() -> None:
-    assert Holds().creation is None
-    holds, changes = Holds(require_policy=True), list[bool]()
+    assert Restrictions().creation is None
+    holds, changes = Restrictions(require_policy=True), list[bool]()
     holds.subscribe(lambda: changes.append(holds.creation is None))
     assert holds.creation is not None
     assert "it is not known yet" in holds.creation.message
     unbound = {names.ADMISSION_POLICY: "it does not exist", "scheduledmachine-controller": ""}
     holds.policies_observed(unbound)
-    assert holds.creation == CreationHold(
+    assert holds.creation == CreationDelay(
         "AdmissionPolicyMissing",
         "it does not exist; nothing is created until it is in force (--require-admission-policy)",
     )
@@ -207,5 +209,5 @@ def test_creations_wait_for_the_policy_only_where_it_is_required() -> None:
 
 
 def test_a_plan_with_a_hold_has_no_step() -> None:
-    s = replace(snapshot(UP), creation_hold=CreationHold("x", "y"))
+    s = replace(snapshot(UP), creation_delay=CreationDelay("x", "y"))
     assert not any(isinstance(step, CreateChildren) for step in decide(s).steps)

@@ -11,8 +11,8 @@ import structlog
 import yaml
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.limits.holds import Holds
 from fivespot.controllers.scheduledmachine.limits.policy_check import PolicyCheck, named_users, unbound_reason
+from fivespot.controllers.scheduledmachine.limits.restrictions import Restrictions
 from fivespot.runtime import ForbiddenError, Key, NotFoundError, Object, Resource, TransportError
 from fivespot.runtime.clock import LoopClock
 from fivespot.testing.cluster import START
@@ -111,17 +111,17 @@ def server() -> Server:
     return Server()
 
 
-def held(holds: Holds) -> bool:
+def held(holds: Restrictions) -> bool:
     return holds.creation is not None
 
 
-def check(server: Server, holds: Holds) -> PolicyCheck:
+def check(server: Server, holds: Restrictions) -> PolicyCheck:
     return PolicyCheck(server, LoopClock(START), holds, whole_cluster=True)  # type: ignore[arg-type]
 
 
 @pytest.mark.usefixtures("fivespot_cluster")
 async def test_a_policy_that_is_applied_or_removed_later_is_noticed(server: Server) -> None:
-    holds = Holds(require_policy=True)
+    holds = Restrictions(require_policy=True)
     with structlog.testing.capture_logs() as logs:
         running = asyncio.create_task(check(server, holds).run())
         await asyncio.sleep(1)
@@ -149,7 +149,7 @@ async def test_a_policy_that_is_applied_or_removed_later_is_noticed(server: Serv
 
 @pytest.mark.usefixtures("fivespot_cluster")
 async def test_a_server_that_is_away_unbinds_nothing_and_one_that_forbids_reading_does(server: Server) -> None:
-    holds = Holds(require_policy=True)
+    holds = Restrictions(require_policy=True)
     server.install()
     running = asyncio.create_task(check(server, holds).run())
     await asyncio.sleep(1)
@@ -165,7 +165,7 @@ async def test_a_server_that_is_away_unbinds_nothing_and_one_that_forbids_readin
 
 @pytest.mark.usefixtures("fivespot_cluster")
 async def test_until_the_first_answer_nothing_counts_as_bound(server: Server) -> None:
-    holds = Holds(require_policy=True)
+    holds = Restrictions(require_policy=True)
     server.error = TransportError("connection refused")
     running = asyncio.create_task(check(server, holds).run())
     await asyncio.sleep(1)
@@ -176,7 +176,7 @@ async def test_until_the_first_answer_nothing_counts_as_bound(server: Server) ->
 
 @pytest.mark.usefixtures("fivespot_cluster")
 async def test_nothing_is_created_until_the_controller_policy_names_the_manager(server: Server) -> None:
-    holds, user = Holds(require_policy=True), MANAGER_USER[:-1]
+    holds, user = Restrictions(require_policy=True), MANAGER_USER[:-1]
     shipped = (MANIFESTS / "admission" / "controller-policy.yaml").read_text()
 
     def apply(text: str) -> None:

@@ -17,7 +17,7 @@ from fivespot.controllers.scheduledmachine.limits.refusals import (
 )
 from fivespot.controllers.scheduledmachine.observe.cluster_api import ClusterApi, ClusterView, Known
 from fivespot.controllers.scheduledmachine.observe.record import Record
-from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, Snapshot, TemplateState
+from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Snapshot, TemplateState
 from fivespot.controllers.scheduledmachine.timings import Timings
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
@@ -140,7 +140,7 @@ RELEVANT: dict[str, Callable[[Snapshot], Snapshot]] = {
     "cluster": lambda s: replace(s, world=replace(s.world, cluster=ClusterView(Known.NO))),
     "kinds": lambda s: replace(s, world=replace(s.world, templates=TemplateState(Known.NO, "x"))),
     "machine": lambda s: replace(s, world=replace(s.world, machine=machine(deleting=True))),
-    "child": lambda s: replace(s, world=replace(s.world, children=(child(Slot.BOOTSTRAP, ours=False),))),
+    "child": lambda s: replace(s, world=replace(s.world, children=(child(ChildRole.BOOTSTRAP, ours=False),))),
 }
 
 
@@ -156,7 +156,7 @@ def test_time_and_our_own_reports_are_no_relevant_change() -> None:
     s = snapshot(UP, machine=machine())
     later = replace(s, monotonic=5000.0, stored=stored_status(phase="Error"), unreadable_for=4.0)
     assert fingerprint(later) == fingerprint(s)
-    back = (child(Slot.INFRASTRUCTURE), child(Slot.BOOTSTRAP))
+    back = (child(ChildRole.INFRASTRUCTURE), child(ChildRole.BOOTSTRAP))
     assert fingerprint(replace(s, world=world(UP, children=back))) == fingerprint(
         replace(s, world=world(UP, children=back[::-1]))
     )

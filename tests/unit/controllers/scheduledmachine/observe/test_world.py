@@ -10,7 +10,7 @@ from fivespot.api import names
 from fivespot.contract import Resolved, Unreadable
 from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
 from fivespot.controllers.scheduledmachine.observe.protocols import NamedKind
-from fivespot.controllers.scheduledmachine.observe.snapshot import Slot, World
+from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, World
 from fivespot.controllers.scheduledmachine.observe.spec import TemplateKind
 from fivespot.controllers.scheduledmachine.observe.stored_status import StoredStatus
 from fivespot.controllers.scheduledmachine.observe.world import (
@@ -260,7 +260,7 @@ def test_objects_of_a_kind_without_a_definition_do_not_exist() -> None:
 @pytest.mark.contract("B2.3")
 def test_a_kind_that_is_being_deleted_is_still_searched_for_children() -> None:
     found = world(with_bootstrap(Read(objects=(OURS,)), of(BOOTSTRAP, deleting=True)))
-    assert [(child.slot, child.head.uid) for child in found.children] == [(Slot.BOOTSTRAP, "b-1")]
+    assert [(child.role, child.head.uid) for child in found.children] == [(ChildRole.BOOTSTRAP, "b-1")]
 
 
 @pytest.mark.contract("B2.2")
@@ -277,14 +277,14 @@ def test_children_are_found_by_name_and_told_apart_by_owner() -> None:
 def test_kinds_that_only_status_or_the_machine_names_are_searched_too() -> None:
     old = stored_status(infrastructureRef=ref(OLD_INFRASTRUCTURE))
     assert list(named_kinds(spec(), old, machine())) == [
-        NamedKind(Slot.BOOTSTRAP, BOOTSTRAP.group_kind, "v1beta2", referred=True),
-        NamedKind(Slot.INFRASTRUCTURE, INFRASTRUCTURE.group_kind, "v1beta2", referred=True),
-        NamedKind(Slot.INFRASTRUCTURE, OLD_INFRASTRUCTURE.group_kind, "", referred=True),
+        NamedKind(ChildRole.BOOTSTRAP, BOOTSTRAP.group_kind, "v1beta2", referred=True),
+        NamedKind(ChildRole.INFRASTRUCTURE, INFRASTRUCTURE.group_kind, "v1beta2", referred=True),
+        NamedKind(ChildRole.INFRASTRUCTURE, OLD_INFRASTRUCTURE.group_kind, "", referred=True),
     ]
     edited = spec(bootstrap=None, infrastructure=None)
     assert list(named_kinds(edited, stored_status(), machine())) == [
-        NamedKind(Slot.BOOTSTRAP, BOOTSTRAP.group_kind, referred=True),
-        NamedKind(Slot.INFRASTRUCTURE, INFRASTRUCTURE.group_kind, referred=True),
+        NamedKind(ChildRole.BOOTSTRAP, BOOTSTRAP.group_kind, referred=True),
+        NamedKind(ChildRole.INFRASTRUCTURE, INFRASTRUCTURE.group_kind, referred=True),
     ]
 
 
@@ -333,7 +333,9 @@ def test_a_kind_that_the_admission_policy_takes_for_another_is_refused() -> None
 def test_templates_that_are_served_have_a_resource_at_their_version() -> None:
     asked = spec(infrastructure=TemplateKind(INFRASTRUCTURE.group_kind, "v1"))
     found = template_resources(Cached(), asked)
-    assert {slot: resource.api_version for slot, resource in found.items()} == {Slot.BOOTSTRAP: BOOTSTRAP.api_version}
+    assert {slot: resource.api_version for slot, resource in found.items()} == {
+        ChildRole.BOOTSTRAP: BOOTSTRAP.api_version
+    }
 
 
 def test_a_definition_of_machines_that_serves_no_version_is_explained() -> None:

@@ -13,8 +13,8 @@ from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.run import after_failure, after_refusal
 from fivespot.controllers.scheduledmachine.decide.step_errors import RefusedStep
 from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
-from fivespot.controllers.scheduledmachine.observe.snapshot import Slot
-from fivespot.controllers.scheduledmachine.report.differences import provider_text_only, schedule_edited
+from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole
+from fivespot.controllers.scheduledmachine.report.differences import schedule_edited, schedule_text_only
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.runtime import find_condition, merge_diff
@@ -166,7 +166,7 @@ def test_everything_that_is_written_fits_the_published_schema() -> None:
     for s in (
         snapshot(Resolved(True, display), machine=ready_machine(node_uid="n-1"), stored=over),
         snapshot(Resolved(False, display), machine=machine(), stored=over),
-        snapshot(LOST, children=(child(Slot.BOOTSTRAP),)),
+        snapshot(LOST, children=(child(ChildRole.BOOTSTRAP),)),
     ):
         _, stored = judged(s)
         parsed = ScheduledMachineStatus.model_validate(stored)
@@ -202,7 +202,7 @@ def readings(first: Resolution, second: Resolution) -> bool:
     s = snapshot(second, machine=ready_machine(), stored=stored_status(old), unreadable_for=60.0)
     new = judged(s)[1]
     assert merge_diff(old, new)
-    return provider_text_only(old, new)
+    return schedule_text_only(old, new)
 
 
 @pytest.mark.contract("A3")
@@ -252,8 +252,8 @@ def test_everything_else_is_more_than_display(edit: Any) -> None:
     new = copy.deepcopy(old)
     assert new["conditions"][1]["type"] == "MachineReady"
     edit(new)
-    assert not provider_text_only(old, new)
-    assert provider_text_only(old, copy.deepcopy(old))
+    assert not schedule_text_only(old, new)
+    assert schedule_text_only(old, copy.deepcopy(old))
 
 
 # Events ---------------------------------------------------------------------------------------------------------
@@ -354,7 +354,7 @@ def test_an_edit_of_the_schedule_hurries_a_write_only_once_its_provider_has_seen
 @pytest.mark.parametrize("annotations", [{}, {"cluster.x-k8s.io/paused": ""}], ids=["deletion fails", "held"])
 def test_a_replacement_that_has_to_wait_does_not_forget_the_lost_infrastructure_object(annotations) -> None:
     s = snapshot(machine=machine())
-    s = after(s, decide(s), world=replace(s.world, children=(child(Slot.BOOTSTRAP),)))
+    s = after(s, decide(s), world=replace(s.world, children=(child(ChildRole.BOOTSTRAP),)))
     waiting = replace(s, head=replace(s.head, annotations=annotations))
     assert decide(s).replacement == "Lost"
     assert decide(after(waiting, decide(waiting), head=s.head)).steps == decide(s).steps

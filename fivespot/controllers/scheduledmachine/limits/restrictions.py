@@ -1,4 +1,4 @@
-"""Holds by administrators: the stop for everything, and the wait for the admission policy (contract B8.4).
+"""The administrator's restrictions: the stop for everything, and the wait for the admission policy (contract B8.4).
 
 The manager updates them, and the controller reads them for each decision.
 """
@@ -16,7 +16,7 @@ from fivespot.runtime import Object
 from fivespot.runtime.objects import field_writer
 from fivespot.runtime.telemetry import EventNote
 
-from ..observe.snapshot import CreationHold
+from ..observe.snapshot import CreationDelay
 
 _TEXT: Final = 256
 """The maximum length of the administrator's reason in messages, in bytes."""
@@ -24,7 +24,7 @@ _TEXT: Final = 256
 _log = structlog.get_logger("fivespot.scheduledmachine")
 
 
-class Holds:
+class Restrictions:
     """The stop and the wait for the admission policy, for all machines of the process.
 
     :param require_policy: hold back every creation until the admission policies are known to be in force.
@@ -41,7 +41,7 @@ class Holds:
         self._subscribers: list[Callable[[], None]] = []
 
     def subscribe(self, changed: Callable[[], None]) -> None:
-        """Register a callback for when a hold begins, changes or ends."""
+        """Register a callback for when a restriction begins, changes or ends."""
         self._subscribers.append(changed)
 
     def lease_observed(self, lease: Object) -> EventNote | None:
@@ -74,8 +74,8 @@ class Holds:
             self._changed()
 
     @property
-    def creation(self) -> CreationHold | None:
-        """The hold on all creations while an admission policy is not in force, or None."""
+    def creation(self) -> CreationDelay | None:
+        """The delay of all creations while an admission policy is not in force, or None."""
         if not self._require_policy:
             return None
         problem = "it is not known yet whether the admission policy is bound"
@@ -84,7 +84,7 @@ class Holds:
         if not problem:
             return None
         message = f"{problem}; nothing is created until it is in force (--require-admission-policy)"
-        return CreationHold(Reason.ADMISSION_POLICY_MISSING, message)
+        return CreationDelay(Reason.ADMISSION_POLICY_MISSING, message)
 
     def policy_note(self) -> str:
         """A remark for ``/readyz``: the policies that are not in force."""

@@ -75,16 +75,16 @@ class Status(msgspec.Struct, frozen=True, rename="camel"):
     infrastructure_ref: _Template | None = None
 
 
-class Wishes(msgspec.Struct, frozen=True):
+class WorkloadView(msgspec.Struct, frozen=True):
     """The parts of a ScheduledMachine that concern its workload cluster."""
 
     spec: Spec = Spec()
     status: Status = Status()
 
 
-_decoder = msgspec.json.Decoder(Wishes)
+_decoder = msgspec.json.Decoder(WorkloadView)
 
 
-def read_wishes(obj: Object) -> Wishes:
+def read_workload_view(obj: Object) -> WorkloadView:
     """:raises ProtocolError: the object does not match the schema."""
     return obj.decode_as(_decoder, truncate=True)

@@ -40,7 +40,7 @@ class Close(NamedTuple):
         return (Condition(CLOSE_CERTAIN, "True", CLOSE_CERTAIN, message),) if self.certain else ()
 
 
-def with_held_close(
+def with_kept_close(
     status: Mapping[str, Any],
     verdict: Verdict,
     base: Verdict | DecisionFailure,
@@ -52,11 +52,11 @@ def with_held_close(
     :param base: the result of the schedule itself, under its overrides.
     """
     doubt = base.doubt or (NOTHING_KNOWN if isinstance(base, DecisionFailure) else None)
-    close = held_close(status, doubt, records, now) if doubt is not None and verdict.active else None
+    close = kept_close(status, doubt, records, now) if doubt is not None and verdict.active else None
     return verdict if close is None else replace(verdict, until=min(close.time, verdict.until or NEVER))
 
 
-def held_close(
+def kept_close(
     status: Mapping[str, Any], doubt: Doubt, records: Sequence[OverrideRecord], now: datetime
 ) -> Close | None:
     """Return the close of an active schedule. It is in the past if it is overdue.
