@@ -1,4 +1,4 @@
-"""Draw the charts of docs/performance.md from a result of ``./dev bench peers -o json``, and print its table."""
+"""Draw the charts of the performance page from a result of ``./dev bench peers -o json``, and print its table."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The names of earlier releases, which keep working and warn with their successors (``docs/support.md``).
+"""The names of earlier releases, which keep working and warn with their successors (``docs/reference/support.md``).
 
 A name that left a module gets an entry in :data:`MOVED`; an argument, method or attribute gets :func:`renamed`. This
 module imports nothing of fivespot before an old name is used, so every layer may import it.

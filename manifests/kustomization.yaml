@@ -1,7 +1,7 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 # The default layout: `kubectl apply --server-side -k manifests`. It leaves out monitoring/, which needs the Prometheus
-# Operator. docs/install.md describes the other layouts and the Helm chart.
+# Operator. docs/operate/install.md describes the other layouts and the Helm chart.
 resources:
   - crds/capitalmarketsschedules.yaml
   - crds/changefreezeschedules.yaml

@@ -55,7 +55,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption("--server", choices=("real", "embedded"), default="embedded", help="the API server (embedded)")
     group.addoption("--programs", action="store_true", help="also tests that need built programs, as --server real")
     group.addoption("--long", action="store_true", help="also what takes long on the chosen server")
-    group.addoption("--contract", metavar="ID[,ID]", help="only tests of these rules of docs/contract.md")
+    group.addoption("--contract", metavar="ID[,ID]", help="only tests of these rules of docs/reference/contract.md")
     group.addoption("--contract-report", metavar="FILE", help="write which tests prove which rule, as JSON")
     group.addoption("--order-seed", type=int, default=1, metavar="N", help="the order of files, and of their tests")
 

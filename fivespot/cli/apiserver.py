@@ -44,7 +44,7 @@ def apiserver(port: int, kubeconfig: Path | None, with_crds: bool, with_cluster_
     """Serve the Kubernetes API from memory on 127.0.0.1, until Ctrl-C.
 
     All objects are lost when it ends. There is no authentication and no authorization: every process on this computer
-    may do everything. docs/apiserver.md lists the supported parts of the API.
+    may do everything. docs/develop/apiserver.md lists the supported parts of the API.
     """
     if kubeconfig is not None and (kubeconfig.exists() or kubeconfig.is_symlink()):
         raise ConfigError(f"--kubeconfig {kubeconfig}: the file exists and is not overwritten")

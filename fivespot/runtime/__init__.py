@@ -1,6 +1,6 @@
 """A controller runtime for asyncio: informers, shared caches, work queues, controllers, and a manager that runs them.
 
-It knows Kubernetes and nothing of machines, and imports nothing of the rest of fivespot. ``docs/runtime`` has hello
+It knows Kubernetes and nothing of machines, and imports nothing of the rest of fivespot. ``docs/develop`` has hello
 world, a tutorial, and what is guaranteed and what is not; ``examples`` has programs to start from.
 
 ``__all__`` lists what most controllers need; ``operator``, ``webhooks``, ``models``, ``crd`` and ``resources`` have the

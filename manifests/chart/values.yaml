@@ -1,4 +1,4 @@
-# docs/install.md explains the layouts and the larger topics. values.schema.json rejects unknown and malformed values.
+# docs/operate/install.md explains the layouts. values.schema.json rejects unknown and malformed values.
 
 # combined: one Deployment runs the machine controller and the schedule providers.
 # split: the providers get a Deployment and a ServiceAccount of their own, without any right on machines.
@@ -122,7 +122,7 @@ exchangeData: ""
 # Namespaces whose ChangeFreezeSchedules may read calendars from ConfigMaps. The provider may read every ConfigMap there.
 calendarNamespaces: []
 
-# For killIfCommands, kata, and edits of nodeTaints on a running Node; see docs/workload-clusters.md.
+# For killIfCommands, kata, and edits of nodeTaints on a running Node; see docs/operate/workload-clusters.md.
 workloadAccess:
   # Where ScheduledMachines may reach their workload cluster. The manager may read every Secret there.
   namespaces: []

@@ -67,7 +67,7 @@ def test_a_pool_that_others_apply_is_handed_over_without_the_loss_of_a_machine(
         spec = {"schedule": environment.schedules.reference(), "capacity": {"activeValue": size}}
         api.create(scaling(name, namespace, of=deployments, **spec))
     with ManagerProcess(environment.plane, *SHIPPED, "--lease-name=5spot-fleet-leader", account=FLEET_ACCOUNT):
-        run_from_page(environment, "scheduledcapacity.md", namespace, tmp_path)
+        run_from_page(environment, "reference/scheduledcapacity.md", namespace, tmp_path)
         assert apply("batch", "--server-side") == 4
         says("argo", "SizeKept", "False")
         apply("argo", "--server-side", "--force-conflicts", replicas=2)
@@ -77,7 +77,7 @@ def test_a_pool_that_others_apply_is_handed_over_without_the_loss_of_a_machine(
             says(name, "CapacityWritten", "True")
         assert machines() == before
 
-        run_from_page(environment, "install.md", namespace, tmp_path)
+        run_from_page(environment, "operate/install.md", namespace, tmp_path)
         assert machines() == set()
     environment.delete_namespace(namespace)
 

@@ -113,7 +113,7 @@ def test_flux_passes_waits_and_fails_alike_on_a_machine_a_set_and_a_capacity(
 def test_the_emergency_command_outlasts_a_sync_unless_the_manifest_has_the_field(
     environment: Environment, scenario: LiveScenario, git: flux.Repository
 ) -> None:
-    [command] = re.findall(r"`kubectl ([^`]*killSwitch[^`]*)`", (DOCS / "runbooks.md").read_text())
+    [command] = re.findall(r"`kubectl ([^`]*killSwitch[^`]*)`", (DOCS / "operate" / "runbooks.md").read_text())
     *plain, flag = shlex.split(command.replace("NAMESPACE", scenario.namespace).replace("NAME", scenario.name))
     manifest = scenario.body()
 

@@ -43,7 +43,7 @@ def follow(page: str, environment: Environment, namespace: str) -> None:
 
 def test_a_machine_goes_and_comes_back_and_both_are_timed(environment: Environment) -> None:
     before = environment.manager.metrics()
-    follow("demo.md", environment, sandbox(environment))
+    follow("guides/demo.md", environment, sandbox(environment))
     after = environment.manager.metrics()
     for name in ("fivespot_machine_lead_time_seconds_sum", "fivespot_machine_drain_time_seconds_count"):
         assert total(after, name) - total(before, name) >= 1, name
@@ -63,15 +63,15 @@ def test_the_manager_exports_the_labels_that_the_table_of_metrics_states(environ
 
 
 def test_a_machine_is_put_on_a_schedule_and_taken_back(environment: Environment) -> None:
-    follow("schedule-a-machine.md", environment, sandbox(environment, machine=False))
+    follow("guides/schedule-a-machine.md", environment, sandbox(environment, machine=False))
 
 
-@pytest.mark.parametrize("page", ["migrating-from-other-tools.md", "monitoring.md"])
+@pytest.mark.parametrize("page", ["guides/migrating-from-other-tools.md", "operate/monitoring.md"])
 def test_a_page_works_in_an_empty_namespace(environment: Environment, page: str) -> None:
     follow(page, environment, environment.namespace("page", cluster=None))
 
 
-@pytest.mark.parametrize("page", ["manualschedule.md", "overrides.md"])
+@pytest.mark.parametrize("page", ["schedules/manualschedule.md", "schedules/overrides.md"])
 def test_a_page_works_on_its_first_example(environment: Environment, page: str) -> None:
     namespace = environment.namespace("page", cluster=None)
     example = json.dumps(manifests_of(DOCS / page)[0])
@@ -81,7 +81,12 @@ def test_a_page_works_on_its_first_example(environment: Environment, page: str) 
 
 def test_the_server_accepts_the_kubectl_commands_in_the_prose_of_the_runbooks(environment: Environment) -> None:
     namespace = sandbox(environment)
-    pages = ("runbooks.md", "troubleshooting.md", "scheduledmachine.md", "cluster-api.md")
+    pages = (
+        "operate/runbooks.md",
+        "operate/troubleshooting.md",
+        "reference/scheduledmachine.md",
+        "reference/cluster-api.md",
+    )
     commands = {command for page in pages for command in re.findall("`kubectl ([^`]+)`", (DOCS / page).read_text())}
     assert len(commands) > 20
     for command in sorted(commands):

@@ -1,4 +1,4 @@
-"""The commands of docs/operations.md work on a fresh installation."""
+"""The commands of docs/operate/operations.md work on a fresh installation."""
 
 from __future__ import annotations
 
@@ -21,4 +21,6 @@ def test_the_commands_succeed(own_control_plane: Callable[..., ControlPlane], tm
     install(plane)
     with ManagerProcess(plane, "--enable-leader-election") as manager:
         eventually(lambda: manager.metrics()["fivespot_is_leader"], 60, what="the Lease exists")
-        read_page(MANIFESTS.parent / "docs" / "operations.md").run(tmp_path, shell_in(tmp_path, plane, "default"), 200)
+        read_page(MANIFESTS.parent / "docs" / "operate" / "operations.md").run(
+            tmp_path, shell_in(tmp_path, plane, "default"), 200
+        )

@@ -93,7 +93,7 @@ def test_a_program_on_the_host_takes_it_out_until_a_person_ends_that():
                 select(plane.audit(since=mark), user=MANAGER_USER, verbs="create", resource="machines", code=201) == []
             )
 
-            page = (REPOSITORY / "docs" / "emergency-reclaim.md").read_text()
+            page = (REPOSITORY / "docs" / "operate" / "emergency-reclaim.md").read_text()
             [words] = [line.split()[1:] for line in page.splitlines() if line.startswith("fivespot reclaim ")]
             command = [sys.executable, "-m", "fivespot.cli", *words]
             subprocess.run([*command, f"--kubeconfig={plane.admin_kubeconfig}"], check=True, capture_output=True)

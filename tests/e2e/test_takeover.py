@@ -23,7 +23,7 @@ from support.sandbox import shell_in
 from support.scenario import MACHINES
 from support.transcript import shell
 
-PAGE = MANIFESTS.parent / "docs" / "migrating-from-5-spot.md"
+PAGE = MANIFESTS.parent / "docs" / "guides" / "migrating-from-5-spot.md"
 ALWAYS = {"daysOfWeek": ["mon-sun"], "hoursOfDay": ["0-23"]}
 WINDOWS = {"windows": [{"days": ["mon-sun"], "start": "00:00", "end": "24:00"}]}
 OURS, THEIRS = "fivespot", "5-Spot"

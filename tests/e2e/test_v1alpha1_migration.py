@@ -17,7 +17,7 @@ from support.machines import machine
 from support.sandbox import shell_in
 from support.scenario import BOOTSTRAP, INFRASTRUCTURE, MACHINES, Scenario
 
-PAGE = MANIFESTS.parent / "docs" / "migrating-from-5-spot.md"
+PAGE = MANIFESTS.parent / "docs" / "guides" / "migrating-from-5-spot.md"
 OLD = {"apiVersion": "5spot.finos.org/v1alpha1", "kind": "ScheduledMachine"}
 
 

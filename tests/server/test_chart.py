@@ -351,7 +351,7 @@ def test_values_that_cannot_work_are_rejected_by_name(values: Json, message: str
 @pytest.mark.server
 def test_exported_calendars_are_loaded_by_the_commands_of_their_page(own_control_plane, tmp_path: Path) -> None:
     plane = own_control_plane(audit=False, crds=[])
-    page = (MANIFESTS.parent / "docs/exchanges.md").read_text()
+    page = (MANIFESTS.parent / "docs/schedules/exchanges.md").read_text()
     (commands,) = re.findall(r"test_chart.py -->\n```sh\n(.*?)```", page, re.DOTALL)
     (tmp_path / "manifests").symlink_to(MANIFESTS)
     path = os.pathsep.join([str(HELM.find().parent), str(Path(sys.executable).parent), os.environ["PATH"]])

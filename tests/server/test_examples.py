@@ -22,8 +22,8 @@ from support.programs import Program
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 EXAMPLES = REPOSITORY / "examples"
-OVERVIEW = REPOSITORY / "docs" / "runtime" / "README.md"
-TUTORIAL = REPOSITORY / "docs" / "runtime" / "tutorial.md"
+OVERVIEW = REPOSITORY / "docs" / "develop" / "library.md"
+TUTORIAL = REPOSITORY / "docs" / "develop" / "write-a-controller.md"
 CRD = ("apiextensions.k8s.io/v1", "CustomResourceDefinition")
 
 Start = Callable[..., Program]

@@ -1,4 +1,4 @@
-"""A repository sees no drift, and the health checks for Argo CD and Flux judge real statuses as docs/gitops.md says.
+"""A repository sees no drift, and the health checks for Argo CD and Flux judge real statuses as their page says.
 
 The checks are built by kustomize. Flux's are evaluated by its own libraries; Argo CD's as it documents it, in Lua 5.1
 without the standard libraries.
@@ -38,6 +38,7 @@ from simulation.pools import TIDES, World
 from support import eventually, flux, make_namespace
 from support.capacities import POOLS, TIDE, pool, pool_crd, scaling
 from support.doc_pages import manifests_of
+from support.kind_pages import page_of
 from support.machines import MACHINE, SCHEDULE, machine, schedule
 from support.scenario import BOOTSTRAP, MACHINES
 from support.schedule_kinds import body
@@ -81,7 +82,7 @@ def test_every_kind_has_both_checks(checks: HealthChecks) -> None:
 def first_examples(namespace: str) -> list[Json]:
     """The first object of each kind on its page."""
     kinds = ("ScheduledMachine", *SHIPPED)
-    found = (next(obj for obj in manifests_of(DOCS / f"{kind.lower()}.md") if obj["kind"] == kind) for kind in kinds)
+    found = (next(obj for obj in manifests_of(page_of(kind)) if obj["kind"] == kind) for kind in kinds)
     return [{**obj, "metadata": {"name": "new", "namespace": namespace}} for obj in found]
 
 
@@ -308,8 +309,8 @@ def test_no_kind_differs_from_its_manifest_after_a_reconcile(
     api: Api, kubectl: Callable[..., str], namespace: str, options: list[str]
 ) -> None:
     """The examples of each kind's page, whose lists would show a default that the schema fills in."""
-    pages: dict[Path, str] = {DOCS / f"{kind.lower()}.md": kind for kind in ("ScheduledMachine", *SHIPPED)}
-    pages[DOCS / "overrides.md"] = SCHEDULE[1]
+    pages: dict[Path, str] = {page_of(kind): kind for kind in ("ScheduledMachine", *SHIPPED)}
+    pages[DOCS / "schedules" / "overrides.md"] = SCHEDULE[1]
     examples = [obj for page, kind in pages.items() for obj in manifests_of(page) if obj["kind"] == kind]
     assert {obj["kind"] for obj in examples} == set(pages.values())
     for number, obj in enumerate(examples):

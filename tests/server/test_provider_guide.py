@@ -13,7 +13,7 @@ from support.doc_pages import read_page
 
 pytestmark = pytest.mark.programs
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "write-a-provider.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs" / "develop" / "write-a-provider.md"
 SECONDS = 270.0
 """Two minutes on two busy cores; most of it is waiting for what the page waits for."""
 

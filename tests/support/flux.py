@@ -22,9 +22,9 @@ _WORDS = {"Current": "current", "Failed": "failed", "InProgress": "in progress",
 
 
 def documented(folder: Path) -> tuple[Json, Json]:
-    """Return Argo CD's settings and the Flux Kustomization of docs/gitops.md, with both components applied."""
+    """Return Argo CD's settings and the Flux Kustomization of docs/operate/gitops.md, with both components applied."""
     shutil.copytree(MANIFESTS / "gitops", folder / "fivespot")
-    kustomization, flux = manifests_of(MANIFESTS.parent / "docs" / "gitops.md")
+    kustomization, flux = manifests_of(MANIFESTS.parent / "docs" / "operate" / "gitops.md")
     kustomization["components"].append("fivespot/flux")
     settings = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "argocd-cm"}, "data": {"url": "kept"}}
     (folder / "kustomization.yaml").write_text(yaml.safe_dump(kustomization))

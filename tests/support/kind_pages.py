@@ -13,9 +13,15 @@ from .schedule_kinds import COMPOSITE, MIRROR, PROMETHEUS, Json
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 
 
+def page_of(kind: str) -> Path:
+    """Return the page that describes a kind."""
+    [page] = DOCS.glob("*/combining.md" if kind == COMPOSITE else f"*/{kind.lower()}.md")
+    return page
+
+
 def tables(kind: str, first_column: str) -> Iterator[tuple[list[Json], list[list[str]]]]:
     """Yield the objects above each table of a kind's page that begins with this column, and its rows."""
-    text = (DOCS / f"{kind.lower()}.md").read_text()
+    text = page_of(kind).read_text()
     for table in re.finditer(rf"^\| {re.escape(first_column)} \|.*\n.*\n((?:\|.*\n)+)", text, re.MULTILINE):
         blocks = re.findall(r"^```yaml\n(.*?)^```$", text[: table.start()], re.MULTILINE | re.DOTALL)
         rows = [[cell.strip(" `") for cell in row.strip("|").split("|")] for row in table[1].splitlines()]

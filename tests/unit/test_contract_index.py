@@ -1,4 +1,4 @@
-"""Tests and `docs/contract.md` agree: every rule has a test with its id, or is marked as planned on the page."""
+"""Tests and the contract agree: every rule has a test with its id, or is marked as planned on the page."""
 
 from __future__ import annotations
 

@@ -24,13 +24,13 @@ from support.verdicts import prepared
 ROOT = Path(__file__).parents[2]
 PAGES = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
 SCHEDULES = {
-    ROOT / "docs" / "timebasedspotschedule.md": "TimeBasedSpotSchedule",
-    ROOT / "docs" / "capitalmarketsschedule.md": "CapitalMarketsSchedule",
-    ROOT / "docs" / "exchanges.md": "CapitalMarketsSchedule",
-    ROOT / "docs" / "changefreezeschedule.md": "ChangeFreezeSchedule",
+    ROOT / "docs" / "schedules" / "timebasedspotschedule.md": "TimeBasedSpotSchedule",
+    ROOT / "docs" / "schedules" / "capitalmarketsschedule.md": "CapitalMarketsSchedule",
+    ROOT / "docs" / "schedules" / "exchanges.md": "CapitalMarketsSchedule",
+    ROOT / "docs" / "schedules" / "changefreezeschedule.md": "ChangeFreezeSchedule",
 }
 """Pages on a kind of schedule whose tables of instants and of mistakes are checked."""
-OPERATIONS = ROOT / "docs" / "operations.md"
+OPERATIONS = ROOT / "docs" / "operate" / "operations.md"
 
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")

@@ -22,7 +22,7 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.virtual_time import run_virtual
 
 ACCEPTED = {line for lines in yaml.safe_load((RECORDS / "accepted.yaml").read_text()).values() for line in lines}
-REMEDY = "restore these (docs/support.md), or list in tests/releases/accepted.yaml why no program or object can notice"
+REMEDY = "restore these, or list in tests/releases/accepted.yaml why no program or object can notice"
 
 pytestmark = pytest.mark.filterwarnings("ignore:.* is deprecated; use :DeprecationWarning")
 

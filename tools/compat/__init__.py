@@ -1,4 +1,4 @@
-"""Records what a release offers and stores, and compares the code of today with those records (``docs/support.md``)."""
+"""Records what a release offers and stores, and compares the code of today with those records."""
 
 from __future__ import annotations
 

@@ -11,13 +11,19 @@ from typing import Final
 from . import read_record
 
 _BLOCK: Final = re.compile(r"^```(?:python|yaml)\n# ([\w.-]+\.(?:py|yaml))\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-_PAGES: Final = ("runtime/README.md", "runtime/tutorial.md", "testing.md", "write-a-provider.md")
+_PAGES: Final = (
+    "develop/library.md",
+    "develop/write-a-controller.md",
+    "develop/testing.md",
+    "develop/write-a-provider.md",
+)
+_PAGES_UP_TO_0_3: Final = ("runtime/README.md", "runtime/tutorial.md", "testing.md", "write-a-provider.md")
 
 
 def collect(checkout: Path) -> dict[str, str]:
     """Return path -> text, in the folders ``examples``, ``pages`` and ``provider``."""
     files = {f"examples/{file.name}": file.read_text() for file in checkout.glob("examples/*.py")}
-    for page in _PAGES:
+    for page in _PAGES if (checkout / "docs" / "develop").is_dir() else _PAGES_UP_TO_0_3:
         for name, text in _BLOCK.findall((checkout / "docs" / page).read_text()):
             files[f"pages/{name}"] = files.get(f"pages/{name}", "") + text
     with tempfile.TemporaryDirectory() as folder:

@@ -1,4 +1,4 @@
-"""The public Python modules, and those of their names that are documented (``docs/support.md``)."""
+"""The public Python modules, and those of their names that are documented (``docs/reference/support.md``)."""
 
 from __future__ import annotations
 

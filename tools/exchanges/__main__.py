@@ -22,7 +22,7 @@ ROOT: Final = Path(__file__).parents[2]
 TABLE: Final = Path(__file__).with_name("exchanges.toml")
 DATA: Final = ROOT / "fivespot/schedule/market/exchanges"
 FINGERPRINTS: Final = ROOT / "tests/unit/providers/capitalmarkets/source_fingerprints.json"
-PAGE: Final = ROOT / "docs/exchange-data.md"
+PAGE: Final = ROOT / "docs/schedules/exchange-data.md"
 MARK: Final = "<!-- The rest is written by ./dev exchanges from tools/exchanges/exchanges.toml. -->"
 
 

@@ -38,6 +38,6 @@ def _rule(metric: Metric, alert: Alert) -> dict[str, Any]:
         "annotations": {
             "summary": alert.summary,
             "description": metric.text(alert.description),
-            "runbook": f"docs/runbooks.md#{alert.name.lower()}",
+            "runbook": f"docs/operate/runbooks.md#{alert.name.lower()}",
         },
     }

@@ -40,7 +40,7 @@ def unavailable() -> str | None:
         return "test hosts need root on Linux, for their namespaces and mounts; run the command with sudo"
     needed = ["unshare", "pivot_root", "ip", *(() if _installed().is_file() else ("apt-get", "dpkg-deb", "micromamba"))]
     if missing := [name for name in needed if shutil.which(name) is None]:
-        return f"test hosts need {', '.join(missing)} on PATH; see docs/demo.md"
+        return f"test hosts need {', '.join(missing)} on PATH; see docs/guides/demo.md"
     kubernetes = kubernetes_version()
     if not 0 <= int(kubernetes.split(".")[1]) - int(KUBELET.split(".")[1]) <= _KUBELET_SKEW:
         return f"test hosts have kubelet {KUBELET}, which Kubernetes {kubernetes} does not support"

@@ -13,7 +13,7 @@ from fivespot.api import names
 from fivespot.explanation.live import served_group
 from fivespot.runtime import Client, ConfigError, Discovery, GroupKind, Resource
 
-INSTALL: Final = "install fivespot with Helm or kustomize; see docs/install.md"
+INSTALL: Final = "install fivespot with Helm or kustomize; see docs/operate/install.md"
 MACHINE: Final = GroupKind(names.CLUSTER_API_GROUP, "Machine")
 
 

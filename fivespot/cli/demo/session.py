@@ -46,7 +46,7 @@ from .sample import NAMESPACE, STAND_INS, START_OF_DAY, ZONE, bodies
 from .tour import FIRST_MACHINE, Tour
 
 FAREWELL: Final = (
-    "stopped; nothing is left behind\nnext: schedule a machine of your own in ten minutes with docs/tutorial.md"
+    "stopped; nothing is left behind\nnext: schedule a machine of your own in ten minutes with docs/guides/tutorial.md"
 )
 
 _STRIDE: Final = 60.0

@@ -75,7 +75,9 @@ def _report_down(manager: DeployedManager, evidence: str, result: CheckResult) -
         result.error("ManagerDown", f"no manager is leading: {evidence}", advice, command)
     else:
         problem = f"no manager was found: you see no Deployment of an installation, and {evidence}"
-        result.error("ManagerDown", problem, "Unless it runs outside the cluster, install it; see docs/install.md.")
+        result.error(
+            "ManagerDown", problem, "Unless it runs outside the cluster, install it; see docs/operate/install.md."
+        )
 
 
 async def check_clock(installation: Installation, result: CheckResult) -> None:

@@ -18,7 +18,7 @@ from .access import Right, review
 from .findings import CheckResult
 from .installation import Installation
 
-_GUIDE: Final = "docs/migrating-from-5-spot.md"
+_GUIDE: Final = "docs/guides/migrating-from-5-spot.md"
 _THEIRS: Final = Selector.labels({"app.kubernetes.io/name": "5spot"})
 _DEPLOYMENTS: Final = Resource("apps", "v1", "deployments", "Deployment")
 _REPLICA_SETS: Final = Resource("apps", "v1", "replicasets", "ReplicaSet")

@@ -1,4 +1,4 @@
-# Values for OpenShift; see docs/install.md.
+# Values for OpenShift; see docs/operate/install.md.
 podSecurityContext: {runAsUser: null, runAsGroup: null, fsGroup: null}
 networkPolicy:
   dnsTo: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: openshift-dns}}}]

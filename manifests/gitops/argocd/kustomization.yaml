@@ -1,4 +1,4 @@
-# Adds fivespot's health checks to the ConfigMap argocd-cm. See docs/gitops.md.
+# Adds fivespot's health checks to the ConfigMap argocd-cm. See docs/operate/gitops.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 configMapGenerator:

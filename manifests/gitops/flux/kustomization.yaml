@@ -1,4 +1,4 @@
-# Adds fivespot's health checks to the Flux Kustomizations that have the label below. See docs/gitops.md.
+# Adds fivespot's health checks to the Flux Kustomizations that have the label below. See docs/operate/gitops.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

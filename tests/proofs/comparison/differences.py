@@ -42,7 +42,7 @@ def difference(embedded: Entry, real: Entry) -> str:
 
 
 def known_difference(embedded: Entry, real: Entry) -> str:
-    """Return the row of "Known differences" in ``docs/apiserver.md`` that explains a difference; "" if none does."""
+    """Return the known difference in ``docs/develop/apiserver.md`` that explains this one; "" if none does."""
     if real.call.method == "WATCH":
         return "a write that changes only a time in `managedFields`" if _same_changes(embedded.body, real.body) else ""
     if real.call.path == DEFINITIONS and (embedded.status, real.status) == (201, 422):

@@ -29,7 +29,7 @@ class Tally:
     """The exchanges so far.
 
     :param equal: by status code.
-    :param known: differences that ``docs/apiserver.md`` lists.
+    :param known: differences that ``docs/develop/apiserver.md`` lists.
     """
 
     equal: Counter[int] = field(default_factory=Counter)

@@ -45,7 +45,9 @@ def _prove(scratch: Path) -> Facts:
 
 def _provider_image(project: Path) -> Image:
     run(sys.executable, "-m", "fivespot.cli", "new-provider", "NightShift", "--output", project)
-    recipe = (REPOSITORY / "docs" / "image.md").read_text().partition("```dockerfile\n")[2].partition("```")[0]
+    recipe = (
+        (REPOSITORY / "docs" / "operate" / "image.md").read_text().partition("```dockerfile\n")[2].partition("```")[0]
+    )
     (project / "Containerfile").write_text(
         re.sub("FROM .*", f"FROM localhost/fivespot:{native_architecture()}", recipe)
     )

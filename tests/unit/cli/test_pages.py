@@ -22,11 +22,11 @@ def consoles(page: str) -> list[tuple[str, str]]:
 
 
 def test_the_page_on_timelines_shows_what_the_command_prints(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    text = (ROOT / "docs" / "timeline.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs" / "guides" / "timeline.md").read_text(encoding="utf-8")
     [schedule] = re.findall(r"^```yaml\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
     (tmp_path / "nights.yaml").write_text(schedule)
     monkeypatch.chdir(tmp_path)
-    shown = consoles("timeline.md")
+    shown = consoles("guides/timeline.md")
     assert len(shown) == 2
     for command, printed in shown:
         result = CliRunner().invoke(cli, shlex.split(command), catch_exceptions=False)
@@ -34,6 +34,6 @@ def test_the_page_on_timelines_shows_what_the_command_prints(tmp_path: Path, mon
 
 
 def test_the_page_on_reasons_shows_what_the_command_prints() -> None:
-    [(command, printed)] = consoles("why.md")
+    [(command, printed)] = consoles("guides/why.md")
     assert command == "why team-a/web-1"
     assert printed == GRACE

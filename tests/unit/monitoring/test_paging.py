@@ -1,4 +1,4 @@
-"""The manager's metrics reach Slack and PagerDuty through the shipped rules and the configuration in docs/paging.md."""
+"""The manager's metrics reach Slack and PagerDuty through the shipped rules and the documented configuration."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ async def metrics_of_two_late_machines() -> bytes:
 def test_a_server_that_is_not_back_pages_and_slack_names_every_late_machine() -> None:
     with asyncio.Runner(loop_factory=VirtualTimeLoop) as runner:
         metrics = runner.run(metrics_of_two_late_machines())
-    [config] = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs" / "paging.md").read_text(), re.DOTALL)
+    [config] = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs" / "operate" / "paging.md").read_text(), re.DOTALL)
     rules = ROOT / "manifests" / "monitoring" / "fivespot.rules"
     with ExitStack() as stack:
         try:

@@ -43,7 +43,7 @@ def scraped(series: str) -> str:
 def as_unit_test(case: dict[str, Any]) -> dict[str, Any]:
     alert = next(alert for metric in all_metrics() for alert in metric.alerts if alert.name == case["alert"])
     labels = {"severity": alert.severity, **case.get("labels", {})}
-    annotations = {"summary": alert.summary, "runbook": f"docs/runbooks.md#{alert.name.lower()}"}
+    annotations = {"summary": alert.summary, "runbook": f"docs/operate/runbooks.md#{alert.name.lower()}"}
     expected: dict[int, list[object]] = {minute: [] for minute in case["quiet"]}
     for minute, description in case["fires"].items():
         expected[minute] = [{"exp_labels": labels, "exp_annotations": annotations | {"description": description}}]

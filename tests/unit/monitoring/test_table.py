@@ -60,7 +60,9 @@ def test_every_query_of_the_dashboard_follows_the_selected_job() -> None:
 
 
 def test_every_alert_has_a_runbook_that_states_its_severity() -> None:
-    runbooks = re.findall(r"^## (\w+)\n\n(\*\*Critical)?", (ROOT / "docs" / "runbooks.md").read_text(), re.MULTILINE)
+    runbooks = re.findall(
+        r"^## (\w+)\n\n(\*\*Critical)?", (ROOT / "docs" / "operate" / "runbooks.md").read_text(), re.MULTILINE
+    )
     alerts = {alert.name: alert.severity == "critical" for metric in all_metrics() for alert in metric.alerts}
     assert {name: bool(critical) for name, critical in runbooks} == alerts
 
@@ -71,7 +73,7 @@ def test_every_metric_that_a_page_names_exists() -> None:
     pages = [page for page in (*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")) if page.name != "contract.md"]
     spans = [span for page in pages for span in re.findall(r"`([^`\n]+)`", page.read_text())]
     named = set(re.findall(_NAME.pattern.replace('"', r"\b"), " ".join(spans)))
-    guide = (ROOT / "docs" / "migrating-from-5-spot.md").read_text().splitlines()
+    guide = (ROOT / "docs" / "guides" / "migrating-from-5-spot.md").read_text().splitlines()
     cells = [row.partition("| Absent")[0] for row in guide if "| Absent" in row]
     absent = set(re.findall(r"`(fivespot_\w+)`", " ".join(cells)))
     assert named - known == absent, "all but those of 5-Spot that the guide lists as absent"

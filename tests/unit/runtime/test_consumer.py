@@ -15,7 +15,7 @@ from support.doc_pages import python_files
 
 REPOSITORY = Path(__file__).resolve().parents[3]
 CONSUMER = REPOSITORY / "tests" / "consumer"
-TUTORIAL = REPOSITORY / "docs" / "runtime" / "tutorial.md"
+TUTORIAL = REPOSITORY / "docs" / "develop" / "write-a-controller.md"
 CACHE = REPOSITORY / ".cache" / "mypy-consumer"
 
 

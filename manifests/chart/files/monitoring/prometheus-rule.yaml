@@ -18,7 +18,7 @@ spec:
       annotations:
         summary: Machines would not start as specified at their next opening.
         description: '{{ $value }} ScheduledMachines in {{ $labels.namespace }} are not launchable ({{ $labels.reason }}).'
-        runbook: docs/runbooks.md#fivespotmachinesnotlaunchable
+        runbook: docs/operate/runbooks.md#fivespotmachinesnotlaunchable
     - alert: FivespotMachinesInError
       expr: max by (job, namespace) (fivespot_machines_by_phase{phase="Error"}) > 0
       for: 10m
@@ -27,7 +27,7 @@ spec:
       annotations:
         summary: Machines cannot be created or deleted.
         description: '{{ $value }} ScheduledMachines are in phase Error.'
-        runbook: docs/runbooks.md#fivespotmachinesinerror
+        runbook: docs/operate/runbooks.md#fivespotmachinesinerror
     - alert: FivespotMachinesReplacedOften
       expr: sum by (job, namespace, reason) (increase(fivespot_machine_replacements_total[1h])) > 4
       labels:
@@ -35,7 +35,7 @@ spec:
       annotations:
         summary: Machines are replaced again and again.
         description: More than four machines in {{ $labels.namespace }} were replaced within an hour ({{ $labels.reason }}).
-        runbook: docs/runbooks.md#fivespotmachinesreplacedoften
+        runbook: docs/operate/runbooks.md#fivespotmachinesreplacedoften
     - alert: FivespotErrorsPersist
       expr: sum by (job, namespace, error_type) (rate(fivespot_errors_total[10m])) > 0
       for: 30m
@@ -44,7 +44,7 @@ spec:
       annotations:
         summary: An error keeps recurring.
         description: Errors of type {{ $labels.error_type }} have recurred for 30 minutes.
-        runbook: docs/runbooks.md#fivespoterrorspersist
+        runbook: docs/operate/runbooks.md#fivespoterrorspersist
     - alert: FivespotDeletionOverdue
       expr: sum by (job, namespace) (increase(fivespot_finalizer_cleanup_timeouts_total[1h])) > 0
       labels:
@@ -52,7 +52,7 @@ spec:
       annotations:
         summary: The deletion of a ScheduledMachine is overdue.
         description: A deletion outlasted its time limit within the last hour. A machine may be left behind.
-        runbook: docs/runbooks.md#fivespotdeletionoverdue
+        runbook: docs/operate/runbooks.md#fivespotdeletionoverdue
     - alert: FivespotStopped
       expr: max by (job, namespace) (fivespot_stopped) == 1
       for: 1h
@@ -61,7 +61,7 @@ spec:
       annotations:
         summary: An administrator's stop is still in force.
         description: No schedule has created or deleted a machine for an hour.
-        runbook: docs/runbooks.md#fivespotstopped
+        runbook: docs/operate/runbooks.md#fivespotstopped
     - alert: FivespotAdmissionPolicyMissing
       expr: min by (job, namespace, policy) (fivespot_admission_policy_bound) == 0
       for: 5m
@@ -70,7 +70,7 @@ spec:
       annotations:
         summary: An admission policy is not in force.
         description: The ValidatingAdmissionPolicy {{ $labels.policy }} is missing, not bound or does not deny.
-        runbook: docs/runbooks.md#fivespotadmissionpolicymissing
+        runbook: docs/operate/runbooks.md#fivespotadmissionpolicymissing
     - alert: FivespotMachineUnprotected
       expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_unprotected[2m]), "namespace", "$1",
         "exported_namespace", "(.+)"))
@@ -80,7 +80,7 @@ spec:
         summary: A host is lent without emergency reclaim.
         description: The owner's programs would not take back the host of ScheduledMachine {{ $labels.namespace }}/{{ $labels.name
           }}.
-        runbook: docs/runbooks.md#fivespotmachineunprotected
+        runbook: docs/operate/runbooks.md#fivespotmachineunprotected
     - alert: FivespotWorkloadAccessFailing
       expr: max by (job, namespace, reason) (label_replace(fivespot_machines_without_access, "namespace", "$1", "exported_namespace",
         "(.+)")) > 0
@@ -91,7 +91,7 @@ spec:
         summary: A workload cluster cannot be reached.
         description: '{{ $value }} ScheduledMachines in {{ $labels.namespace }} have no access to their workload cluster:
           {{ $labels.reason }}.'
-        runbook: docs/runbooks.md#fivespotworkloadaccessfailing
+        runbook: docs/operate/runbooks.md#fivespotworkloadaccessfailing
     - alert: FivespotMachineStartStuck
       expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="NotReadyInTime"}[2m]),
         "namespace", "$1", "exported_namespace", "(.+)"))
@@ -100,7 +100,7 @@ spec:
       annotations:
         summary: A machine does not become ready.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is wanted and was not ready in time.
-        runbook: docs/runbooks.md#fivespotmachinestartstuck
+        runbook: docs/operate/runbooks.md#fivespotmachinestartstuck
     - alert: FivespotMachineNodeLost
       expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="NodeLost"}[2m]), "namespace",
         "$1", "exported_namespace", "(.+)"))
@@ -110,7 +110,7 @@ spec:
       annotations:
         summary: A machine has lost its node.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} was ready and is not any more.
-        runbook: docs/runbooks.md#fivespotmachinenodelost
+        runbook: docs/operate/runbooks.md#fivespotmachinenodelost
     - alert: FivespotMachineRemovalStuck
       expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="HandbackOverdue"}[2m]),
         "namespace", "$1", "exported_namespace", "(.+)"))
@@ -119,7 +119,7 @@ spec:
       annotations:
         summary: A machine is not given back.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} should be gone and is not.
-        runbook: docs/runbooks.md#fivespotmachineremovalstuck
+        runbook: docs/operate/runbooks.md#fivespotmachineremovalstuck
     - alert: FivespotMachineHeldPastClose
       expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="HeldPastClose"}[2m]),
         "namespace", "$1", "exported_namespace", "(.+)"))
@@ -128,7 +128,7 @@ spec:
       annotations:
         summary: A machine is held past the close of its schedule.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is kept by a hold, a pause or a stop.
-        runbook: docs/runbooks.md#fivespotmachineheldpastclose
+        runbook: docs/operate/runbooks.md#fivespotmachineheldpastclose
     - alert: FivespotCapacityLate
       expr: max by (job, namespace, name, reason) (label_replace(max_over_time(fivespot_capacity_late[2m]), "namespace", "$1",
         "exported_namespace", "(.+)"))
@@ -137,7 +137,7 @@ spec:
       annotations:
         summary: A capacity is not ready, or not given back, in time.
         description: ScheduledCapacity {{ $labels.namespace }}/{{ $labels.name }} is late ({{ $labels.reason }}).
-        runbook: docs/runbooks.md#fivespotcapacitylate
+        runbook: docs/operate/runbooks.md#fivespotcapacitylate
     - alert: FivespotScheduleUnresolved
       expr: max by (job, namespace, kind, reason) (fivespot_scheduled_machines_unresolved) > 0
       for: 10m
@@ -147,7 +147,7 @@ spec:
         summary: Machines do not follow their schedule.
         description: '{{ $value }} ScheduledMachines in {{ $labels.namespace }} get no verdict from their {{ $labels.kind
           }} ({{ $labels.reason }}) and stay as they are.'
-        runbook: docs/runbooks.md#fivespotscheduleunresolved
+        runbook: docs/operate/runbooks.md#fivespotscheduleunresolved
     - alert: FivespotCapacityUnresolved
       expr: max by (job, namespace, kind, reason) (fivespot_scheduled_capacities_unresolved) > 0
       for: 10m
@@ -157,7 +157,7 @@ spec:
         summary: Capacities do not follow their schedule.
         description: '{{ $value }} ScheduledCapacities in {{ $labels.namespace }} get no verdict from their {{ $labels.kind
           }} ({{ $labels.reason }}) and stay as they are.'
-        runbook: docs/runbooks.md#fivespotcapacityunresolved
+        runbook: docs/operate/runbooks.md#fivespotcapacityunresolved
     - alert: FivespotScheduleFlapping
       expr: sum by (job, namespace, name) (increase(fivespot_capital_markets_transitions_total[1h])) > 10
       labels:
@@ -167,7 +167,7 @@ spec:
         summary: A schedule keeps changing its verdict.
         description: CapitalMarketsSchedule {{ $labels.namespace }}/{{ $labels.name }} changed more than ten times within
           an hour.
-        runbook: docs/runbooks.md#fivespotscheduleflapping
+        runbook: docs/operate/runbooks.md#fivespotscheduleflapping
     - alert: FivespotScheduleFlapping
       expr: sum by (job, namespace, name) (increase(fivespot_change_freeze_transitions_total[1h])) > 10
       labels:
@@ -177,7 +177,7 @@ spec:
         summary: A schedule keeps changing its verdict.
         description: ChangeFreezeSchedule {{ $labels.namespace }}/{{ $labels.name }} changed more than ten times within an
           hour.
-        runbook: docs/runbooks.md#fivespotscheduleflapping
+        runbook: docs/operate/runbooks.md#fivespotscheduleflapping
     - alert: FivespotScheduleFlapping
       expr: sum by (job, namespace, name) (increase(fivespot_composite_transitions_total[1h])) > 10
       labels:
@@ -186,7 +186,7 @@ spec:
       annotations:
         summary: A schedule keeps changing its verdict.
         description: CompositeSchedule {{ $labels.namespace }}/{{ $labels.name }} changed more than ten times within an hour.
-        runbook: docs/runbooks.md#fivespotscheduleflapping
+        runbook: docs/operate/runbooks.md#fivespotscheduleflapping
     - alert: FivespotScheduleFlapping
       expr: sum by (job, namespace, name) (increase(fivespot_manual_transitions_total[1h])) > 10
       labels:
@@ -195,7 +195,7 @@ spec:
       annotations:
         summary: A schedule keeps changing its verdict.
         description: ManualSchedule {{ $labels.namespace }}/{{ $labels.name }} changed more than ten times within an hour.
-        runbook: docs/runbooks.md#fivespotscheduleflapping
+        runbook: docs/operate/runbooks.md#fivespotscheduleflapping
     - alert: FivespotScheduleFlapping
       expr: sum by (job, namespace, name) (increase(fivespot_mirrored_transitions_total[1h])) > 10
       labels:
@@ -204,7 +204,7 @@ spec:
       annotations:
         summary: A schedule keeps changing its verdict.
         description: MirroredSchedule {{ $labels.namespace }}/{{ $labels.name }} changed more than ten times within an hour.
-        runbook: docs/runbooks.md#fivespotscheduleflapping
+        runbook: docs/operate/runbooks.md#fivespotscheduleflapping
     - alert: FivespotScheduleFlapping
       expr: sum by (job, namespace, name) (increase(fivespot_prometheus_transitions_total[1h])) > 10
       labels:
@@ -213,7 +213,7 @@ spec:
       annotations:
         summary: A schedule keeps changing its verdict.
         description: PrometheusSchedule {{ $labels.namespace }}/{{ $labels.name }} changed more than ten times within an hour.
-        runbook: docs/runbooks.md#fivespotscheduleflapping
+        runbook: docs/operate/runbooks.md#fivespotscheduleflapping
     - alert: FivespotScheduleFlapping
       expr: sum by (job, namespace, name) (increase(fivespot_time_based_transitions_total[1h])) > 10
       labels:
@@ -223,7 +223,7 @@ spec:
         summary: A schedule keeps changing its verdict.
         description: TimeBasedSpotSchedule {{ $labels.namespace }}/{{ $labels.name }} changed more than ten times within an
           hour.
-        runbook: docs/runbooks.md#fivespotscheduleflapping
+        runbook: docs/operate/runbooks.md#fivespotscheduleflapping
     - alert: FivespotCalendarEnding
       expr: min by (job, kind, namespace, name) (fivespot_calendar_end_timestamp_seconds) - time() < 60 * 86400
       labels:
@@ -231,7 +231,7 @@ spec:
       annotations:
         summary: The calendar of an exchange ends within 60 days, or has ended.
         description: '{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} gives no verdict beyond its data.'
-        runbook: docs/runbooks.md#fivespotcalendarending
+        runbook: docs/operate/runbooks.md#fivespotcalendarending
     - alert: FivespotQueueBacklog
       expr: max by (job, namespace, controller) (workqueue_depth and on (job, instance) fivespot_controller_info) > 100
       for: 15m
@@ -240,7 +240,7 @@ spec:
       annotations:
         summary: A controller does not keep up.
         description: '{{ $value }} objects are waiting for controller {{ $labels.controller }}.'
-        runbook: docs/runbooks.md#fivespotqueuebacklog
+        runbook: docs/operate/runbooks.md#fivespotqueuebacklog
     - alert: FivespotCacheNotSynced
       expr: min by (job, namespace, resource) (fivespot_informer_synced) == 0
       for: 10m
@@ -249,7 +249,7 @@ spec:
       annotations:
         summary: A resource cannot be listed.
         description: The manager has not been able to list {{ $labels.resource }} for 10 minutes.
-        runbook: docs/runbooks.md#fivespotcachenotsynced
+        runbook: docs/operate/runbooks.md#fivespotcachenotsynced
     - alert: FivespotUndecodableObjects
       expr: max by (job, namespace, resource) (fivespot_informer_undecodable_objects) > 0
       for: 10m
@@ -258,7 +258,7 @@ spec:
       annotations:
         summary: Objects cannot be decoded.
         description: '{{ $value }} objects of {{ $labels.resource }} cannot be decoded.'
-        runbook: docs/runbooks.md#fivespotundecodableobjects
+        runbook: docs/operate/runbooks.md#fivespotundecodableobjects
     - alert: FivespotApiRequestsFailing
       expr: sum by (job, namespace, instance) (rate(rest_client_requests_total{code=~"5..|401|429|<error>"}[5m]) and on (job,
         instance) fivespot_controller_info) / sum by (job, namespace, instance) (rate(rest_client_requests_total[5m]) and
@@ -269,7 +269,7 @@ spec:
       annotations:
         summary: Requests to the API server fail.
         description: '{{ $value | humanizePercentage }} of the requests of {{ $labels.instance }} fail.'
-        runbook: docs/runbooks.md#fivespotapirequestsfailing
+        runbook: docs/operate/runbooks.md#fivespotapirequestsfailing
     - alert: FivespotDown
       expr: absent(fivespot_controller_info) or (max by (job, namespace) (max_over_time(fivespot_controller_info[1d])) unless
         on (job, namespace) fivespot_controller_info and on () fivespot_controller_info)
@@ -280,7 +280,7 @@ spec:
         summary: No manager is scraped.
         description: Prometheus has had no metrics of {{ or $labels.job "fivespot" }} for 5 minutes. Machines may not follow
           their schedules.
-        runbook: docs/runbooks.md#fivespotdown
+        runbook: docs/operate/runbooks.md#fivespotdown
     - alert: FivespotNoLeader
       expr: max by (job, namespace) (fivespot_is_leader) == 0
       for: 3m
@@ -289,7 +289,7 @@ spec:
       annotations:
         summary: No manager holds the Lease.
         description: All managers have been on standby for 3 minutes. No machine is created or deleted.
-        runbook: docs/runbooks.md#fivespotnoleader
+        runbook: docs/operate/runbooks.md#fivespotnoleader
     - alert: FivespotEventLoopSlow
       expr: rate(fivespot_event_loop_lag_seconds_sum[5m]) / rate(fivespot_event_loop_lag_seconds_count[5m]) > 0.25
       for: 15m
@@ -298,7 +298,7 @@ spec:
       annotations:
         summary: A manager is short of CPU time.
         description: Timers of {{ $labels.instance }} fire {{ $value | humanizeDuration }} late on average.
-        runbook: docs/runbooks.md#fivespoteventloopslow
+        runbook: docs/operate/runbooks.md#fivespoteventloopslow
     - alert: FivespotClockSkew
       expr: abs(fivespot_clock_skew_seconds) > 2
       for: 10m
@@ -307,4 +307,4 @@ spec:
       annotations:
         summary: Schedules open and close at the wrong time.
         description: The clock of {{ $labels.instance }} differs from the API server's by {{ $value | humanizeDuration }}.
-        runbook: docs/runbooks.md#fivespotclockskew
+        runbook: docs/operate/runbooks.md#fivespotclockskew

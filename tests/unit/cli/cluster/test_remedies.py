@@ -409,7 +409,7 @@ def test_after_the_rewriting_of_stored_objects_an_apply_passes_and_keeps_the_kil
 
 
 def on_pages(having=""):
-    text = "".join((DOCS / page).read_text() for page in ("runbooks.md", "troubleshooting.md"))
+    text = "".join((DOCS / page).read_text() for page in ("operate/runbooks.md", "operate/troubleshooting.md"))
     return sorted({command for command in CHANGES.findall(text) if having in command})
 
 
@@ -434,7 +434,7 @@ def test_a_command_of_the_pages_does_what_they_say(terminal, reader, command):
 def test_a_machine_that_is_given_back_without_a_manager_stays_back_when_it_returns(terminal, reader, managed):
     add_desk(terminal)
     terminal.do(managed[1].stack.aclose())
-    section = (DOCS / "runbooks.md").read_text().partition("## FivespotDown")[2].partition("\n## ")[0]
+    section = (DOCS / "operate" / "runbooks.md").read_text().partition("## FivespotDown")[2].partition("\n## ")[0]
     try:
         for command in CHANGES.findall(section):
             reader.follow(for_desk(terminal, command), "desk")

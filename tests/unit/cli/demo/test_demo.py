@@ -23,6 +23,7 @@ import yaml
 from fivespot.cli.demo.session import FAREWELL
 from fivespot.providers.registry import SHIPPED
 from support.doc_pages import manifests_of
+from support.kind_pages import page_of
 from support.schedule_kinds import grant
 
 ROOT = Path(__file__).resolve().parents[4]
@@ -114,7 +115,7 @@ def test_machines_come_and_go_and_ctrl_c_leaves_nothing(tmp_path: Path) -> None:
 
 
 def first_example(kind: str) -> dict:
-    found = next(obj for obj in manifests_of(ROOT / "docs" / f"{kind.lower()}.md") if obj["kind"] == kind)
+    found = next(obj for obj in manifests_of(page_of(kind)) if obj["kind"] == kind)
     return {**found, "metadata": {"name": "example", "namespace": "default"}}
 
 

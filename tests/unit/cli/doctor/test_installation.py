@@ -46,7 +46,7 @@ async def test_an_empty_cluster_gets_no_command_that_creates_what_helm_would_ref
     cluster_api, ours = (each for result in results for each in result.findings if each.code != "NotChecked")
     assert (cluster_api.code, ours.code, ours.command) == ("ClusterApiMissing", "CrdMissing", "")
     assert len(ours.also) == len(REQUIRED)
-    assert "docs/install.md" in ours.advice
+    assert "docs/operate/install.md" in ours.advice
     [policies] = await run_checks(session, ["policies"], None, timedelta(minutes=30), lambda _: None)
     assert {(each.code, each.command) for each in policies.findings} == {("PolicyNotInForce", "")}
 

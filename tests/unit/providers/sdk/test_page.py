@@ -16,7 +16,7 @@ NOON = datetime(2026, 12, 1, 12, tzinfo=UTC)
 HOUR, MINUTE, SECOND = timedelta(hours=1), timedelta(minutes=1), timedelta(seconds=1)
 
 
-PAGE = Path(__file__).parents[4] / "docs" / "provider-sdk.md"
+PAGE = Path(__file__).parents[4] / "docs" / "develop" / "provider-sdk.md"
 
 
 def examples() -> list[str]:
