@@ -112,10 +112,11 @@ coverage *ARGS:
 prove *ARGS:
     @PYTHONPATH="$PYTHONPATH:tests" exec nice python -m proofs "$@"
 
-# Build the control plane, Cluster API, a Go client and, as root, test hosts once per machine (11 to 14 minutes; nothing when they are there)
+# Build the control plane, Cluster API, a Go client, Chromium and, as root, test hosts once per machine (11 to 14 minutes; nothing when they are there)
 build-controlplane:
     @python -m controlplane build
     @python -m testhosts
+    @-python -m controlplane.chromium
     @python -m release helm >/dev/null
     @-python -m release flux >/dev/null
 

@@ -1,9 +1,8 @@
-"""Fixtures for tests in the machine's own Chromium."""
+"""Fixtures for tests in Chromium."""
 
 from __future__ import annotations
 
 import os
-import shutil
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from typing import Any
@@ -12,6 +11,7 @@ import pytest
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 
 from browser.site import Site, open_site
+from controlplane.chromium import chromium as find_chromium
 from support.ui_fleet import NOW, START, play_bank
 
 _PATIENCE_MS = 45_000
@@ -20,13 +20,13 @@ _PATIENCE_MS = 45_000
 # Not for the session: while Playwright runs, its event loop keeps other tests from starting theirs.
 @pytest.fixture(scope="module")
 def chromium() -> Iterator[Browser]:
-    names = (os.environ.get("FIVESPOT_CHROMIUM", "chromium"), "chromium-browser", "google-chrome")
-    path = next(filter(None, map(shutil.which, names)), None)
-    if path is None:
-        pytest.skip("Chromium is not installed (apt-get install chromium, or set FIVESPOT_CHROMIUM)")
+    path, environment = find_chromium()
     expect.set_options(timeout=_PATIENCE_MS)
     offline = ["--disable-gpu", "--disable-quic", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
-    with sync_playwright() as playwright, playwright.chromium.launch(executable_path=path, args=offline) as browser:
+    with (
+        sync_playwright() as playwright,
+        playwright.chromium.launch(executable_path=path, args=offline, env={**os.environ, **environment}) as browser,
+    ):
         yield browser
 
 

@@ -35,7 +35,6 @@ from support.ui_fleet import (
     weekdays,
 )
 
-long = pytest.mark.long
 HOSTILE = '<img src=x onerror="document.title=1"></script>'
 
 
@@ -157,7 +156,6 @@ def test_deadlines_short_windows_and_reclaims_are_drawn_ahead(visit: Visit) -> N
         expect(page.get_by_role("dialog")).to_contain_text("by ops until 17:00: new disk")
 
 
-@long
 def test_the_timeline_shows_every_state_at_its_time(bank: Site, visit: Visit) -> None:
     page = visit(bank.address())
     for name, instant, text in (
@@ -184,7 +182,6 @@ def test_the_timeline_shows_every_state_at_its_time(bank: Site, visit: Visit) ->
         expect_at(page, name, instant, text)
 
 
-@long
 def test_long_pauses_and_slow_drains_are_late_and_silent_schedules_overdue(visit: Visit) -> None:
     announced = {"active": True, "nextTransitionTime": "2026-11-25T16:30:00Z"}
     with open_site(NOW) as site:
@@ -217,7 +214,6 @@ def test_long_pauses_and_slow_drains_are_late_and_silent_schedules_overdue(visit
         expect_at(page, "paused", november(25, 16, 40), "Late: HeldPastClose")
 
 
-@long
 def test_machines_are_out_of_date_when_the_controller_stops(visit: Visit) -> None:
     with open_site(NOW, controllers=False) as site:
         site.call(site.system.add_cluster, "default")
@@ -237,7 +233,6 @@ def test_machines_are_out_of_date_when_the_controller_stops(visit: Visit) -> Non
         expect(summary).to_contain_text(re.compile("for .* since its schedule changed"))
 
 
-@long
 def test_nothing_is_promised_after_the_end_of_a_calendar(visit: Visit) -> None:
     horizon = horizon_of("XNYS")
     with open_site(horizon - timedelta(days=20)) as site:
@@ -253,7 +248,6 @@ def test_nothing_is_promised_after_the_end_of_a_calendar(visit: Visit) -> None:
         screenshot(page, "month")
 
 
-@long
 def test_filters_and_the_zone_are_in_the_address(bank: Site, visit: Visit) -> None:
     page = visit(bank.address("view=fleet"))
     machines = page.locator(".row.machine .name")
@@ -271,7 +265,6 @@ def test_filters_and_the_zone_are_in_the_address(bank: Site, visit: Visit) -> No
     expect(machines).to_have_text(["var-1", "var-2", "stress-1"])
 
 
-@long
 def test_days_keep_their_length_when_the_clock_changes(bank: Site, visit: Visit) -> None:
     script = """async ([name, date]) => {
         const start = Date.parse(date) / 1000;
@@ -284,7 +277,6 @@ def test_days_keep_their_length_when_the_clock_changes(bank: Site, visit: Visit)
     assert page.evaluate(script, ["America/Santiago", "2026-09-05"]) == [24, 23, 24], "midnight is skipped"
 
 
-@long
 def test_the_keyboard_leads_to_the_remedy_and_back(bank: Site, visit: Visit) -> None:
     page = visit(bank.address(), permissions=["clipboard-read", "clipboard-write"])
     expect(row(page, "var-1")).to_be_visible()
@@ -300,7 +292,6 @@ def test_the_keyboard_leads_to_the_remedy_and_back(bank: Site, visit: Visit) -> 
     assert "machine=" not in page.url
 
 
-@long
 @pytest.mark.parametrize(("screen", "options"), [("desktop", {}), ("dark", {"color_scheme": "dark"}), ("phone", PHONE)])
 def test_axe_finds_no_violation_in_any_view(bank: Site, visit: Visit, screen: str, options: dict[str, Any]) -> None:
     page = visit(bank.address("schedule=risk/TimeBasedSpotSchedule/overnight"), **options)
@@ -333,7 +324,6 @@ def test_axe_finds_no_violation_in_any_view(bank: Site, visit: Visit, screen: st
     report(f"axe, {screen}", "no violations in the timeline, the fleet and both panels")
 
 
-@long
 def test_a_viewer_who_loses_their_rights_sees_nothing(visit: Visit) -> None:
     rights = Rights(("default", SCHEDULED_MACHINES.plural))
     with open_site(NOW, controllers=False) as site:
@@ -355,7 +345,7 @@ def test_a_viewer_who_loses_their_rights_sees_nothing(visit: Visit) -> None:
         report("A viewer without rights", "gets the sign-in form with the reason, and no data")
 
 
-@long
+@pytest.mark.long
 def test_the_demo_prints_the_address_of_its_page(visit: Visit) -> None:
     command = [sys.executable, "-m", "fivespot.cli", "demo", "--headless"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as demo:

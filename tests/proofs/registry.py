@@ -132,7 +132,7 @@ def ui(_: Budget) -> Result:
         arguments = ["tests/browser", "--server=real", "--long"]
         failures = _pytest(arguments, FIVESPOT_UI_FACTS=measured.name, FIVESPOT_UI_IMAGES=images)
         facts = [line.rstrip().partition("\t")[::2] for line in measured]
-    return Result(facts, failures if facts or failures else ["nothing was measured: Chromium is not installed"])
+    return Result(facts, failures if facts or failures else ["nothing was measured"])
 
 
 PROOFS = (

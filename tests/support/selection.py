@@ -40,7 +40,7 @@ class Selection:
     def pytest_itemcollected(self, item: pytest.Item) -> None:
         if _fixtures(item) & _SERVER_FIXTURES:
             item.add_marker("server")
-        if "kubectl" in _fixtures(item):
+        if _fixtures(item) & {"kubectl", "chromium"}:
             item.add_marker("programs")
 
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:

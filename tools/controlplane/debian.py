@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -42,33 +43,42 @@ class PackagedProgram(NamedTuple):
     environment: dict[str, str]
 
 
-def fetch_program(name: str, say: Say = say_to_stderr, *, part_of: str = "") -> PackagedProgram:
+def fetch_program(
+    name: str,
+    say: Say = say_to_stderr,
+    *,
+    part_of: str = "",
+    beside: Sequence[str] = (),
+    folders: Sequence[str] = ("bin", "sbin"),
+) -> PackagedProgram:
     """Return the program of the package with its name, fetched unless it is cached. Safe in several processes at once.
 
     :param part_of: the package that has the program in releases where it has none of its own.
+    :param beside: the packages other than libraries that it needs.
+    :param folders: where below ``usr`` the program is.
     :raises ProgramUnavailable: the machine has no apt, or the package cannot be downloaded.
     """
     root = cache_root() / "debian" / name
     with locked(cache_root() / f"debian-{name}.lock", say):
         if not root.is_dir():
             if not (shutil.which("apt-get") and shutil.which("dpkg-deb")):
-                raise ProgramUnavailable(f"apt-get is not available; copy {name} to {root / 'usr/bin'}")
+                raise ProgramUnavailable(f"apt-get is not available; copy {name} to {root / 'usr' / folders[0]}")
             say(f"fetching {name}: about 20 seconds the first time")
             root.parent.mkdir(exist_ok=True)
             with tempfile.TemporaryDirectory(prefix="new-", dir=root.parent) as scratch:
-                _unpack(name, part_of, Path(scratch)).replace(root)
-    return _program(name, root)
+                _unpack(name, part_of, beside, Path(scratch)).replace(root)
+    return _program(name, root, folders)
 
 
-def _program(name: str, root: Path) -> PackagedProgram:
-    found = [path for folder in ("bin", "sbin") if (path := root / "usr" / folder / name).is_file()]
+def _program(name: str, root: Path, folders: Sequence[str]) -> PackagedProgram:
+    found = [path for folder in folders if (path := root / "usr" / folder / name).is_file()]
     if not found:
         raise ProgramUnavailable(f"{root} has no program {name}")
-    libraries = os.pathsep.join(map(str, sorted({path.parent for path in root.glob("**/lib*.so.*")})))
+    libraries = os.pathsep.join(map(str, sorted({path.parent for path in root.glob("**/lib*.so*")})))
     return PackagedProgram(found[0], {"LD_LIBRARY_PATH": libraries} if libraries else {})
 
 
-def _unpack(name: str, part_of: str, scratch: Path) -> Path:
+def _unpack(name: str, part_of: str, beside: Sequence[str], scratch: Path) -> Path:
     for folder in ("lists/partial", "cache/archives/partial"):
         (scratch / folder).mkdir(parents=True)
     (scratch / "apt.conf").write_text(_APT_CONFIGURATION.format(folder=scratch))
@@ -79,7 +89,7 @@ def _unpack(name: str, part_of: str, scratch: Path) -> Path:
         name = part_of
     plan = _run(scratch, *apt, "install", "--simulate", "--no-install-recommends", name)
     missing = [line.split()[1] for line in plan.splitlines() if line.startswith("Inst lib")]
-    _run(scratch, *apt, "download", name, *(each for each in missing if not each.startswith("libjs-")))
+    _run(scratch, *apt, "download", name, *beside, *(each for each in missing if not each.startswith("libjs-")))
     for package in scratch.glob("*.deb"):
         _run(scratch, "dpkg-deb", "--extract", package.name, "root")
     return scratch / "root"
