@@ -7,14 +7,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import ClassVar, Final, Generic, Literal, TypeVar
+from typing import TYPE_CHECKING, ClassVar, Final, Generic, Literal, TypeVar
 
+from fivespot import runtime
 from fivespot.api.names import ANNOTATION_RECONCILERS
-from fivespot.runtime import ElectionSettings, ManagerSettings, ServingSettings
 from fivespot.runtime.errors import ConfigError
-from fivespot.runtime.manager import ElectionTimings
-from fivespot.runtime.manager.entrypoint import EventLoop
-from fivespot.schedule import durations
+
+if TYPE_CHECKING:  # `fivespot manager --help` reads this module, and loads neither the manager nor the schedules
+    from fivespot.runtime import ElectionSettings, ManagerSettings, ServingSettings
+    from fivespot.runtime.manager.entrypoint import EventLoop
 
 _TRUE: Final = frozenset({"1", "true", "t", "yes", "y", "on"})
 _FALSE: Final = frozenset({"", "0", "false", "f", "no", "n", "off"})
@@ -57,6 +58,8 @@ def _port(text: str) -> int:
 
 
 def _seconds(text: str) -> float:
+    from fivespot.schedule import durations  # noqa: PLC0415
+
     try:
         seconds = durations.seconds(text)
     except ValueError:
@@ -182,7 +185,7 @@ class ProcessSettings:
         :raises ConfigError: settings do not fit together.
         """
         names = tuple(sorted(reconcilers))
-        return ManagerSettings(
+        return runtime.ManagerSettings(
             serving=self._serving(in_cluster) if serve else None,
             election=self._election(names, in_cluster, identity),
             tune_collector=True,
@@ -198,7 +201,7 @@ class ProcessSettings:
 
     def _serving(self, in_cluster: bool) -> ServingSettings:
         self.check()
-        return ServingSettings(
+        return runtime.ServingSettings(
             # The probes of a pod come from outside of it.
             bind_address=self.bind_address or ("" if in_cluster else "127.0.0.1"),
             metrics_port=self.metrics_port,
@@ -209,6 +212,8 @@ class ProcessSettings:
         )
 
     def _election(self, reconcilers: tuple[str, ...], in_cluster: bool, identity: str) -> ElectionSettings | None:
+        from fivespot.runtime.manager import ElectionTimings  # noqa: PLC0415
+
         try:
             timings = ElectionTimings(self.lease_duration, self.lease_renew_deadline, self.lease_retry_period)
         except ValueError as error:
@@ -216,7 +221,7 @@ class ProcessSettings:
             raise ConfigError(f"{', '.join(self._name(setting) for setting in times)}: {error}") from error
         if not (in_cluster if self.leader_election is None else self.leader_election):
             return None
-        return ElectionSettings(
+        return runtime.ElectionSettings(
             namespace=self.lease_namespace,
             name=lease_name(self.lease_name, reconcilers),
             identity=self.pod_name or identity,

@@ -3,28 +3,33 @@
 `fivespot.api.names` holds every name that other people's manifests and dashboards rely on.
 """
 
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
 from fivespot._deprecated import keep_old_names
 from fivespot.api import names
 from fivespot.api.names import ConditionType, Phase, ProviderReason, Reason
-from fivespot.api.scheduledmachine import (
-    EmbeddedMetadata,
-    EmbeddedObject,
-    KataReference,
-    MachineTemplate,
-    NodeReference,
-    NodeTaint,
-    ObjectReference,
-    Replacements,
-    ScheduledMachine,
-    ScheduledMachineSpec,
-    ScheduledMachineStatus,
-    ScheduleIdentity,
-    ScheduleReference,
-    SecretKeyReference,
-    SpotScheduleStatus,
-)
-from fivespot.api.types import ApiModel, Conditions, Duration, Instant, StatusCondition, Timestamp, duration_seconds
-from fivespot.api.validation import InvalidObject, Problem, validate, validate_machine, validate_spec
+
+if TYPE_CHECKING:
+    from fivespot.api.scheduledmachine import (
+        EmbeddedMetadata,
+        EmbeddedObject,
+        KataReference,
+        MachineTemplate,
+        NodeReference,
+        NodeTaint,
+        ObjectReference,
+        Replacements,
+        ScheduledMachine,
+        ScheduledMachineSpec,
+        ScheduledMachineStatus,
+        ScheduleIdentity,
+        ScheduleReference,
+        SecretKeyReference,
+        SpotScheduleStatus,
+    )
+    from fivespot.api.types import ApiModel, Conditions, Duration, Instant, StatusCondition, Timestamp, duration_seconds
+    from fivespot.api.validation import InvalidObject, Problem, validate, validate_machine, validate_spec
 
 __all__ = [
     "ApiModel",
@@ -60,6 +65,21 @@ __all__ = [
     "validate_machine",
     "validate_spec",
 ]
+
+if not TYPE_CHECKING:  # or type checkers would take every misspelt name for Any
+
+    def __getattr__(name: str) -> Any:
+        # On first use, so that a program that needs only the names does not load pydantic.
+        if name in __all__:
+            for home in ("types", "scheduledmachine", "validation"):
+                if (value := vars(import_module(f"{__name__}.{home}")).get(name)) is not None:
+                    globals()[name] = value
+                    return value
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+
+def __dir__() -> list[str]:
+    return sorted({*globals(), *__all__})
 
 
 keep_old_names(__name__)

@@ -25,27 +25,8 @@ _SHOWN: Final = 300
 _DEFINITIONS: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 
 
-@click.command()
-@click.option("--port", type=click.IntRange(0, 65535), default=0, metavar="N", help="Port to serve on; 0 chooses one.")
-@click.option(
-    "--kubeconfig",
-    type=click.Path(dir_okay=False, path_type=Path),
-    metavar="FILE",
-    help="Write a kubeconfig to this file and remove it at the end; default none.",
-)
-@click.option("--crds", "with_crds", is_flag=True, help="Install fivespot's own CustomResourceDefinitions.")
-@click.option(
-    "--cluster-api",
-    "with_cluster_api",
-    is_flag=True,
-    help="Simulate Cluster API, with a Cluster prod in namespace default whose Machines come up.",
-)
 def apiserver(port: int, kubeconfig: Path | None, with_crds: bool, with_cluster_api: bool) -> None:
-    """Serve the Kubernetes API from memory on 127.0.0.1, until Ctrl-C.
-
-    All objects are lost when it ends. There is no authentication and no authorization: every process on this computer
-    may do everything. docs/develop/apiserver.md lists the supported parts of the API.
-    """
+    """Serve the Kubernetes API from memory on 127.0.0.1, until Ctrl-C."""
     if kubeconfig is not None and (kubeconfig.exists() or kubeconfig.is_symlink()):
         raise ConfigError(f"--kubeconfig {kubeconfig}: the file exists and is not overwritten")
     if with_crds or with_cluster_api:

@@ -22,7 +22,6 @@ from fivespot.providers.sdk import Provider
 from fivespot.runtime import ConfigError, FivespotError, SystemClock, configure_logging, connect
 from fivespot.runtime.clock import system_random
 from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped
-from fivespot.schedule.durations import seconds
 from fivespot.testing.conformance import (
     MANAGER,
     RULES,
@@ -46,20 +45,6 @@ from .provider_loader import load_providers
 _COMMAND_TIMEOUT = 120.0
 _OUTPUT_SHOWN = 300
 _STOPPED = 143
-_FILE = click.Path(dir_okay=False, path_type=Path)
-
-
-class _Seconds(click.FloatRange):
-    """A number of seconds, or a duration."""
-
-    def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> float:
-        try:
-            return float(super().convert(seconds(str(value)), param, ctx))
-        except ValueError:
-            self.fail(f"{value!r} is not a number of seconds, or a duration such as 10s or 1m30s", param, ctx)
-
-
-_SECONDS = _Seconds(min=0, min_open=True, max=3600)
 
 
 class Command:
@@ -117,57 +102,8 @@ class Command:
                 await process.wait()
 
 
-@click.command(context_settings={"show_default": True})
-@click.option("--kubeconfig", metavar="FILE", help="Default: KUBECONFIG, ~/.kube/config, or in-cluster credentials.")
-@click.option("--context", metavar="NAME", help="Context of the kubeconfig; default its current one.")
-@click.option("--kind", metavar="KIND", help="The provider's kind, such as OfficeHours.")
-@click.option(
-    "--provider",
-    metavar="MODULE:OBJECT",
-    help="A provider in Python, such as my_package:WEEKS; it is installed and run for the check.",
-)
-@click.option("--api-version", metavar="VERSION", help="Served version to use; default the preferred one.")
-@click.option("--namespace", metavar="NAME", help="Existing namespace to work in; default a temporary one.")
-@click.option(
-    "-f",
-    "--file",
-    type=_FILE,
-    metavar="FILE",
-    help="Objects of the kind named active, inactive, invalid, soon and opening, and their prerequisites.",
-)
-@click.option("--spec-active", type=_FILE, metavar="FILE", help="A manifest or a spec that is active now.")
-@click.option("--spec-inactive", type=_FILE, metavar="FILE", help="A manifest or a spec that is inactive now.")
-@click.option("--spec-invalid", type=_FILE, metavar="FILE", help="A manifest or a spec that is admitted and invalid.")
-@click.option(
-    "--spec-soon",
-    type=_FILE,
-    metavar="FILE",
-    help="A manifest or a spec that is active until $(SOON), which stands for an instant seconds ahead.",
-)
-@click.option(
-    "--flip-command", metavar="CMD", help="Flips the source that the provider reads; instead of an inactive spec."
-)
-@click.option("--restart-command", metavar="CMD", help="Restarts the provider; without it the rule restart is skipped.")
-@click.option("--settle", type=_SECONDS, default=10.0, metavar="SECONDS", help="Time limit for a verdict.")
-@click.option("--steady", type=_SECONDS, default=5.0, metavar="SECONDS", help="Time in which nothing may be written.")
-@click.option("--only", multiple=True, metavar="RULE", help="Check this rule; may be given several times.")
-@click.option("--skip", multiple=True, metavar="RULE", help="Leave out this rule; may be given several times.")
-@click.option(
-    "--progress/--no-progress",
-    default=None,
-    help="Show each result on standard error as it is known; by default if that is a terminal.",
-)
-@click.option("--rules", "list_rules", is_flag=True, help="List the rules and exit.")
-@click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text")
-@click.option("--junit", type=_FILE, metavar="FILE", help="Also write the results as JUnit XML.")
-@click.pass_context
-def conformance(ctx: click.Context, /, **given: Any) -> None:
-    """Check a schedule provider, in any language, through the API server.
-
-    Its CustomResourceDefinition must be installed and its controller running; --provider does both. The kinds shipped
-    with fivespot need no specs. Exit codes: 0 it conforms, 1 it does not, 2 the check was not possible, 143 a signal
-    ended it; all objects of the run are removed then, too.
-    """
+def conformance(**given: Any) -> None:
+    """Check a schedule provider, in any language, through the API server."""
     if given["list_rules"]:
         _list_rules()
         return
@@ -177,12 +113,12 @@ def conformance(ctx: click.Context, /, **given: Any) -> None:
     report = asyncio.run(_until_signal(given, provider))
     if report is None:
         click.echo("stopped; the objects of the run were removed", err=True)
-        ctx.exit(_STOPPED)
+        sys.exit(_STOPPED)
     if given["junit"] is not None:
         with unusable(f"--junit {given['junit']}"):
             given["junit"].write_text(report.to_junit(), encoding="utf-8")
     click.echo(json.dumps(report.to_json(), indent=2) if given["output"] == "json" else report.to_text())
-    ctx.exit(0 if report.passed else 1)
+    sys.exit(0 if report.passed else 1)
 
 
 async def _until_signal(given: dict[str, Any], provider: Provider[Any] | None) -> ConformanceReport | None:

@@ -19,12 +19,6 @@ from .console import table
 _MAX_BYTES: Final = 4 << 20
 _HEADER: Final = ("CODE", "NAME", "TIMEZONE", "LAST DATE", "HOURS")
 
-exchange_data_option: Final = click.option(
-    "--exchange-data",
-    metavar="FILE",
-    help="Exchange calendars that replace or add to the packaged ones, in the format of `fivespot exchanges -o json`.",
-)
-
 
 def read_catalog(path: str | None) -> Catalog | None:
     """Read the file of ``--exchange-data``, if one is named.
@@ -43,15 +37,8 @@ def read_catalog(path: str | None) -> Catalog | None:
         raise ConfigError(f"--exchange-data {path}: {getattr(error, 'strerror', None) or error}") from None
 
 
-@click.command()
-@click.argument("codes", metavar="[CODE]...", nargs=-1)
-@exchange_data_option
-@click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True)
 def exchanges(codes: tuple[str, ...], exchange_data: str | None, output: str) -> None:
-    """List the exchanges that a CapitalMarketsSchedule can name, or the coming holidays of some.
-
-    With --exchange-data, check that file and show the open time that it removes from the packaged calendars.
-    """
+    """List the exchanges that a CapitalMarketsSchedule can name, or the coming holidays of some."""
     packaged, now = Catalog(), SystemClock().now()
     catalog = read_catalog(exchange_data) or packaged
     try:

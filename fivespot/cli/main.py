@@ -19,41 +19,44 @@ EXIT_FAILED = 1
 EXIT_CONFIG = 2
 """Exit code for a flag, file or credential that cannot be used: a restart does not help."""
 
-_COMMANDS = {
-    "manager": ("fivespot.cli.manager:manager", "Run controllers against a cluster."),
-    "agent": ("fivespot.cli.agent:agent", "Ask for this host back when its owner's programs run."),
-    "crds": ("fivespot.cli.crds.command:crds", "Write the CustomResourceDefinitions."),
-    "rbac": ("fivespot.cli.rbac:rbac", "Write ClusterRoles without wildcards, from what a cluster serves."),
-    "timeline": (
-        "fivespot.cli.timeline.command:timeline",
-        "Show when a schedule is active, from a file or the cluster.",
-    ),
-    "hosts": ("fivespot.cli.hosts.command:hosts", "Write the hosts of a ScheduledMachineSet from a CSV file."),
-    "exchanges": ("fivespot.cli.exchanges:exchanges", "List the exchange calendars that come with fivespot."),
-    "override": ("fivespot.cli.override.command:override", "Switch a schedule on or off by hand, for a time."),
-    "why": ("fivespot.cli.why.command:why", "Explain a machine or a schedule, and what comes next."),
-    "tree": ("fivespot.cli.tree.command:tree", "Show schedules, their machines, and each machine's objects."),
-    "top": ("fivespot.cli.top.command:top", "Watch schedules and machines on a live board."),
-    "ui": ("fivespot.cli.ui.command:ui", "Serve a live page of schedules and machines to your browser."),
-    "hold": ("fivespot.cli.hold.command:hold", "Keep machines as they are, for a time."),
-    "release": ("fivespot.cli.hold.command:release", "End holds, so that the schedule decides again."),
-    "reclaim": ("fivespot.cli.hold.command:reclaim", "Take machines back, for a time."),
-    "report": ("fivespot.cli.report.command:report", "Show the hours lent, and how often machines were late."),
-    "doctor": ("fivespot.cli.doctor.command:doctor", "Check an installation, and say what to do about each fault."),
-    "migrate": ("fivespot.cli.migrate.command:migrate", "Convert schedules of 5-Spot, kube-green or kube-downscaler."),
-    "conformance": ("fivespot.cli.conformance:conformance", "Check a schedule provider against the contract."),
-    "new-provider": ("fivespot.cli.new_provider.command:new_provider", "Create a project for a new schedule provider."),
-    "new-operator": ("fivespot.cli.new_operator.command:new_operator", "Create a project for an operator of your own."),
-    "manifests": ("fivespot.cli.manifests:manifests", "Write all that an operator of your own needs in a cluster."),
-    "demo": ("fivespot.cli.demo.command:demo", "Watch machines come and go, on this computer alone."),
-    "apiserver": (
-        "fivespot.cli.apiserver:apiserver",
-        "Serve the Kubernetes API from memory, for tests.",
-    ),
-    "completion": ("fivespot.cli.completion:completion", "Print the completion script of a shell."),
-    "version": ("fivespot.cli.main:version", "Show the versions of fivespot and its time zone data."),
+_SECTIONS = {
+    "Daily work": {
+        "why": "Explain a machine, a set or a schedule, and what comes next.",
+        "tree": "Show schedules, their machines, and each machine's objects.",
+        "top": "Watch schedules and machines on a live board.",
+        "ui": "Serve a live page of schedules and machines to your browser.",
+        "timeline": "Show when a schedule is active, from a file or the cluster.",
+        "reclaim": "Take machines back, for a time.",
+        "hold": "Keep machines as they are, for a time.",
+        "release": "End holds, so that the schedule decides again.",
+        "override": "Switch a schedule on or off by hand, for a time.",
+        "report": "Show the hours lent, and how often machines were late.",
+    },
+    "Set-up": {
+        "demo": "Watch machines come and go, on this computer alone.",
+        "doctor": "Check an installation, and say what to do about each fault.",
+        "hosts": "Write the hosts of a ScheduledMachineSet from a CSV file.",
+        "migrate": "Convert schedules of 5-Spot, kube-green or kube-downscaler.",
+        "exchanges": "List the exchange calendars that come with fivespot.",
+        "crds": "Write the CustomResourceDefinitions.",
+        "rbac": "Write ClusterRoles without wildcards, from what a cluster serves.",
+        "manager": "Run controllers against a cluster.",
+        "agent": "Ask for this host back when its owner's programs run.",
+        "completion": "Print the completion script of a shell.",
+        "version": "Show the versions of fivespot and its time zone data.",
+    },
+    "Development": {
+        "new-provider": "Create a project for a new schedule provider.",
+        "conformance": "Check a schedule provider against the contract.",
+        "new-operator": "Create a project for an operator of your own.",
+        "manifests": "Write all that an operator of your own needs in a cluster.",
+        "apiserver": "Serve the Kubernetes API from memory, for tests.",
+    },
 }
-"""Name -> import path and line in the help, so that the help imports nothing."""
+"""The commands as the help lists them, so that it imports none."""
+_COMMANDS = {name: text for section in _SECTIONS.values() for name, text in section.items()}
+_MODULES = {"release": "commands.hold", "reclaim": "commands.hold", "completion": "completion", "version": "main"}
+"""The modules of commands that are not in ``commands`` under their own name."""
 
 _SYNONYMS = {
     "check": "doctor",
@@ -84,8 +87,9 @@ class _LazyGroup(click.Group):
                 return None
             near = difflib.get_close_matches(_SYNONYMS.get(cmd_name, cmd_name), _COMMANDS, n=1)
             ctx.fail(f"there is no command {cmd_name!r}" + (f"; did you mean {near[0]!r}?" if near else ""))
-        module, _, attribute = _COMMANDS[cmd_name][0].partition(":")
-        command: click.Command = getattr(import_module(module), attribute)
+        name = cmd_name.replace("-", "_")
+        module = _MODULES.get(name, f"commands.{name}")
+        command: click.Command = getattr(import_module(f"fivespot.cli.{module}"), name)
         return command
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -95,14 +99,14 @@ class _LazyGroup(click.Group):
         return super().parse_args(ctx, args)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
-        names = [
-            CompletionItem(name, help=text) for name, (_, text) in _COMMANDS.items() if name.startswith(incomplete)
-        ]
+        names = [CompletionItem(name, help=text) for name, text in _COMMANDS.items() if name.startswith(incomplete)]
         return names + click.Command.shell_complete(self, ctx, incomplete)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        with formatter.section("Commands"):
-            formatter.write_dl([(name, text) for name, (_, text) in _COMMANDS.items()])
+        width = max(map(len, _COMMANDS))
+        for title, section in _SECTIONS.items():
+            with formatter.section(title):
+                formatter.write_dl([(name.ljust(width), text) for name, text in section.items()])
 
 
 _VERSION = f"fivespot {__version__} (tzdata {tzdata.IANA_VERSION})"

@@ -15,19 +15,8 @@ from fivespot.runtime import ConfigError
 from .provider_loader import import_for
 
 
-@click.command()
-@click.argument("operator", metavar="MODULE:OBJECT")
-@click.option("--image", required=True, metavar="IMAGE", help="The image whose entry point runs the operator.")
-@click.option("-n", "--namespace", default="", metavar="NAME", help="Where it runs; default the operator's name.")
-@click.option("-o", "--output", type=click.Choice(["yaml", "json"]), default="yaml", help="Format; default yaml.")
 def manifests(operator: str, image: str, namespace: str, output: str) -> None:
-    """Write all that an operator of your own needs in a cluster.
-
-    MODULE:OBJECT names a fivespot.operator.Operator. The output has its definitions, roles, Deployment and Service;
-    with webhooks also their configurations and a certificate, for which the cluster needs cert-manager. To install it:
-
-    fivespot manifests my_operator:OPERATOR --image IMAGE | kubectl apply --server-side -f -
-    """
+    """Write all that an operator of your own needs in a cluster."""
     try:
         text = json.dumps(_load(operator).manifests(image, namespace=namespace))
     except (ValueError, TypeError) as error:

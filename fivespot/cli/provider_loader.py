@@ -5,13 +5,10 @@ from __future__ import annotations
 import difflib
 import sys
 from collections.abc import Iterable, Sequence
-from functools import partial
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
 from typing import Any, TypeAlias
-
-import click
 
 from fivespot.providers.sdk import Provider
 from fivespot.runtime import ConfigError
@@ -20,9 +17,6 @@ Providers: TypeAlias = tuple[Provider[Any], ...]
 
 
 _FORM = "write it as package.module:Object, or package.module:One,Another"
-
-provider_option = partial(click.option, "--provider", multiple=True, metavar="MODULE:OBJECT")
-"""The flag whose values :func:`load_providers` takes; each command gives it its own help."""
 
 
 def load_providers(texts: Sequence[str]) -> Providers:

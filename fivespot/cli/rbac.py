@@ -26,16 +26,8 @@ _POOLS: Final = ("machinedeployments", "machinepools")
 Json = dict[str, Any]
 
 
-@click.command()
-@click.option("--kubeconfig", metavar="FILE", help="Default: KUBECONFIG, ~/.kube/config, or in-cluster credentials.")
-@click.option("--context", metavar="NAME", help="Context of the kubeconfig; default its current one.")
 def rbac(kubeconfig: str | None, context: str | None) -> None:
-    """Write the controllers' ClusterRoles with the kinds that the cluster serves in place of wildcards.
-
-    They replace the shipped roles of the same names. Run it again whenever a provider is installed:
-
-    fivespot rbac | kubectl apply --server-side --force-conflicts -f -
-    """
+    """Write the controllers' ClusterRoles with the kinds that the cluster serves in place of wildcards."""
     served = asyncio.run(_served(kubeconfig, context))
     click.echo(yaml.safe_dump_all(roles(served), sort_keys=False, width=110), nl=False)
 

@@ -16,7 +16,7 @@ import yaml
 
 from controlplane import build, kubernetes_version
 from fivespot import __version__
-from fivespot.cli.manager import manager
+from fivespot.cli.commands.manager import manager
 from fivespot.cli.options import CONTROLLERS, FLEET_CONTROLLERS
 from fivespot.cli.prometheus_options import prometheus_endpoints
 from fivespot.schedule.market.catalog import Catalog

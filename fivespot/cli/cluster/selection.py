@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import difflib
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final, NamedTuple, Self
-
-import click
 
 from fivespot.api.names import LABEL_SET, SET_KIND
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
@@ -26,19 +24,6 @@ _COMMA: Final = re.compile(r",(?![^(]*\))")
 """A comma outside of parentheses."""
 _COMPARISON: Final = re.compile(r"([^\s=!]+)\s*(==?|!=)\s*(\S*)")
 _SET: Final = re.compile(r"(\S+)\s+(in|notin)\s*\(([^()]*)\)")
-
-
-def selection_options(command: Callable[..., None]) -> Callable[..., None]:
-    """Add ``--selector``, ``--node`` and ``--all``; the command receives the last as ``everything``."""
-    for option in (
-        click.option("--all", "everything", is_flag=True, help="All ScheduledMachines of the namespace."),
-        click.option("--node", metavar="NODE", help="The ScheduledMachine whose node has this name."),
-        click.option(
-            "-l", "--selector", metavar="SELECTOR", help="The ScheduledMachines with these labels, such as rack=r1."
-        ),
-    ):
-        command = option(command)
-    return command
 
 
 def parse_selector(text: str) -> Selector:

@@ -1,4 +1,4 @@
-"""``fivespot crds``: its flags."""
+"""Run ``fivespot crds`` with the flags that were given."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 
 import click
 
-from fivespot.cli.provider_loader import load_providers, provider_option
+from fivespot.cli.provider_loader import load_providers
 from fivespot.runtime import ConfigError
 from fivespot.runtime.crd import SchemaError
 
@@ -16,31 +16,10 @@ from .definitions import render, render_rbac, write
 _ACCOUNT = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?/[a-z0-9]([-a-z0-9.]*[a-z0-9])?")
 
 
-@click.command()
-@click.option(
-    "-o",
-    "--output",
-    type=click.Path(file_okay=False, path_type=Path),
-    metavar="DIR",
-    help="Write one file per kind into this directory, instead of all to standard output.",
-)
-@provider_option(help="Write the kind of this provider, such as my_package:WEEKS, instead; may be given several times.")
-@click.option("--kind", multiple=True, metavar="KIND", help="Write only this kind; may be given several times.")
-@click.option("--rbac", is_flag=True, help="Write the roles that the providers need instead of the definitions.")
-@click.option(
-    "--service-account",
-    metavar="NAMESPACE/NAME",
-    default="5spot-system/5spot-controller",
-    show_default=True,
-    help="ServiceAccount that --rbac binds the roles to.",
-)
 def crds(
     output: Path | None, provider: tuple[str, ...], kind: tuple[str, ...], rbac: bool, service_account: str
 ) -> None:
-    """Write the CustomResourceDefinitions of fivespot's kinds as YAML.
-
-    To install them: fivespot crds | kubectl apply --server-side -f -
-    """
+    """Write the CustomResourceDefinitions of fivespot's kinds as YAML."""
     if not _ACCOUNT.fullmatch(service_account):
         raise ConfigError(f"--service-account: {service_account!r} is not NAMESPACE/NAME")
     if rbac and output is not None:

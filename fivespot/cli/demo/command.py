@@ -1,66 +1,20 @@
-"""``fivespot demo``: its flags."""
+"""Run ``fivespot demo`` with the flags that were given."""
 
 from __future__ import annotations
 
 import sys
 from datetime import timedelta
-from math import isnan
 from pathlib import Path
-from typing import Final
 
-import click
-
-from fivespot.cli.cluster.flags import parse_duration
 from fivespot.cli.extras import require_modules
 
 from .session import DemoOptions, run_demo
 
-_FILE: Final = click.Path(dir_okay=False, path_type=Path)
 
-
-def _number(ctx: click.Context, param: click.Parameter, value: float) -> float:
-    # FloatRange of click accepts nan.
-    if isnan(value):
-        raise click.BadParameter("nan is not a number")
-    return value
-
-
-@click.command(context_settings={"show_default": True})
-@click.option("--headless", is_flag=True, help="Write lines instead of the full-screen view.")
-@click.option(
-    "--speed",
-    type=click.FloatRange(1, 3600),
-    callback=_number,
-    default=60.0,
-    metavar="N",
-    help="Speed of the simulated clock relative to real time.",
-)
-@click.option(
-    "--for",
-    "length",
-    callback=parse_duration,
-    metavar="TIME",
-    help="Real time to run, such as 40s or 5m; default: until Ctrl-C.",
-)
-@click.option("--port", type=click.IntRange(0, 65535), default=0, metavar="N", help="Port for kubectl; 0: a free one.")
-@click.option("--kubeconfig", type=_FILE, metavar="FILE", help="Write the kubeconfig here; it is removed at the end.")
-@click.option("--log", type=_FILE, metavar="FILE", help="Write the controllers' logs here.")
 def demo(
     headless: bool, speed: float, length: timedelta | None, port: int, kubeconfig: Path | None, log: Path | None
 ) -> None:
-    """Watch machines come and go: the whole system in one process.
-
-    It runs an API server in memory on 127.0.0.1, a simulated Cluster API, the manager, three schedules and six
-    machines. The simulated day begins on a Monday at 07:50 in Berlin, and a working day takes ten minutes. A guide
-    on the screen suggests what to try; kubectl and fivespot can join from a second terminal.
-
-    \b
-    space   skip to the next event     up, down   choose a machine
-    + -     faster, slower             k          its kill switch
-    p       pause                      ?          legend
-
-    q or Ctrl-C ends it with exit code 0 and leaves nothing behind.
-    """
+    """Watch machines come and go: the whole system in one process."""
     view = not headless and sys.stdout.isatty()
     require_modules("cel_expr_python", *(["rich"] if view else []), extra="demo")
 

@@ -1,8 +1,7 @@
-"""``fivespot doctor``: its flags, output and exit codes."""
+"""Run ``fivespot doctor`` with the flags that were given."""
 
 from __future__ import annotations
 
-import re
 import sys
 import textwrap
 from collections import Counter
@@ -13,7 +12,7 @@ from typing import Final
 import click
 from click.core import ParameterSource
 
-from fivespot.cli.cluster.flags import ClusterFlags, cluster_options, output_option, parse_duration
+from fivespot.cli.cluster.flags import ClusterFlags
 from fivespot.cli.console import colours, count, echo_json, progress, text_width
 
 from .checks import CHECK_NAMES, run_checks
@@ -27,32 +26,6 @@ _NAMED: Final = 5
 _INDENT: Final = " " * 21
 
 
-def _account(ctx: click.Context, param: click.Parameter, value: str | None) -> str | None:
-    if value is not None and not re.fullmatch(r"[a-z0-9-]+/[a-z0-9.-]+", value):
-        raise click.BadParameter(f"{value!r} is not NAMESPACE/NAME, such as 5spot-system/5spot-controller")
-    return value
-
-
-@click.command()
-@click.option("--check", "checks", type=click.Choice(CHECK_NAMES), multiple=True, help="Run only this one. Repeatable.")
-@click.option(
-    "--service-account",
-    metavar="NAMESPACE/NAME",
-    callback=_account,
-    help="Account of the manager; by default it is taken from the manager's Deployment.",
-)
-@click.option(
-    "--stuck-after",
-    metavar="TIME",
-    default="30m",
-    show_default=True,
-    callback=parse_duration,
-    help="Time after which a deletion counts as stuck. If you give it, so does a machine on its way up that is not "
-    "late yet.",
-)
-@click.option("--strict", is_flag=True, help="Also fail on warnings, and on checks that had to be skipped.")
-@output_option
-@cluster_options
 def doctor(
     *,
     checks: tuple[str, ...],
@@ -62,13 +35,7 @@ def doctor(
     output: str,
     cluster: ClusterFlags,
 ) -> None:
-    """Check an installation and its objects, and say what to do about each fault.
-
-    Looks at all namespaces unless -n names one. Changes nothing, works with your own rights, and says what it could
-    not check.
-
-    Exit codes: 0 no errors, 1 errors, 2 the arguments or the cluster cannot be used.
-    """
+    """Check an installation and its objects, and say what to do about each fault."""
     given = click.get_current_context().get_parameter_source("stuck_after") is not ParameterSource.DEFAULT
     names, up_within = checks or CHECK_NAMES, stuck_after if given else None
     with progress() as step:

@@ -1,4 +1,4 @@
-"""``fivespot new-operator``: its flags."""
+"""Run ``fivespot new-operator`` with the flags that were given."""
 
 from __future__ import annotations
 
@@ -9,23 +9,8 @@ import click
 from .project import name_project, write_project
 
 
-@click.command()
-@click.argument("kind")
-@click.option("--group", default="example.com", show_default=True, metavar="DOMAIN", help="API group of the kind.")
-@click.option("--plural", default="", metavar="NAME", help="Name of the resource; default after the kind.")
-@click.option("--webhooks", is_flag=True, help="Add webhooks that default, validate, and convert an older version.")
-@click.option(
-    "--output",
-    type=click.Path(path_type=Path),
-    metavar="DIR",
-    help="The project's folder, new or empty; default after the kind, such as ./greeting-operator.",
-)
 def new_operator(kind: str, group: str, plural: str, webhooks: bool, output: Path | None) -> None:
-    """Write the project of a new operator.
-
-    KIND is the kind of its objects, such as Greeting. The project has a model, a controller, tests, a Containerfile and
-    a README that leads to a cluster; its tests pass as it is.
-    """
+    """Write the project of a new operator."""
     names = name_project(kind)
     folder = output if output is not None else Path(names.slug)
     for path in write_project(names, folder, group=group, plural=plural, webhooks=webhooks):

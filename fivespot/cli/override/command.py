@@ -1,20 +1,16 @@
-"""``fivespot override``: its flags and output."""
+"""Run ``fivespot override`` with the flags that were given."""
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any
 
 import click
 
 from fivespot.cli.cluster.flags import (
     ClusterFlags,
-    all_namespaces_option,
-    cluster_options,
-    complete_schedules,
-    output_option,
 )
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE, find_kind, named_kind
 from fivespot.cli.cluster.session import Session
@@ -32,43 +28,7 @@ from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, ow
 from .instants import read_duration, read_until
 from .schedule import LiveSchedule, read_schedule
 
-_DEFAULT_NAME: Final = "by-hand"
 
-
-@click.group()
-def override() -> None:
-    """Decide by hand what a schedule says, for a limited time.
-
-    An override is an entry of spec.overrides. It ends by itself; then the schedule decides again.
-
-    \b
-    fivespot override set tbss/office-hours --on --until 20:00 --reason "release 4.2"
-    fivespot override set tbss/office-hours --off --for 2h
-    fivespot override list
-    fivespot override clear tbss/office-hours
-    """
-
-
-@override.command(name="set", context_settings={"show_default": True})
-@click.argument("schedule", metavar="KIND/NAME", shell_complete=complete_schedules)
-@click.option("--on/--off", "active", default=None, help="Machines exist, or do not, while the override holds.")
-@click.option("--for", "duration", metavar="TIME", help="How long it holds, such as 90m, 2h or 3d.")
-@click.option(
-    "--until",
-    metavar="TIME",
-    help='When it ends: 20:00, "fri 20:00", "2027-03-12 20:00", an instant, nextTransition or forever.  '
-    "[default: nextTransition]",
-    show_default=False,
-)
-@click.option("--timezone", metavar="ZONE", help="Zone of --until; default that of the schedule.")
-@click.option("--reason", metavar="TEXT", default="", help="Shown in the message of the schedule.", show_default=False)
-@click.option(
-    "--name", default=_DEFAULT_NAME, metavar="NAME", help="Name of the entry; an entry of that name is replaced."
-)
-@click.option("--force", is_flag=True, help="Write it even if it changes nothing.")
-@click.option("--dry-run", is_flag=True, help="Show the effect and write nothing.")
-@output_option
-@cluster_options
 def set_override(
     schedule: str,
     *,
@@ -83,13 +43,7 @@ def set_override(
     output: str,
     cluster: ClusterFlags,
 ) -> None:
-    """Add an override, or replace the one of its name.
-
-    Without --for and --until it ends at the next transition of the schedule itself. To keep machines beyond the end
-    of a window give a later end: --on --until 20:00.
-
-    Only this entry is written, by server-side apply, so overrides of other people and of a Git repository stay.
-    """
+    """Add an override, or replace the one of its name."""
     if active is None:
         raise ConfigError("--on or --off is required")
     if duration is not None and until is not None:
@@ -121,12 +75,6 @@ def set_override(
     _run(schedule, cluster, work)
 
 
-@override.command(name="clear")
-@click.argument("schedule", metavar="KIND/NAME", shell_complete=complete_schedules)
-@click.option("--name", "names", multiple=True, metavar="NAME", help="Entry to remove; may be given several times.")
-@click.option("--all", "everything", is_flag=True, help="Remove all entries, whoever made them.")
-@output_option
-@cluster_options
 def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: str, cluster: ClusterFlags) -> None:
     """Remove overrides; by default those that this command made."""
 
@@ -155,11 +103,6 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
     _run(schedule, cluster, work)
 
 
-@override.command(name="list")
-@click.argument("schedule", metavar="[KIND[/NAME]]", required=False)
-@all_namespaces_option
-@output_option
-@cluster_options
 def list_overrides(schedule: str | None, *, all_namespaces: bool, output: str, cluster: ClusterFlags) -> None:
     """List overrides with their state and end, of one schedule or of all."""
     rows = cluster.run(lambda session: _rows(session, schedule, all_namespaces=all_namespaces))

@@ -1,4 +1,4 @@
-"""``fivespot report``: its flags and outputs."""
+"""Run ``fivespot report`` with the flags that were given."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import re
 
 import click
 
-from fivespot.cli.cluster.flags import FLEET_LIMIT, ClusterFlags, all_namespaces_option, cluster_options
+from fivespot.cli.cluster.flags import FLEET_LIMIT, ClusterFlags
 from fivespot.cli.cluster.selection import parse_selector
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.console import echo_json, progress, write_file
@@ -15,17 +15,9 @@ from fivespot.runtime.objects import Selector
 
 from .formats import as_csv, as_json, as_text
 from .records import read_records
-from .rows import GROUPS, Report, build_report
+from .rows import Report, build_report
 
 
-@click.command(context_settings={"show_default": True})
-@click.option("--month", metavar="YYYY-MM", help="A month in UTC, or all for the 13 that are kept; default this one.")
-@click.option("--by", type=click.Choice(list(GROUPS)), default="machine", help="What a row stands for.")
-@click.option("-l", "--selector", metavar="SELECTOR", help="Only machines with these labels, such as rack=r1.")
-@all_namespaces_option
-@click.option("-o", "--output", type=click.Choice(["text", "json", "csv"]), default="text", help="Output format.")
-@click.option("--png", metavar="FILE", help="Draw a picture, too; - is standard output, in place of the text.")
-@cluster_options
 def report(
     *,
     month: str | None,
@@ -36,17 +28,7 @@ def report(
     png: str | None,
     cluster: ClusterFlags,
 ) -> None:
-    """Show for how long machines were lent, and how often they were late.
-
-    \b
-    fivespot report                                   this month, by machine
-    fivespot report -A --by namespace --month 2027-01 -o csv
-
-    It also gives the leadTime and handback.reserve that would have been enough. The figures come from status.history,
-    so machines that were deleted are not in them, except the former hosts of a set.
-
-    Exit codes: 0 shown, 2 the arguments or the cluster cannot be used.
-    """
+    """Show for how long machines were lent, and how often they were late."""
     if month is not None and not re.fullmatch(r"all|2[0-9]{3}-(0[1-9]|1[0-2])", month):
         raise ConfigError(f"--month {month!r}: write a year and a month, such as 2027-01, or all")
     labels = Selector() if selector is None else parse_selector(selector)

@@ -1,4 +1,4 @@
-"""``fivespot timeline``: its flags and outputs."""
+"""Run ``fivespot timeline`` with the flags that were given."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from contextlib import contextmanager
 
 import click
 
-from fivespot.cli.cluster.flags import ClusterFlags, cluster_options, complete_objects, output_option
+from fivespot.cli.cluster.flags import ClusterFlags
 from fivespot.cli.console import colours, echo_json, shows, write_file
-from fivespot.cli.exchanges import exchange_data_option, read_catalog
-from fivespot.cli.provider_loader import load_providers, provider_option
+from fivespot.cli.exchanges import read_catalog
+from fivespot.cli.provider_loader import load_providers
 from fivespot.cli.timeline.documents import STDIN
 from fivespot.cli.timeline.files import read_files
 from fivespot.cli.timeline.live import read_live
@@ -26,39 +26,6 @@ from fivespot.runtime import ConfigError, SystemClock
 from fivespot.runtime.objects import rfc3339
 
 
-@click.command(context_settings={"show_default": True})
-@click.argument("target", metavar="[[NAMESPACE/]KIND/NAME]", required=False, shell_complete=complete_objects)
-@click.option(
-    "-f",
-    "--filename",
-    "filenames",
-    metavar="FILE",
-    multiple=True,
-    type=click.Path(readable=False),
-    help="YAML or JSON with schedules, a directory of them, or an iCalendar file; also a URL, and - for standard "
-    "input. Repeatable.",
-)
-@click.option("--from", "start", metavar="T", default="now", help="Start of the period.")
-@click.option("--to", "end", metavar="T", default="+14d", help="End of the period; a distance counts from --from.")
-@click.option("--zone", metavar="ZONE", help="Time zone to read and show times in; default that of the schedule.")
-@click.option("--name", metavar="[NAMESPACE/][KIND/]NAME", help="The schedule to show, if there are several.")
-@output_option
-@click.option(
-    "--png",
-    metavar="FILE",
-    help="Draw the period as a picture, too; - is standard output, in place of the text.",
-)
-@click.option("--ics", metavar="FILE", help="Write the active times as a calendar (iCalendar), too; - as for --png.")
-@provider_option(help="A provider of a kind that does not come with fivespot. Repeatable.")
-@click.option(
-    "--samples",
-    metavar="NAME=FILE",
-    multiple=True,
-    help="Replay the PrometheusSchedule NAME over the JSON result of a range query, whose time is then the default "
-    "period. Repeatable.",
-)
-@exchange_data_option
-@cluster_options
 def timeline(
     *,
     target: str | None,
@@ -75,18 +42,7 @@ def timeline(
     samples: tuple[str, ...],
     exchange_data: str | None,
 ) -> None:
-    """Show when a schedule is active over a period.
-
-    \b
-    fivespot timeline -f hours.yaml         from a file, without a cluster
-    fivespot timeline team-a/tbss/hours     from the cluster
-    fivespot timeline web-1                 the schedule of a machine
-
-    For a set, or a machine with a deadline or a reclaim, also in the files, it shows when they are drained and gone.
-
-    T is an instant (2027-03-28T01:00:00Z), a date or a time of day in the zone (2027-03-28, 2027-03-28T02:30), now, or
-    a distance (+7d, +1h30m; s, m, h, d or w).
-    """
+    """Show when a schedule is active over a period."""
     _check_source(target, filenames, name)
     if png == ics == "-":
         raise ConfigError("--png - and --ics - both write to standard output: name a file for one of them")

@@ -1,4 +1,4 @@
-"""``fivespot tree``: its flags and output."""
+"""Run ``fivespot tree`` with the flags that were given."""
 
 from __future__ import annotations
 
@@ -12,10 +12,6 @@ import click
 from fivespot.cli.cluster.flags import (
     FLEET_LIMIT,
     ClusterFlags,
-    all_namespaces_option,
-    cluster_options,
-    complete_objects,
-    output_option,
 )
 from fivespot.cli.console import colours, echo_json, shows, table
 from fivespot.runtime import ConfigError
@@ -26,21 +22,8 @@ _ASCII: Final = str.maketrans("├└│─", "|`|-")
 _SHORTEST_DETAIL: Final = 16
 
 
-@click.command()
-@click.argument("name", metavar="[[NAMESPACE/][KIND/]NAME]", required=False, shell_complete=complete_objects)
-@all_namespaces_option
-@output_option
-@cluster_options
 def tree(*, name: str | None, all_namespaces: bool, output: str, cluster: ClusterFlags) -> None:
-    """Show schedules with their machines, and each machine's objects down to its Node.
-
-    \b
-    fivespot tree                     everything in the namespace
-    fivespot tree web-1               one machine, below its schedule
-    fivespot tree tbss/office-hours   one schedule with its machines
-
-    Exit codes: 0 shown, 2 the arguments or the cluster cannot be used.
-    """
+    """Show schedules with their machines, and each machine's objects down to its Node."""
     if name is not None and all_namespaces:
         raise ConfigError("a name and --all-namespaces exclude each other; write NAMESPACE/NAME")
     roots = cluster.run(lambda session: read_tree(session, name, all_namespaces=all_namespaces), limit=FLEET_LIMIT)

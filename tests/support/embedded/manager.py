@@ -15,7 +15,7 @@ from unittest.mock import patch
 import msgspec
 
 import support.manager
-from fivespot.cli.manager import manager as command
+from fivespot.cli.commands.manager import manager as command
 from fivespot.cli.options import ManagerOptions
 from fivespot.cli.process import assemble, machine_settings
 from fivespot.controllers import scheduledmachine

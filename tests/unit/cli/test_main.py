@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
 from typing import Any
 
+import click
 import pytest
 from click.testing import CliRunner
 
 from fivespot import __version__
+from fivespot.cli.doctor.checks import CHECK_NAMES
+from fivespot.cli.hosts.columns import FIELDS
 from fivespot.cli.main import cli, complain, main
-from fivespot.cli.options import ManagerOptions
+from fivespot.cli.options import FLEET_CONTROLLERS, ManagerOptions
+from fivespot.cli.report.rows import GROUPS
 from fivespot.runtime import ConfigError
 from fivespot.runtime.errors import StopError
 from fivespot.schedule.zones import TZDATA_RELEASE
@@ -39,7 +44,7 @@ def _clean_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 def parse(monkeypatch: pytest.MonkeyPatch, *arguments: str, **environment: str) -> ManagerOptions:
     """Return the options that `fivespot manager` would run with."""
     seen: list[ManagerOptions] = []
-    monkeypatch.setattr("fivespot.cli.manager.run_process", seen.append)
+    monkeypatch.setattr("fivespot.cli.process.run_process", seen.append)
     for name, value in environment.items():
         monkeypatch.setenv(name, value)
     result = CliRunner().invoke(cli, ["manager", *arguments], catch_exceptions=False)
@@ -190,7 +195,7 @@ def test_an_error_inside_task_groups_is_unwrapped(
     def run(options: ManagerOptions) -> None:
         raise ExceptionGroup("tasks", [ExceptionGroup("more", [ConfigError("port 1 is taken")])])
 
-    monkeypatch.setattr("fivespot.cli.manager.run_process", run)
+    monkeypatch.setattr("fivespot.cli.process.run_process", run)
     monkeypatch.setattr(sys, "argv", ["fivespot", "manager"])
     with pytest.raises(SystemExit) as stop:
         main()
@@ -203,11 +208,21 @@ def test_the_version_includes_the_time_zone_data() -> None:
     assert CliRunner().invoke(cli, ["version"]).output == shown
 
 
-def test_every_command_exists_and_has_the_help_that_the_group_shows() -> None:
-    group = CliRunner().invoke(cli, ["--help"]).output
-    for name in ("manager", "crds", "version"):
-        assert name in group
-        assert CliRunner().invoke(cli, [name, "--help"]).exit_code == 0
+def test_the_help_lists_each_command_once_in_one_of_three_sections() -> None:
+    sections = CliRunner().invoke(cli, ["--help"]).output.split("\n\n")[-3:]
+    daily, setup, development = (re.findall(r"^  (\S+)", section, re.MULTILINE) for section in sections)
+    assert ("reclaim" in daily, "crds" in setup, "new-operator" in development) == (True, True, True)
+    assert sorted(daily + setup + development) == sorted(cli.list_commands(click.Context(cli)))
+
+
+def test_flags_offer_the_values_that_the_implementations_know() -> None:
+    def option(command: str, name: str) -> click.Option:
+        return next(each for each in cli.get_command(click.Context(cli), command).params if each.name == name)
+
+    assert tuple(option("doctor", "checks").type.choices) == CHECK_NAMES
+    assert tuple(option("report", "by").type.choices) == tuple(GROUPS)
+    assert all(kind in option("manager", "controllers").help for kind in FLEET_CONTROLLERS)
+    assert FIELDS in option("hosts", "columns").help
 
 
 @pytest.mark.parametrize(("typo", "name"), [("mannager", "manager"), ("timelime", "timeline"), ("demoo", "demo")])
@@ -234,18 +249,21 @@ def test_completion_scripts_call_the_command(shell: str) -> None:
 def test_logs_are_text_on_a_terminal_and_json_elsewhere(
     monkeypatch: pytest.MonkeyPatch, terminal: bool, expected: str
 ) -> None:
-    monkeypatch.setattr("fivespot.cli.manager._stderr_is_terminal", lambda: terminal)
+    monkeypatch.setattr("fivespot.cli.commands.manager._stderr_is_terminal", lambda: terminal)
     assert parse(monkeypatch).log_format == expected
     assert parse(monkeypatch, "--log-format", "json").log_format == "json"
 
 
-def test_the_help_imports_neither_the_runtime_nor_kubernetes() -> None:
-    code = (
-        "import sys\nfrom click.testing import CliRunner\nfrom fivespot.cli.main import cli\n"
-        "CliRunner().invoke(cli, ['--help'])\n"
-        "heavy = {'aiohttp', 'kubernetes_asyncio', 'pydantic', 'prometheus_client', 'structlog'} & set(sys.modules)\n"
-        "assert not heavy, heavy"
-    )
+def test_the_help_of_no_command_imports_an_implementation() -> None:
+    code = """
+import sys
+from click.testing import CliRunner
+from fivespot.cli.main import cli
+for command in [[], ["override", "set"], *([name] for name in cli.list_commands(None))]:
+    assert CliRunner().invoke(cli, [*command, "--help"]).exit_code == 0, command
+    heavy = {"asyncio", "msgspec", "pydantic", "structlog", "yaml"} & set(sys.modules)
+    assert not heavy, (command, heavy)
+"""
     subprocess.run([sys.executable, "-c", code], check=True, cwd=ROOT)
 
 

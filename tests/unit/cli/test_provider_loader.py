@@ -102,7 +102,7 @@ def test_two_of_a_name_are_refused(texts: list[str], words: str) -> None:
 
 def parse(monkeypatch: pytest.MonkeyPatch, *arguments: str) -> ManagerOptions:
     seen: list[ManagerOptions] = []
-    monkeypatch.setattr("fivespot.cli.manager.run_process", seen.append)
+    monkeypatch.setattr("fivespot.cli.process.run_process", seen.append)
     result = CliRunner().invoke(cli, ["manager", *arguments], catch_exceptions=False)
     assert result.exit_code == 0, result.output
     return seen[0]

@@ -3,7 +3,7 @@
 import pytest
 
 from fivespot import settings
-from fivespot.cli.conformance import conformance
+from fivespot.cli.commands.conformance import conformance
 from fivespot.schedule.durations import nanoseconds, whole_seconds
 
 

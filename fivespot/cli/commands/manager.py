@@ -10,13 +10,10 @@ import click
 
 from fivespot import settings
 from fivespot.api.names import CAPACITY_GROUPS
-from fivespot.cli.exchanges import exchange_data_option
-from fivespot.cli.provider_loader import provider_option
 from fivespot.providers.settings import ProviderSettings
 from fivespot.settings import Setting
 
-from .options import FLEET_CONTROLLERS, ManagerOptions
-from .process import run_process
+from .shared import exchange_data_option, provider_option
 
 
 class _Text(click.types.StringParamType):
@@ -60,7 +57,7 @@ def _log_format() -> Literal["json", "text"]:
     multiple=True,
     metavar="KIND,...",
     help="Kinds to reconcile, in lower case, or all; default all, or none with --provider. "
-    f"These run only where they are named: {', '.join(FLEET_CONTROLLERS)}.",
+    "These run only where they are named: scheduledcapacity, scheduledmachineset.",
 )
 @provider_option(help="A provider of your own, such as my_package:WEEKS; may be given several times.")
 @click.option("--namespaces", multiple=True, metavar="NAME,...", help="Namespaces to watch; default all.")
@@ -236,6 +233,7 @@ def manager(**given: Any) -> None:
 
     Stops on SIGTERM or SIGINT within 30 seconds; a second signal ends the process at once.
     """
-    options = ManagerOptions.parse(given)
+    from fivespot.cli.options import ManagerOptions
+    from fivespot.cli.process import run_process
 
-    run_process(options)
+    run_process(ManagerOptions.parse(given))

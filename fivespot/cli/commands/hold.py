@@ -1,0 +1,112 @@
+"""``fivespot hold``, ``release`` and ``reclaim``: their flags and help."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+import click
+
+from .shared import (
+    cluster_options,
+    complete_objects,
+    output_option,
+    selection_options,
+)
+
+_FORCE: Final = {
+    "hold": "Also change holds that somebody else has set.",
+    "reclaim": "Also shorten reclaims, and change those that somebody else has set.",
+}
+
+
+def _terms_options(command: Callable[..., None]) -> Callable[..., None]:
+    for option in (
+        click.option("--reason", metavar="TEXT", default="", help="Shown in status, and by why, top and the web UI."),
+        click.option("--timezone", metavar="ZONE", help="Zone of --until; default that of the machine's schedule."),
+        click.option(
+            "--until", metavar="TIME", help='When it ends: 20:00, "fri 20:00", a date, an instant, or forever.'
+        ),
+        click.option("--for", "duration", metavar="TIME", help="How long it lasts, such as 90m, 2h or 3d."),
+    ):
+        command = option(command)
+    return command
+
+
+def _machine_options(noun: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    """Add the flags that choose machines and say how they are changed."""
+
+    def decorate(command: Callable[..., None]) -> Callable[..., None]:
+        for option in (
+            cluster_options,
+            output_option,
+            click.option("--dry-run", is_flag=True, help="Have the server check the change, and store nothing."),
+            click.option("--force", is_flag=True, help=_FORCE[noun]),
+            selection_options,
+            click.argument("names", metavar="[NAMESPACE/][KIND/]NAME...", nargs=-1, shell_complete=complete_objects),
+        ):
+            command = option(command)
+        return command
+
+    return decorate
+
+
+@click.command()
+@_terms_options
+@_machine_options("hold")
+def hold(**given: Any) -> None:
+    """Keep machines as they are, up or down, whatever their schedule says.
+
+    Sets the annotation cluster.x-k8s.io/paused with your name and the end of the hold. Until then nothing is created
+    or deleted; only the kill switch and a reclaim still act. The name of a schedule stands for all its machines.
+
+    \b
+    fivespot hold web-1 --for 2h --reason "taking a heap dump"
+    fivespot hold tbss/office-hours --until 20:00
+    fivespot hold -l rack=r1 --for 30m
+
+    Exit codes: 0 done, 1 a machine could not be held, 2 the arguments or the cluster cannot be used.
+    """
+    from fivespot.cli.hold.command import hold as run
+
+    run(**given)
+
+
+@click.command()
+@_machine_options("hold")
+def release(**given: Any) -> None:
+    """End holds, so that the schedule decides again.
+
+    A machine whose grace period ran out during the hold is drained at once. A reclaim stays: reclaim --end ends it.
+
+    Exit codes: 0 done, 1 a machine could not be released, 2 the arguments or the cluster cannot be used.
+    """
+    from fivespot.cli.hold.command import release as run
+
+    run(**given)
+
+
+@click.command()
+@_terms_options
+@click.option("--now", is_flag=True, help="Skip the grace period, or end one that is running. The node is drained.")
+@click.option("--end", is_flag=True, help="End the reclaim, so that the schedule decides again.")
+@_machine_options("reclaim")
+def reclaim(**given: Any) -> None:
+    """Take machines back for a time, whatever their schedule or a hold says.
+
+    Sets the annotation 5spot.finos.org/reclaim with your name and the end. The machine gets its grace period, is
+    drained and deleted, and is not created again before that end. The manager's limit on deletions applies to
+    machines that -l, --all or the name of a schedule chooses. --end also ends an emergency reclaim.
+    It warns if a pause or the administrator's stop keeps the machine, or if the drain may outlast the reclaim.
+
+    \b
+    fivespot reclaim web-1 --for 4h --reason "replacing a disk"
+    fivespot reclaim --node gpu-17 --until "mon 08:00" --now
+    fivespot reclaim web-1 --now      already reclaimed: end its grace period
+    fivespot reclaim -l rack=r1 --end
+
+    Exit codes: 0 done, 1 a machine was not changed, 2 the arguments or the cluster cannot be used.
+    """
+    from fivespot.cli.hold.command import reclaim as run
+
+    run(**given)

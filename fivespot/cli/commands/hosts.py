@@ -1,0 +1,54 @@
+"""``fivespot hosts``: its flags and help."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+
+@click.command()
+@click.argument("file", metavar="FILE", type=click.Path(allow_dash=True))
+@click.option(
+    "-c",
+    "--column",
+    "columns",
+    multiple=True,
+    metavar="TITLE=FIELD",
+    help="The field for a column with another title: name, hostID, priority, labels.KEY, bootstrap.FIELD or "
+    "infrastructure.FIELD; nothing leaves the column out. Repeatable.",
+)
+@click.option(
+    "--where",
+    multiple=True,
+    metavar="TITLE=VALUE",
+    help="Only rows with this value in a column, in any case; with != only those without it. Repeatable: several "
+    "values of one column are alternatives.",
+)
+@click.option("--sheet", metavar="NAME", help="The sheet of a workbook; default the only one with a header.")
+@click.option("--into", metavar="SET.yaml", help="Replace spec.hosts in this manifest, and keep the rest of its text.")
+@click.option("-o", "--output", type=click.Choice(["yaml", "json"]), default="yaml", show_default=True)
+def hosts(**given: Any) -> None:
+    """Write the hosts of a ScheduledMachineSet from an inventory.
+
+    Reads CSV as spreadsheets and NetBox save it, with any usual delimiter and encoding, and with the extra xlsx Excel
+    workbooks; - is standard input. A column's title is its field: name (or host, hostname, server), hostID, priority,
+    labels.KEY, bootstrap.FIELD or infrastructure.FIELD, such as infrastructure.sshKeyRef.name or
+    infrastructure.disks[0].path. An empty cell leaves the template's value. Rows that begin with # are left out.
+
+    A field gets the type that it has in the template of --into; otherwise a column of whole numbers, or of true and
+    false, gets that type. It may end in :text, :int, :bool, :json or :address instead. An address loses its prefix
+    length, as infrastructure.address does by default.
+
+    Prints spec.hosts, which is also a merge patch. Standard error tells the number of hosts, the rows that were left
+    out and why, and rows that mean the same server. No cluster is contacted.
+
+    \b
+    Examples:
+      fivespot hosts servers.xlsx -c Rack=labels.rack --into set.yaml
+      fivespot hosts netbox_devices.csv -c "IP Address=infrastructure.address" --where Status=Active
+      fivespot hosts servers.csv > hosts.yaml && kubectl patch sms lab --type merge --patch-file hosts.yaml
+    """
+    from fivespot.cli.hosts.command import hosts as run
+
+    run(**given)

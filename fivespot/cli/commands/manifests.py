@@ -1,0 +1,25 @@
+"""``fivespot manifests``: its flags and help."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+
+@click.command()
+@click.argument("operator", metavar="MODULE:OBJECT")
+@click.option("--image", required=True, metavar="IMAGE", help="The image whose entry point runs the operator.")
+@click.option("-n", "--namespace", default="", metavar="NAME", help="Where it runs; default the operator's name.")
+@click.option("-o", "--output", type=click.Choice(["yaml", "json"]), default="yaml", help="Format; default yaml.")
+def manifests(**given: Any) -> None:
+    """Write all that an operator of your own needs in a cluster.
+
+    MODULE:OBJECT names a fivespot.operator.Operator. The output has its definitions, roles, Deployment and Service;
+    with webhooks also their configurations and a certificate, for which the cluster needs cert-manager. To install it:
+
+    fivespot manifests my_operator:OPERATOR --image IMAGE | kubectl apply --server-side -f -
+    """
+    from fivespot.cli.manifests import manifests as run
+
+    run(**given)

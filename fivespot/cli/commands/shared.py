@@ -1,0 +1,120 @@
+"""Flags that several commands share, and their completion."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from datetime import timedelta
+from functools import partial, wraps
+from typing import TYPE_CHECKING, Any, Final
+
+import click
+
+from fivespot.runtime import ConfigError, FivespotError
+
+if TYPE_CHECKING:
+    from fivespot.cli.cluster.session import Session
+
+_COMPLETION_LIMIT: Final = 3.0
+
+
+output_option = click.option(
+    "-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True, help="Output format."
+)
+
+
+all_namespaces_option = click.option("-A", "--all-namespaces", is_flag=True, help="In all namespaces.")
+
+
+exchange_data_option: Final = click.option(
+    "--exchange-data",
+    metavar="FILE",
+    help="Exchange calendars that replace or add to the packaged ones, in the format of `fivespot exchanges -o json`.",
+)
+
+
+provider_option = partial(click.option, "--provider", multiple=True, metavar="MODULE:OBJECT")
+"""The flag whose values ``load_providers`` takes; each command gives it its own help."""
+
+
+def selection_options(command: Callable[..., None]) -> Callable[..., None]:
+    """Add ``--selector``, ``--node`` and ``--all``; the command receives the last as ``everything``."""
+    for option in (
+        click.option("--all", "everything", is_flag=True, help="All ScheduledMachines of the namespace."),
+        click.option("--node", metavar="NODE", help="The ScheduledMachine whose node has this name."),
+        click.option(
+            "-l", "--selector", metavar="SELECTOR", help="The ScheduledMachines with these labels, such as rack=r1."
+        ),
+    ):
+        command = option(command)
+    return command
+
+
+def cluster_options(command: Callable[..., None]) -> Callable[..., None]:
+    """Add ``--namespace``, ``--kubeconfig`` and ``--context``; the command receives them as ``cluster``."""
+
+    @click.option(
+        "-n", "--namespace", metavar="NAME", shell_complete=_complete_namespaces, help="Namespace to work in."
+    )
+    @click.option(
+        "--kubeconfig",
+        type=click.Path(),
+        metavar="FILE",
+        help="Default: KUBECONFIG, ~/.kube/config, or in-cluster credentials.",
+    )
+    @click.option("--context", metavar="NAME", help="Context of the kubeconfig; default its current one.")
+    @wraps(command)
+    def with_cluster(*, kubeconfig: str | None, context: str | None, namespace: str | None, **others: Any) -> None:
+        from fivespot.cli.cluster.flags import ClusterFlags
+
+        if namespace and others.get("all_namespaces"):
+            raise ConfigError("--namespace and --all-namespaces exclude each other")
+        command(cluster=ClusterFlags(kubeconfig, context, namespace or None), **others)
+
+    return with_cluster
+
+
+def parse_duration(ctx: click.Context, param: click.Parameter, value: str | None) -> timedelta | None:
+    """Convert the value of an option that takes a duration such as ``90m``."""
+    if value is None:
+        return None
+    from fivespot.api import duration_seconds
+
+    try:
+        return timedelta(seconds=duration_seconds(value))
+    except (ValueError, OverflowError) as error:
+        raise click.BadParameter(str(error)) from None
+
+
+def complete_schedules(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    """Complete ``KIND/NAME`` of a schedule."""
+    names = _from_cluster(ctx, lambda session: session.schedule_names(session.namespace))
+    return [name for name in names if name.startswith(incomplete)]
+
+
+def complete_objects(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    """Complete a ScheduledMachine or a schedule."""
+    return _complete_machines(ctx, param, incomplete) + complete_schedules(ctx, param, incomplete)
+
+
+def _complete_machines(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    """Complete the name of a ScheduledMachine."""
+    prefix = "sm/" if incomplete.startswith("sm/") else ""
+    names = _from_cluster(ctx, lambda session: session.machine_names(session.namespace))
+    return [prefix + name for name in names if (prefix + name).startswith(incomplete)]
+
+
+def _complete_namespaces(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    return [
+        name for name in _from_cluster(ctx, lambda session: session.namespace_names()) if name.startswith(incomplete)
+    ]
+
+
+def _from_cluster(ctx: click.Context, read: Callable[[Session], Awaitable[list[str]]]) -> list[str]:
+    from fivespot.cli.cluster.flags import ClusterFlags
+
+    flags = ClusterFlags(ctx.params.get("kubeconfig"), ctx.params.get("context"), ctx.params.get("namespace"))
+    try:
+        return flags.run(read, limit=_COMPLETION_LIMIT)
+    except FivespotError:
+        # A message would land in the middle of the line that is being typed.
+        return []
