@@ -34,11 +34,8 @@ OPERATIONS = ROOT / "docs" / "operate" / "operations.md"
 
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
-_NAMES = (
-    "manager|migrate|crds|rbac|timeline|why|override|completion|conformance|new-provider|new-operator|manifests(?!/)"
-    "|demo|apiserver|version"
-)
-_COMMAND = re.compile(rf"(?:^|`|\s)fivespot ((?:{_NAMES})\b[^`\n|]*|-[^`\n|]*)", re.MULTILINE)
+_NAMES = "|".join(cli.list_commands(click.Context(cli)))
+_COMMAND = re.compile(rf"(?:^|`|\s)fivespot ((?:{_NAMES})(?![\w/-])[^`\n|&;]*|-[^`\n|&;]*)", re.MULTILINE)
 
 
 class Block(NamedTuple):
@@ -298,8 +295,11 @@ def _mentions() -> Iterator[tuple[str, str]]:
 def test_every_flag_of_a_fivespot_command_exists_in_its_help() -> None:
     commands, seen, wrong = _commands(), 0, []
     for page, text in _mentions():
-        name = text.split()[0]
-        known = _flags(commands[name]) if name in commands else {flag for p in cli.params for flag in p.opts}
+        name, second, *_ = [*text.split(), ""]
+        command = commands.get(name, cli)
+        if isinstance(command, click.Group) and command is not cli:
+            command = command.commands.get(second, command)
+        known = _flags(command) if command is not cli else {flag for p in cli.params for flag in p.opts} | {"--help"}
         for flag in re.findall(r"(?<!\S)--?[a-z][a-z-]*", text):
             seen += 1
             if flag not in known:
