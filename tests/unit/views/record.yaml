@@ -1,0 +1,372 @@
+up:
+  status: Active Ready=True MachineReady
+  why: exit=0 AsWanted ScheduleActive
+  tree: Active ok
+  doctor: exit=0
+  top: up
+  report: activations=1
+  ui: up
+down:
+  status: Inactive Ready=True ScheduleInactive
+  why: exit=0 AsWanted ScheduleInactive
+  tree: Inactive ok
+  doctor: exit=0
+  top: down
+  report: ''
+  ui: down
+returned:
+  status: Inactive Ready=True ScheduleInactive
+  why: exit=0 AsWanted ScheduleInactive
+  tree: Inactive ok
+  doctor: exit=0
+  top: down
+  report: activations=1 handbacks=1
+  ui: down
+starting:
+  status: Active Ready=False MachineCreated
+  why: exit=1 NotAsWanted ScheduleActive
+  tree: Active not-ok
+  doctor: exit=0
+  top: changing
+  report: activations=1
+  ui: starting
+grace:
+  status: ShuttingDown Ready=False GracePeriodActive
+  why: exit=1 NotAsWanted ScheduleInactive
+  tree: ShuttingDown not-ok
+  doctor: exit=0
+  top: changing
+  report: activations=1
+  ui: grace
+draining:
+  status: ShuttingDown Ready=False NodeDraining
+  why: exit=1 NotAsWanted ScheduleInactive
+  tree: ShuttingDown not-ok
+  doctor: exit=0
+  top: changing
+  report: activations=1
+  ui: draining
+disabled:
+  status: Disabled Ready=True ScheduleDisabled
+  why: exit=0 AsWanted ScheduleDisabled
+  tree: Disabled ok
+  doctor: exit=0
+  top: down
+  report: activations=1 handbacks=1
+  ui: down
+killed:
+  status: Terminated Ready=True KillSwitchActivated
+  why: exit=0 AsWanted KillSwitchActivated
+  tree: Terminated ok
+  doctor: exit=0
+  top: down
+  report: activations=1 handbacks=1
+  ui: down
+reclaimed:
+  status: Inactive Ready=True Reclaimed
+  why: exit=0 AsWanted Reclaimed
+  tree: Inactive ok
+  doctor: exit=0
+  top: down
+  report: activations=1 handbacks=1
+  ui: down
+reclaimed-in-grace:
+  status: ShuttingDown Ready=False GracePeriodActive
+  why: exit=1 NotAsWanted Reclaimed
+  tree: ShuttingDown not-ok
+  doctor: exit=0
+  top: changing
+  report: activations=1
+  ui: grace
+being-deleted:
+  status: ShuttingDown Ready=False NodeDraining
+  why: exit=1 NotAsWanted Deletion
+  tree: ShuttingDown not-ok
+  doctor: exit=0
+  top: changing
+  report: activations=1
+  ui: draining
+held-up:
+  status: Active Ready=True MachineReady
+  why: exit=0 AsWanted ScheduleActive
+  tree: Active ok
+  doctor: exit=0 warning:HeldForever
+  top: held
+  report: activations=1
+  ui: up held
+held-down:
+  status: Pending Ready=False Paused
+  why: exit=1 NotAsWanted ScheduleActive
+  tree: Pending not-ok
+  doctor: exit=0 warning:HeldForever
+  top: held
+  report: activations=1
+  ui: down held
+held-past-close:
+  status: ShuttingDown Ready=False Paused
+  why: exit=1 NotAsWanted ScheduleInactive HeldPastClose
+  tree: ShuttingDown not-ok
+  doctor: exit=1 error:HandbackLate warning:HeldForever
+  top: in trouble
+  report: activations=1 handbacks=1 lateHandbacks=1
+  ui: up HeldPastClose held
+cluster-paused:
+  status: Active Ready=True MachineReady
+  why: exit=0 AsWanted ScheduleActive
+  tree: Active ok
+  doctor: exit=0
+  top: held
+  report: activations=1
+  ui: up held
+late-start:
+  status: Active Ready=False MachineCreated
+  why: exit=1 NotAsWanted ScheduleActive NotReadyInTime
+  tree: Active not-ok
+  doctor: exit=1 error:MachineStuck
+  top: in trouble
+  report: activations=1 lateStarts=1
+  ui: starting NotReadyInTime
+node-lost:
+  status: Active Ready=False MachineCreated
+  why: exit=1 NotAsWanted ScheduleActive NodeLost
+  tree: Active not-ok
+  doctor: exit=1 error:MachineStuck
+  top: in trouble
+  report: activations=1
+  ui: starting NodeLost
+not-back:
+  status: ShuttingDown Ready=False NodeDraining
+  why: exit=1 NotAsWanted ScheduleInactive HandbackOverdue
+  tree: ShuttingDown not-ok
+  doctor: exit=1 error:HandbackLate
+  top: in trouble
+  report: activations=1 handbacks=1 lateHandbacks=1
+  ui: draining HandbackOverdue
+teardown-fails:
+  status: ShuttingDown Ready=False DeletionStalled
+  why: exit=1 NotAsWanted ScheduleInactive HandbackOverdue
+  tree: ShuttingDown not-ok
+  doctor: exit=1 error:MachineFailed
+  top: in trouble
+  report: activations=1 handbacks=1 lateHandbacks=1
+  ui: error HandbackOverdue
+provisioning-fails:
+  status: Active Ready=False ProvisioningStalled
+  why: exit=1 NotAsWanted ScheduleActive
+  tree: Active not-ok
+  doctor: exit=1 error:MachineFailed
+  top: in trouble
+  report: activations=1
+  ui: error
+kind-missing:
+  status: Error Ready=False MachineCreationFailed
+  why: exit=1 NotAsWanted ScheduleActive
+  tree: Error not-ok
+  doctor: exit=1 error:MachineFailed
+  top: in trouble
+  report: activations=1
+  ui: error unlaunchable
+kind-missing-by-day:
+  status: Inactive Ready=True ScheduleInactive
+  why: exit=0 AsWanted ScheduleInactive
+  tree: Inactive not-ok
+  doctor: exit=1 error:NotLaunchable
+  top: in trouble
+  report: ''
+  ui: down unlaunchable
+cluster-missing:
+  status: Pending Ready=False ClusterNotFound
+  why: exit=1 NotAsWanted ScheduleActive
+  tree: Pending not-ok
+  doctor: exit=0 warning:MachinePending
+  top: in trouble
+  report: activations=1
+  ui: starting unlaunchable
+unknown-field:
+  status: Active Ready=True MachineReady
+  why: exit=0 AsWanted ScheduleActive
+  tree: Active not-ok
+  doctor: exit=0 warning:NotLaunchable
+  top: in trouble
+  report: activations=1
+  ui: up unlaunchable
+schedule-missing:
+  status: Inactive Ready=False ProviderNotFound
+  why: exit=1 NotAsWanted ScheduleInactive
+  tree: Inactive not-ok
+  doctor: exit=1 error:MachineFailed
+  top: in trouble
+  report: ''
+  ui: down held
+schedule-fails:
+  status: Active Ready=False ProviderNotReady
+  why: exit=1 NotAsWanted ScheduleActive
+  tree: Active not-ok
+  doctor: exit=1 error:MachineFailed
+  top: in trouble
+  report: activations=1
+  ui: up held
+schedule-fails-held:
+  status: Active Ready=False ProviderNotReady
+  why: exit=1 NotAsWanted ScheduleActive
+  tree: Active not-ok
+  doctor: exit=1 error:MachineFailed warning:HeldForever
+  top: in trouble
+  report: activations=1
+  ui: up held
+schedule-unreadable:
+  status: Active Ready=Unknown ProviderUnreadable
+  why: exit=0 AsWanted ScheduleActive
+  tree: Active not-ok
+  doctor: exit=1 error:MachineFailed
+  top: in trouble
+  report: activations=1
+  ui: up held
+machines-unreadable:
+  status: Active Ready=Unknown MachineUnreadable
+  why: exit=0 AsWanted ScheduleActive
+  tree: Active not-ok
+  doctor: exit=0
+  top: changing
+  report: activations=1
+  ui: starting
+at-risk:
+  status: Active Ready=True MachineReady
+  why: exit=0 AsWanted ScheduleActive HandbackAtRisk
+  tree: Active not-ok
+  doctor: exit=0 warning:HandbackAtRisk
+  top: in trouble
+  report: activations=1
+  ui: up
+not-armed:
+  status: Active Ready=True MachineReady
+  why: exit=0 AsWanted ScheduleActive
+  tree: Active ok
+  doctor: exit=1 error:WorkloadAccessFailed
+  top: up
+  report: activations=1
+  ui: up
+workload-unreachable:
+  status: Active Ready=True MachineReady
+  why: exit=0 AsWanted ScheduleActive
+  tree: Active ok
+  doctor: exit=1 error:WorkloadAccessFailed
+  top: up
+  report: activations=1
+  ui: up
+node-returned:
+  status: Inactive Ready=True ScheduleInactive
+  why: exit=1 NotAsWanted ScheduleInactive HandbackOverdue
+  tree: Inactive not-ok
+  doctor: exit=1 error:HandbackLate
+  top: in trouble
+  report: activations=1 handbacks=1
+  ui: down HandbackOverdue
+edit-unseen:
+  status: Active Ready=True MachineReady
+  why: exit=0 AsWanted ScheduleActive
+  tree: Active ok
+  doctor: exit=1 error:MachineIgnored
+  top: up
+  report: activations=1
+  ui: up
+set-up:
+  status: Active Ready=True HostsSettled
+  why: exit=0 AsWanted
+  tree: Active ok
+  doctor: exit=0
+  top: up
+  report: activations=2
+  counts: wanted=2 ready=2
+set-down:
+  status: Inactive Ready=True HostsSettled
+  why: exit=0 AsWanted
+  tree: Inactive ok
+  doctor: exit=0
+  top: down
+  report: ''
+  counts: ''
+set-grace:
+  status: Inactive Ready=False GracePeriodActive
+  why: exit=1 NotAsWanted
+  tree: Inactive not-ok
+  doctor: exit=0
+  top: changing
+  report: activations=2
+  counts: ''
+set-held:
+  status: Active Ready=True HostsPaused
+  why: exit=0 AsWanted
+  tree: Active ok
+  doctor: exit=0 warning:HeldForever
+  top: up
+  report: activations=2
+  counts: wanted=2 ready=2
+set-not-back:
+  status: Inactive Ready=False HostsInTrouble
+  why: exit=1 NotAsWanted
+  tree: Inactive not-ok
+  doctor: exit=1 error:HandbackLate warning:SameInfrastructure
+  top: in trouble
+  report: activations=2 handbacks=2 lateHandbacks=2
+  counts: late=2 a:HandbackOverdue b:HandbackOverdue
+set-host-fails:
+  status: Active Ready=False HostsInTrouble
+  why: exit=1 NotAsWanted
+  tree: Active not-ok
+  doctor: exit=1 error:MachineFailed
+  top: in trouble
+  report: activations=2
+  counts: wanted=2 ready=1 b:ProvisioningStalled
+set-cluster-missing:
+  status: Inactive Ready=False HostsInTrouble
+  why: exit=1 NotAsWanted
+  tree: Inactive not-ok
+  doctor: exit=1 error:NotLaunchable error:NotLaunchable
+  top: in trouble
+  report: ''
+  counts: notLaunchable=2 a:ClusterNotFound b:ClusterNotFound
+set-schedule-missing:
+  status: Inactive Ready=False HostsChanging
+  why: exit=1 NotAsWanted
+  tree: Inactive not-ok
+  doctor: exit=1 error:MachineFailed
+  top: in trouble
+  report: ''
+  counts: a:ProviderNotFound b:ProviderNotFound
+set-schedule-fails:
+  status: Active Ready=False ProviderNotReady
+  why: exit=1 NotAsWanted
+  tree: Active not-ok
+  doctor: exit=1 error:MachineFailed
+  top: in trouble
+  report: activations=2
+  counts: wanted=2 ready=2 a:ProviderNotReady b:ProviderNotReady
+capacity-up:
+  status: Active Ready=True ScheduleActive
+  why: exit=0 AsWanted
+  tree: Active ok
+  doctor: exit=0
+  top: up
+  report: activations=1
+capacity-down:
+  status: Inactive Ready=True ScheduleInactive
+  why: exit=0 AsWanted
+  tree: Inactive ok
+  doctor: exit=0
+  top: down
+  report: activations=1 handbacks=1
+capacity-target-missing:
+  status: Pending Ready=False TargetNotFound
+  why: exit=1 NotAsWanted
+  tree: Pending not-ok
+  doctor: exit=0 warning:FleetObjectInTrouble
+  top: changing
+  report: activations=1
+capacity-schedule-missing:
+  status: Pending Ready=False ProviderNotFound
+  why: exit=1 NotAsWanted
+  tree: Pending not-ok
+  doctor: exit=1 error:FleetObjectInTrouble
+  top: in trouble
+  report: ''

@@ -1,0 +1,92 @@
+"""What each view says in each situation, compared with record.yaml. ``FIVESPOT_UPDATE_PAGES=1`` rewrites that file.
+
+The record holds verdicts, codes and exit codes, and no wording.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+from contextlib import AsyncExitStack
+from pathlib import Path
+
+import pytest
+import yaml
+from structlog.testing import capture_logs
+
+from fivespot.cli.board.view import _MARKS, _mark
+from fivespot.cli.cluster import flags
+from fivespot.cli.cluster.fleet import read_fleet_object
+from fivespot.cli.cluster.summaries import summarize_machine
+from fivespot.runtime import Key
+from fivespot.testing.system import EmbeddedSystem
+from fivespot.testing.virtual_time import VirtualTimeLoop
+from fivespot.ui.rows import machine_row
+from simulation.fleet import SCHEDULED_MACHINES
+from support.situations import NAME, SITUATIONS, bring_about
+from unit.cli.cluster.terminal import Terminal
+
+RECORD = Path(__file__).with_name("record.yaml")
+COUNTED = ("activations", "handbacks", "lateStarts", "lateHandbacks")
+
+
+@pytest.fixture(scope="module")
+def terminal():
+    system, stack = EmbeddedSystem(), AsyncExitStack()
+
+    async def connect(**_):
+        return system.cluster.connect("cli")
+
+    with capture_logs(), asyncio.Runner(loop_factory=VirtualTimeLoop) as runner, pytest.MonkeyPatch.context() as patch:
+        patch.setattr(flags, "connect", connect)
+        patch.setattr(
+            flags.ClusterFlags, "run", lambda self, work, limit=None: runner.run(self._connected(work, limit))
+        )
+        runner.run(stack.enter_async_context(system))
+        runner.run(bring_about(system))
+        yield Terminal(runner, system, "default")
+        runner.run(stack.aclose())
+
+
+def words(*parts):
+    return " ".join(str(part) for part in parts if part)
+
+
+def views_of(terminal, namespace, branches, rows):
+    resource = SITUATIONS[namespace].resource
+    obj = terminal.do(terminal.system.cluster.client.get(resource, Key(namespace, NAME)))
+    status, is_machine = obj.decode()["status"], resource == SCHEDULED_MACHINES
+    why = terminal.run(f"why {namespace}/{resource.plural}/{NAME} -o json")
+    answer = json.loads(why.stdout)
+    doctor = terminal.run(f"doctor -n {namespace} --check machines -o json")
+    findings = [f"{each['severity']}:{each['code']}" for each in json.loads(doctor.stdout)["checks"][0]["findings"]]
+    branch = branches[namespace, resource.kind]
+    summary = summarize_machine(obj) if is_machine else read_fleet_object(resource, obj).summary
+    ready = next(each for each in status["conditions"] if each["type"] == "Ready")
+    said = {
+        "status": words(status["phase"], f"Ready={ready['status']}", ready["reason"]),
+        "why": words(f"exit={why.exit_code}", answer["verdict"]),
+        "tree": words(branch["state"], "ok" if branch["ok"] else "not-ok"),
+        "doctor": words(f"exit={doctor.exit_code}", *findings),
+        "top": _MARKS[_mark(summary)],
+        "report": words(*(f"{field}={rows[namespace][field]}" for field in COUNTED if rows[namespace][field])),
+    }
+    if is_machine:
+        row = machine_row(obj)
+        said["why"] = words(said["why"], answer["wanted"]["decidedBy"], (answer["late"] or {}).get("reason"))
+        said["ui"] = words(row.state, row.late, row.held and "held", row.obstacle and "unlaunchable")
+    elif "hosts" in status:
+        counts = (f"{field}={status[field]}" for field in ("wanted", "ready", "late", "notLaunchable") if status[field])
+        said["counts"] = words(*counts, *(f"{note['name']}:{note['reason']}" for note in status.get("trouble", ())))
+    return said
+
+
+def test_every_view_says_what_the_record_says(terminal):
+    below = [each for root in terminal.json("tree -A") for each in root["children"]]
+    branches = {(each["namespace"], each["kind"]): each for each in below}
+    rows = {row["namespace"]: row for row in terminal.json("report -A --by namespace --month all")["rows"]}
+    said = {namespace: views_of(terminal, namespace, branches, rows) for namespace in SITUATIONS}
+    if os.environ.get("FIVESPOT_UPDATE_PAGES"):
+        RECORD.write_text(yaml.safe_dump(said, sort_keys=False, width=200))
+    assert said == yaml.safe_load(RECORD.read_text())
