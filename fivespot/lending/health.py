@@ -1,0 +1,307 @@
+"""Judges a lending by its status: where it stands, and what is wrong with it.
+
+Commands, the web UI and the set controller all take their verdict from here. The health checks in manifests/gitops
+repeat :class:`Grade`, and a test proves them equal.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from datetime import datetime
+from enum import IntEnum, StrEnum
+from typing import Final, NamedTuple
+
+from fivespot.api import ConditionType, Phase, Reason
+from fivespot.api.scheduledcapacity import CapacityCondition, CapacityPhase, CapacityReason
+from fivespot.contract import (
+    PROVIDER_CRD_NOT_INSTALLED,
+    PROVIDER_NOT_FOUND,
+    PROVIDER_NOT_READY,
+    PROVIDER_UNREADABLE,
+    STATUS_ACTIVE_MISSING,
+)
+from fivespot.contract.late import HANDBACK_OVERDUE
+
+from .status import HostCounts, StatedCondition, Status
+
+WORKLOAD_CONDITIONS: Final = (
+    ConditionType.CHILD_CLUSTER_REACHABLE,
+    ConditionType.NODE_TAINTED,
+    ConditionType.KATA_CONFIGURED,
+    ConditionType.RECLAIM_ARMED,
+    ConditionType.NODE_RETURNED,
+)
+"""The conditions that the controllers of workload clusters write. The first is the cause of the others."""
+REMARKS: Final = (Reason.MEMBER_EDITED, Reason.MEMBER_KEPT, Reason.WAITING_FOR_SERVER, Reason.SERVER_TAKEN_BACK)
+"""The reasons in a set's ``status.trouble`` for a host that works as it is."""
+
+_PHASES: Final = frozenset({*Phase, *CapacityPhase})
+_SCHEDULE_FAILS: Final = (PROVIDER_NOT_READY, PROVIDER_UNREADABLE)
+_SCHEDULE_MISSING: Final = (PROVIDER_CRD_NOT_INSTALLED, PROVIDER_NOT_FOUND, STATUS_ACTIVE_MISSING)
+
+
+class State(StrEnum):
+    """Where the server is, whatever is wrong with it."""
+
+    UNKNOWN = "unknown"
+    """No controller has reported, or the controller cannot read the Machine or the target."""
+    DOWN = "down"
+    STARTING = "starting"
+    UP = "up"
+    GRACE = "grace"
+    DRAINING = "draining"
+    """It is on its way back: draining, being torn down, or still running after that."""
+
+
+class Severity(IntEnum):
+    """The weight of a problem. An error fails ``why`` and ``doctor``; from a warning on, a view shows trouble."""
+
+    NOTE = 0
+    WARNING = 1
+    ERROR = 2
+
+
+class Code(StrEnum):
+    """The problems, the most urgent first."""
+
+    LATE = "Late"
+    FAILED = "Failed"
+    UNREADABLE = "Unreadable"
+    NO_VERDICT = "NoVerdict"
+    NOT_LAUNCHABLE = "NotLaunchable"
+    WORKLOAD_ACCESS = "WorkloadAccessFailed"
+    HOSTS_IN_TROUBLE = "HostsInTrouble"
+    AT_RISK = "HandbackAtRisk"
+    UNKNOWN_FIELDS = "UnknownFields"
+    HOST_WARNINGS = "HostWarnings"
+    HELD = "Held"
+    PENDING = "Pending"
+
+
+_SEVERITY: Final = {
+    Code.AT_RISK: Severity.WARNING,
+    Code.UNKNOWN_FIELDS: Severity.WARNING,
+    Code.HOST_WARNINGS: Severity.WARNING,
+    Code.HELD: Severity.NOTE,
+    Code.PENDING: Severity.NOTE,
+}
+
+
+class Problem(NamedTuple):
+    """Something that is wrong. Branch on ``code`` and ``reason``, never on ``message``."""
+
+    code: Code
+    reason: str
+    message: str
+    since: datetime | None = None
+
+    @property
+    def severity(self) -> Severity:
+        return _SEVERITY.get(self.code, Severity.ERROR)
+
+
+class Grade(IntEnum):
+    """The verdict in one word, from best to worst. A set has that of its worst member."""
+
+    AS_WANTED = 0
+    IN_GRACE = 1
+    PAUSED = 2
+    CHANGING = 3
+    NO_VERDICT = 4
+    """Its schedule exists, and is not ready or cannot be read. One that is missing may come with the same sync."""
+    IN_TROUBLE = 5
+    STALLED = 6
+
+
+_IN_TROUBLE: Final = frozenset(
+    {Code.LATE, Code.UNREADABLE, Code.NOT_LAUNCHABLE, Code.WORKLOAD_ACCESS, Code.HOSTS_IN_TROUBLE}
+)
+
+
+class Health(NamedTuple):
+    """The verdict on one object.
+
+    :param problems: in the order of :class:`Code`, with each code at most once.
+    :param wanted: its controls say that it is to be lent now; of a set, that any host is.
+    :param settled: its controller has nothing left to do (condition Ready).
+    :param current: the status is that of the present spec.
+    """
+
+    state: State
+    problems: tuple[Problem, ...]
+    grade: Grade
+    wanted: bool
+    settled: bool
+    current: bool
+
+    def problem(self, code: Code) -> Problem | None:
+        return next((each for each in self.problems if each.code is code), None)
+
+    @property
+    def trouble(self) -> Problem | None:
+        """The most urgent problem that needs attention."""
+        return next((each for each in self.problems if each.severity >= Severity.WARNING), None)
+
+    @property
+    def as_wanted(self) -> bool:
+        """Whether it is settled, and has no error."""
+        return self.current and self.settled and all(each.severity < Severity.ERROR for each in self.problems)
+
+    @property
+    def lent(self) -> bool:
+        """Whether the cluster has the use of it."""
+        return self.state in (State.UP, State.GRACE)
+
+    @property
+    def back(self) -> bool:
+        """Whether its owner has it."""
+        return self.state is State.DOWN
+
+    @property
+    def late(self) -> bool:
+        return self.problem(Code.LATE) is not None
+
+
+class Tally(NamedTuple):
+    """Lendings in numbers. One that is starting, draining or unknown is neither lent nor back."""
+
+    total: int
+    wanted: int
+    lent: int
+    back: int
+    late: int
+
+
+def tally(healths: Iterable[Health]) -> Tally:
+    """Count machines and capacities. Leave sets out, because their members count."""
+    found = list(healths)
+    return Tally(
+        total=len(found),
+        wanted=sum(each.wanted for each in found),
+        lent=sum(each.lent for each in found),
+        back=sum(each.back for each in found),
+        late=sum(each.late for each in found),
+    )
+
+
+def health_of(status: Status, generation: int) -> Health:
+    """Judge an object of any lendable kind.
+
+    :param generation: its ``metadata.generation``.
+    """
+    counts, current = status.counts, status.observed_generation == generation
+    problems = tuple(_problems(status) if counts is None else _problems_of_set(status, counts))
+    codes = {each.code for each in problems}
+    wanted = status.condition(ConditionType.SCHEDULED).is_true if counts is None else counts.wanted > 0
+    # A capacity is Ready once its number is written, and Reconciling until its replicas are there.
+    settled = status.condition(ConditionType.READY).is_true and not status.condition(ConditionType.RECONCILING).is_true
+    if status.phase not in _PHASES or Code.UNREADABLE in codes:
+        state = State.UNKNOWN
+    elif counts is not None:
+        state = _state_of_set(status, counts)
+    else:
+        state = _state(status, wanted=wanted, held=Code.HELD in codes)
+    grade = _grade(status, codes, settled=settled) if current else Grade.CHANGING
+    return Health(state, problems, grade, wanted, settled, current)
+
+
+def _problems(status: Status) -> Iterator[Problem]:
+    ready, late = status.condition(ConditionType.READY), status.condition(ConditionType.LATE)
+    if late.is_true:
+        yield _from(Code.LATE, late)
+    yield from _failure(status)
+    if (machine := status.condition(ConditionType.MACHINE_READY)).status == "Unknown":
+        yield _from(Code.UNREADABLE, machine)
+    elif ready.reason == CapacityReason.TARGET_UNREACHABLE:
+        yield _from(Code.UNREADABLE, ready)
+    if (resolved := status.condition(ConditionType.SPOT_SCHEDULE_RESOLVED)) and not resolved.is_true:
+        yield _from(Code.NO_VERDICT, resolved)
+    launch = status.condition(ConditionType.LAUNCHABLE)
+    # A field that is dropped does not keep the machine from being created.
+    dropped = launch.is_false and launch.reason == Reason.UNKNOWN_FIELDS
+    if launch.is_false and not dropped:
+        yield _from(Code.NOT_LAUNCHABLE, launch)
+    if broken := next((each for each in map(status.condition, WORKLOAD_CONDITIONS) if each.is_false), None):
+        yield _from(Code.WORKLOAD_ACCESS, broken)
+    if late.is_false:
+        yield _from(Code.AT_RISK, late)
+    if dropped:
+        yield _from(Code.UNKNOWN_FIELDS, launch)
+    if (paused := status.condition(ConditionType.PAUSED)).is_true:
+        yield _from(Code.HELD, paused)
+    elif ready.reason == Reason.STOPPED:
+        yield _from(Code.HELD, ready)
+    elif status.phase == Phase.PENDING and not ready.is_true and ready.reason != Reason.WAITING_FOR_TURN:
+        yield Problem(Code.PENDING, ready.reason, status.message, ready.since)
+
+
+def _problems_of_set(status: Status, counts: HostCounts) -> Iterator[Problem]:
+    ready = status.condition(ConditionType.READY)
+    in_trouble = ready.reason == Reason.HOSTS_IN_TROUBLE
+    notes = [note for note in status.trouble if note.reason not in REMARKS]
+    unresolved = [note for note in notes if note.reason in (*_SCHEDULE_FAILS, *_SCHEDULE_MISSING)]
+    if in_trouble and counts.late:
+        yield _from(Code.LATE, ready)
+    yield from _failure(status)
+    if unresolved:
+        yield Problem(Code.NO_VERDICT, unresolved[0].reason, unresolved[0].message, ready.since)
+    if in_trouble:
+        yield _from(Code.HOSTS_IN_TROUBLE, ready)
+    elif notes and not unresolved:
+        yield Problem(Code.HOST_WARNINGS, notes[0].reason, f"{notes[0].name}: {notes[0].message}")
+    if ready.reason == Reason.HOSTS_PAUSED:
+        yield _from(Code.HELD, ready)
+
+
+def _failure(status: Status) -> Iterator[Problem]:
+    stalled = status.condition(ConditionType.STALLED)
+    if stalled.is_true:
+        yield _from(Code.FAILED, stalled)
+    elif status.phase == Phase.ERROR:
+        # Ready has the schedule's trouble for its reason while there is any.
+        cause = status.condition(ConditionType.RECONCILING) or status.condition(ConditionType.READY)
+        yield Problem(Code.FAILED, cause.reason, status.message, cause.since)
+
+
+def _from(code: Code, condition: StatedCondition) -> Problem:
+    return Problem(code, condition.reason or condition.type, condition.message, condition.since)
+
+
+def _state(status: Status, *, wanted: bool, held: bool) -> State:
+    phase, late = status.phase, status.condition(ConditionType.LATE)
+    leaving = phase in (Phase.SHUTTING_DOWN, Phase.EMERGENCY_REMOVE)
+    if leaving and status.next_cleanup is not None:
+        return State.GRACE
+    # Under a hold the phase says where the machine is to go, but nothing drains or starts it.
+    if status.ready and (held or not leaving):
+        awaits_replicas = status.target is not None and status.start_requested is not None
+        return State.STARTING if awaits_replicas else State.UP
+    # A Node can outlive all objects of its machine, and then only Late tells.
+    overdue = late.is_true and late.reason == HANDBACK_OVERDUE
+    left = status.has_objects or overdue or status.condition(CapacityCondition.HANDBACK_COMPLETE).is_false
+    if held and not left:
+        return State.DOWN
+    if leaving or (left and not wanted):
+        return State.DRAINING
+    return State.STARTING if wanted else State.DOWN
+
+
+def _state_of_set(status: Status, counts: HostCounts) -> State:
+    if counts.wanted:
+        return State.UP if counts.ready == counts.wanted else State.STARTING
+    if status.reason == Reason.GRACE_PERIOD_ACTIVE:
+        return State.GRACE
+    return State.DRAINING if counts.late or status.reason == Reason.HOSTS_CHANGING else State.DOWN
+
+
+def _grade(status: Status, codes: set[Code], *, settled: bool) -> Grade:
+    reason = status.reason
+    ranked = (
+        (Code.FAILED in codes, Grade.STALLED),
+        (not codes.isdisjoint(_IN_TROUBLE), Grade.IN_TROUBLE),
+        (Code.HELD in codes, Grade.PAUSED),
+        (reason in _SCHEDULE_FAILS, Grade.NO_VERDICT),
+        (settled, Grade.AS_WANTED),
+        (reason == Reason.GRACE_PERIOD_ACTIVE, Grade.IN_GRACE),
+    )
+    return next((grade for applies, grade in ranked if applies), Grade.CHANGING)

@@ -1,0 +1,78 @@
+"""The kinds that lend something on a schedule. Every view shows each row of this table.
+
+A kind qualifies if its status has the conditions that :mod:`.health` reads, such as ``Ready`` and ``Scheduled``.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum
+from typing import Final, NamedTuple
+
+from fivespot.api import names, scheduledmachineset
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
+from fivespot.runtime.objects import Key, Resource
+
+from .status import text_at, value_at
+
+
+class ScheduleId(NamedTuple):
+    """The identity of a schedule; as text it is ``NAMESPACE/KIND/NAME``, which commands accept."""
+
+    namespace: str
+    kind: str
+    name: str
+
+    @property
+    def key(self) -> Key:
+        return Key(self.namespace, self.name)
+
+    @property
+    def label(self) -> str:
+        return f"{self.kind}/{self.name}"
+
+    def __str__(self) -> str:
+        return "/".join(self)
+
+
+class Children(Enum):
+    """What an object of a kind acts on."""
+
+    MACHINE = "a Machine of its own name, with its bootstrap and infrastructure objects"
+    TARGET = "the object in status.targetRef"
+    MEMBERS = "the ScheduledMachines that carry its name in a label; they have the history, and count in its place"
+
+
+@dataclass(frozen=True, slots=True)
+class LendableKind:
+    """A row of the table.
+
+    :param schedule_path: where its objects refer to their schedule.
+    """
+
+    resource: Resource
+    short_name: str
+    children: Children
+    schedule_path: tuple[str, ...] = ("spec", "schedule")
+
+    def schedule_of(self, namespace: str, body: object) -> ScheduleId:
+        reference = value_at(body, *self.schedule_path)
+        return ScheduleId(namespace, text_at(reference, "kind"), text_at(reference, "name"))
+
+    def label(self, name: str) -> str:
+        """Name an object as commands accept it, without its namespace."""
+        return name if self is MACHINES else f"{self.short_name}/{name}"
+
+
+MACHINES: Final = LendableKind(Resource(names.GROUP, names.VERSION, names.PLURAL, names.KIND), "sm", Children.MACHINE)
+CAPACITIES: Final = LendableKind(SCHEDULED_CAPACITIES, "scap", Children.TARGET)
+SETS: Final = LendableKind(
+    Resource(names.GROUP, scheduledmachineset.VERSION, scheduledmachineset.PLURAL, names.SET_KIND),
+    "sms",
+    Children.MEMBERS,
+    ("spec", "template", "spec", "schedule"),
+)
+
+LENDABLE: Final = {kind.resource: kind for kind in (MACHINES, CAPACITIES, SETS)}
+OPTIONAL: Final = {resource: kind for resource, kind in LENDABLE.items() if kind is not MACHINES}
+"""The kinds that a cluster need not have, and that a user need not be allowed to list."""

@@ -1,0 +1,244 @@
+"""Reads the status of any lendable kind.
+
+Older releases, other writers and people with kubectl have written these objects. A value of the wrong type therefore
+counts as absent, and every text is shortened and freed of control characters. A field is read when it is asked for.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import MAXYEAR, MINYEAR, datetime
+from typing import Any, Final, NamedTuple
+
+from fivespot.api import ConditionType
+from fivespot.contract import clean
+from fivespot.runtime.objects import parse_rfc3339
+
+_TEXT_BYTES: Final = 2048
+
+
+def value_at(body: object, *path: str) -> Any:
+    """Return the value at a path of fields; None if there is none."""
+    for name in path:
+        body = body.get(name) if isinstance(body, Mapping) else None
+    return body
+
+
+def text_at(body: object, *path: str) -> str:
+    """Return the text at a path, safe to print; "" if there is none."""
+    value = value_at(body, *path)
+    return clean(value, _TEXT_BYTES) if isinstance(value, str) else ""
+
+
+def items_at(body: object, *path: str) -> list[Any]:
+    """Return the list at a path; empty if there is none."""
+    value = value_at(body, *path)
+    return value if isinstance(value, list) else []
+
+
+def read_instant(value: object) -> datetime | None:
+    """Parse an RFC 3339 instant, in UTC; None for anything else."""
+    try:
+        instant = parse_rfc3339(value) if isinstance(value, str) else None
+    except ValueError:
+        return None
+    # Adding a delay to such a date would overflow.
+    return instant if instant is not None and MINYEAR < instant.year < MAXYEAR else None
+
+
+class StatedCondition:
+    """A condition as a status states it. One that is absent is falsy, neither true nor false, and has empty texts."""
+
+    __slots__ = ("_entry",)
+
+    def __init__(self, entry: Mapping[str, Any]) -> None:
+        self._entry = entry
+
+    def __bool__(self) -> bool:
+        return bool(self._entry)
+
+    @property
+    def is_true(self) -> bool:
+        return self._entry.get("status") == "True"
+
+    @property
+    def is_false(self) -> bool:
+        return self._entry.get("status") == "False"
+
+    @property
+    def type(self) -> str:
+        return self._text("type")
+
+    @property
+    def status(self) -> str:
+        return self._text("status")
+
+    @property
+    def reason(self) -> str:
+        return self._text("reason")
+
+    @property
+    def message(self) -> str:
+        return self._text("message")
+
+    @property
+    def since(self) -> datetime | None:
+        return read_instant(self._entry.get("lastTransitionTime"))
+
+    def _text(self, field: str) -> str:
+        value = self._entry.get(field)
+        return clean(value, _TEXT_BYTES) if isinstance(value, str) else ""
+
+
+_ABSENT: Final = StatedCondition({})
+
+
+class HostNote(NamedTuple):
+    """An entry of a set's ``status.trouble``."""
+
+    name: str
+    reason: str
+    message: str
+
+
+class HostCounts(NamedTuple):
+    """The hosts of a set in numbers."""
+
+    hosts: int
+    wanted: int
+    ready: int
+    late: int
+
+
+class Target(NamedTuple):
+    """The object that a capacity scales, with its replicas as far as it reports them."""
+
+    kind: str
+    name: str
+    in_use: int | None
+    ready: int | None
+
+
+class Status:
+    """The status of a ScheduledMachine, a set or a capacity. What a kind does not report is absent.
+
+    :ivar raw: for the readers of parts that have a format of their own, such as ``history``.
+    """
+
+    __slots__ = ("_conditions", "raw")
+
+    def __init__(self, status: object) -> None:
+        self.raw: Mapping[str, Any] = status if isinstance(status, Mapping) else {}
+        self._conditions: dict[str, StatedCondition] = {}
+        for entry in items_at(status, "conditions"):
+            if isinstance(entry, dict) and isinstance(type_ := entry.get("type"), str):
+                self._conditions.setdefault(type_, StatedCondition(entry))
+
+    def condition(self, type_: str) -> StatedCondition:
+        return self._conditions.get(type_, _ABSENT)
+
+    @property
+    def conditions(self) -> list[StatedCondition]:
+        return list(self._conditions.values())
+
+    @property
+    def phase(self) -> str:
+        return text_at(self.raw, "phase")
+
+    @property
+    def message(self) -> str:
+        return text_at(self.raw, "message")
+
+    @property
+    def reason(self) -> str:
+        """The reason of condition Ready."""
+        return self.condition(ConditionType.READY).reason
+
+    @property
+    def decided_by(self) -> str:
+        """The control that says whether it is wanted: a value of :class:`~fivespot.lending.controls.Want`."""
+        return self.condition(ConditionType.SCHEDULED).reason
+
+    @property
+    def observed_generation(self) -> int | None:
+        return self._number("observedGeneration")
+
+    @property
+    def in_schedule(self) -> bool | None:
+        """The verdict of its schedule, as the controller last saw it."""
+        verdict = self.raw.get("inSchedule")
+        return verdict if isinstance(verdict, bool) else None
+
+    @property
+    def ready(self) -> bool:
+        """Whether a machine's node is ready, or a capacity has its active size written."""
+        return self.raw.get("ready") is True
+
+    @property
+    def has_machine(self) -> bool:
+        return bool(self.raw.get("machineRef"))
+
+    @property
+    def has_objects(self) -> bool:
+        """Whether the Machine, or its bootstrap or infrastructure object, exists."""
+        return self.has_machine or bool(self.raw.get("bootstrapRef") or self.raw.get("infrastructureRef"))
+
+    @property
+    def node(self) -> str:
+        return text_at(self.raw, "nodeRef", "name")
+
+    @property
+    def created(self) -> datetime | None:
+        """When the present or last Machine was created."""
+        return read_instant(self.raw.get("lastScheduledTime"))
+
+    @property
+    def start_requested(self) -> datetime | None:
+        """Since when it has been wanted and not ready."""
+        return read_instant(self.raw.get("startRequestedTime"))
+
+    @property
+    def shutdown_requested(self) -> datetime | None:
+        return read_instant(self.raw.get("shutdownRequestedTime"))
+
+    @property
+    def next_cleanup(self) -> datetime | None:
+        """The end of the grace period that is under way."""
+        return read_instant(self.raw.get("nextCleanup"))
+
+    @property
+    def handback_close(self) -> datetime | None:
+        return read_instant(self.raw.get("handbackClose"))
+
+    @property
+    def handback_start(self) -> datetime | None:
+        return read_instant(self.raw.get("handbackStart"))
+
+    @property
+    def handback_deadline(self) -> datetime | None:
+        return read_instant(self.raw.get("handbackDeadline"))
+
+    @property
+    def target(self) -> Target | None:
+        """The target of a capacity, once it has been found."""
+        reference = self.raw.get("targetRef")
+        if not text_at(reference, "uid"):
+            return None
+        kind, name = text_at(reference, "kind"), text_at(reference, "name")
+        return Target(kind, name, self._number("observedDrainedValue"), self._number("readyReplicas"))
+
+    @property
+    def counts(self) -> HostCounts | None:
+        """The counts of a set."""
+        if "hosts" not in self.raw:
+            return None
+        return HostCounts(*(self._number(field) or 0 for field in HostCounts._fields))
+
+    @property
+    def trouble(self) -> list[HostNote]:
+        notes = items_at(self.raw, "trouble")
+        return [HostNote(*(text_at(note, field) for field in HostNote._fields)) for note in notes]
+
+    def _number(self, field: str) -> int | None:
+        value = self.raw.get(field)
+        return value if isinstance(value, int) and not isinstance(value, bool) else None

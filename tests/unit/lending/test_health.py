@@ -1,0 +1,92 @@
+"""A status gives one state and its problems, whatever it holds."""
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from fivespot.lending.health import Code, Grade, State, Tally, health_of, tally
+from fivespot.lending.status import Status
+
+MACHINE = {"machineRef": {"name": "web"}}
+
+
+def judge(phase, *conditions, generation=1, **fields):
+    """Conditions are written as ``TYPE=STATUS/REASON``."""
+    parts = (each.replace("=", "/").split("/") for each in conditions)
+    stated = [dict(zip(("type", "status", "reason"), each, strict=False)) for each in parts]
+    return health_of(Status({"phase": phase, "observedGeneration": 1, "conditions": stated, **fields}), generation)
+
+
+UP = judge("Active", "Ready=True", "Scheduled=True", ready=True, **MACHINE)
+BACK = judge("Inactive", "Ready=True", "Scheduled=False")
+STUCK = judge("Error", "Ready=False", "Stalled=True/DeletionStalled", "Late=True/HandbackOverdue", **MACHINE)
+RUNS_ON = judge("Inactive", "Ready=True", "Scheduled=False", "Late=True/HandbackOverdue")
+UNREADABLE = judge("Active", "Ready=Unknown", "Scheduled=True", "MachineReady=Unknown/MachineUnreadable", **MACHINE)
+
+
+def test_a_server_that_is_not_back_is_late_whatever_else_is_wrong():
+    assert [each.code for each in STUCK.problems] == [Code.LATE, Code.FAILED]
+    assert (STUCK.state, STUCK.grade) == (State.DRAINING, Grade.STALLED)
+
+
+def test_a_node_that_outlives_its_machine_is_not_back():
+    assert (RUNS_ON.settled, RUNS_ON.back, RUNS_ON.as_wanted) == (True, False, False)
+
+
+def test_a_machine_that_cannot_be_read_is_neither_lent_nor_starting():
+    assert (UNREADABLE.state, UNREADABLE.trouble.code) == (State.UNKNOWN, Code.UNREADABLE)
+
+
+def test_the_tally_counts_only_what_is_certain():
+    assert tally([UP, BACK, BACK, STUCK, RUNS_ON, UNREADABLE]) == Tally(total=6, wanted=2, lent=1, back=2, late=2)
+
+
+@pytest.mark.parametrize(
+    ("stated", "trouble", "as_wanted"),
+    [
+        ("ReclaimArmed=False/AgentStopped", Code.WORKLOAD_ACCESS, False),
+        ("ReclaimArmed=Unknown/AwaitingAgent", None, True),
+        ("Launchable=False/KindUnusable", Code.NOT_LAUNCHABLE, False),
+        ("Launchable=False/UnknownFields", Code.UNKNOWN_FIELDS, True),
+        ("Late=False/HandbackAtRisk", Code.AT_RISK, True),
+        ("Paused=True/Paused", None, True),
+    ],
+)
+def test_an_error_spoils_a_settled_machine_and_a_warning_does_not(stated, trouble, as_wanted):
+    health = judge("Active", "Ready=True", "Scheduled=True", stated, ready=True, **MACHINE)
+    assert (health.state, health.trouble and health.trouble.code, health.as_wanted) == (State.UP, trouble, as_wanted)
+
+
+def test_the_status_of_an_earlier_spec_keeps_its_problems_and_settles_nothing():
+    health = judge("Active", "Ready=True", "Late=True/NodeLost", generation=2)
+    assert (health.late, health.as_wanted, health.grade) == (True, False, Grade.CHANGING)
+
+
+TARGET = {"targetRef": {"uid": "1"}}
+
+
+@pytest.mark.parametrize(
+    ("health", "state"),
+    [
+        (judge("Active", "Scheduled=True", ready=True, **TARGET), State.UP),
+        (judge("Active", ready=True, startRequestedTime="2027-01-04T19:00:00Z", **TARGET), State.STARTING),
+        (judge("HandingBack", "HandbackComplete=False", **TARGET), State.DRAINING),
+        (judge("Terminated", "HandbackComplete=False", **TARGET), State.DRAINING),
+        (judge("Inactive", "HandbackComplete=True", **TARGET), State.DOWN),
+        (judge("Error", "Ready=False/TargetUnreachable", **TARGET), State.UNKNOWN),
+    ],
+)
+def test_a_capacity_is_lent_or_back_by_its_replicas(health, state):
+    assert health.state is state
+
+
+FIELDS = st.sampled_from(["phase", "conditions", "type", "status", "reason", "hosts", "trouble", "targetRef", "uid"])
+JUNK = st.recursive(
+    st.none() | st.booleans() | st.integers() | st.sampled_from(["Ready", "True", "Error", "\x1b[2J"]),
+    lambda inner: st.lists(inner, max_size=3) | st.dictionaries(FIELDS, inner),
+)
+
+
+@given(JUNK)
+def test_any_value_can_be_judged(value):
+    assert all(each.reason.isprintable() for each in health_of(Status(value), 1).problems)
