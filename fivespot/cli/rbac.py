@@ -11,8 +11,8 @@ import yaml
 
 from fivespot import __version__
 from fivespot.api.names import GROUP, PROVIDER_GROUP
-from fivespot.explanation.live import served_group
 from fivespot.runtime import ConfigError, Discovery, Resource, TransportError, connect
+from fivespot.views.explanation.live import served_group
 
 _LIMIT: Final = 30.0
 """Seconds for all requests together: a person waits."""

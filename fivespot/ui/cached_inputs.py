@@ -16,9 +16,9 @@ from fivespot.controllers.scheduledmachine import (
     NamedKind,
     machine_version,
 )
-from fivespot.explanation.live import LiveKind, LiveObjects
 from fivespot.runtime import Cache, GroupKind, Informer, KindAbsent, KindUnknown, Projection
 from fivespot.runtime.objects import KindState
+from fivespot.views.explanation.live import LiveKind, LiveObjects
 
 from .definitions import Definitions
 
@@ -27,7 +27,7 @@ _PATIENCE: Final = 1.0
 
 
 class CachedInputs:
-    """Implements :class:`~fivespot.explanation.judge.ExplanationInputs`.
+    """Implements :class:`~fivespot.views.explanation.judge.ExplanationInputs`.
 
     Informers are opened on first use with the machine controller's own projections, so in a manager they are shared.
 

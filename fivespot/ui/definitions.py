@@ -6,10 +6,10 @@ from collections.abc import Callable
 from typing import Final
 
 from fivespot.api.names import CLUSTER_API_GROUP, PROVIDER_GROUP
-from fivespot.explanation.live import LiveKinds, ReadRefused
 from fivespot.runtime import Cache, Client, GroupKind, KindAbsent, KindUnknown
 from fivespot.runtime.cache.informer import Subscription
 from fivespot.runtime.objects import KindState
+from fivespot.views.explanation.live import LiveKinds, ReadRefused
 
 _MOST_GROUPS: Final = 32
 """Groups of children that stay watched after they were last asked for. Users name them, so there may be any number."""

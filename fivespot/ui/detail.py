@@ -8,11 +8,11 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine import Answers, Snapshot
-from fivespot.explanation.document import to_json
-from fivespot.explanation.explain import explain
-from fivespot.explanation.judge import judge_object
 from fivespot.runtime import Cache, Client, FivespotError, Informer, Object, Projection, Selector
 from fivespot.runtime.telemetry.events import EVENTS
+from fivespot.views.explanation.document import to_json
+from fivespot.views.explanation.explain import explain
+from fivespot.views.explanation.judge import judge_object
 
 from .cached_inputs import CachedInputs
 from .rows import seconds, text

@@ -17,8 +17,9 @@ from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import Resolved, clean, cut_provider, read_provider
 from fivespot.contract.late import late_reason
 from fivespot.contract.reclaim import Reclaim, read_reclaim
-from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_instant, read_shortest_grace
+from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace
 from fivespot.forecast.lending import ShutdownTerms
+from fivespot.lending.status import read_instant
 from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import Key, Object, Projection, find_condition
 from fivespot.runtime.errors import ProtocolError

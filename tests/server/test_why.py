@@ -20,9 +20,9 @@ from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.why.ask import WhyQuery
 from fivespot.cli.why.render import render
-from fivespot.explanation.document import to_json
-from fivespot.explanation.explain import Explanation, Settled
 from fivespot.runtime import ConfigError, connect
+from fivespot.views.explanation.document import to_json
+from fivespot.views.explanation.explain import Explanation, Settled
 from harness import ManagerProcess
 from harness.providers import PROVIDER_GROUP, ProviderKind
 from support import eventually

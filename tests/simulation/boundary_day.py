@@ -21,8 +21,6 @@ from fivespot.cli.override.entries import entry_of
 from fivespot.cli.override.schedule import LiveSchedule
 from fivespot.cli.timeline.report import TimelineInputs
 from fivespot.controllers import scheduledmachine as machine_controller
-from fivespot.explanation.explain import explain
-from fivespot.explanation.judge import judge
 from fivespot.forecast.schedules import ProviderKinds, find_schedules
 from fivespot.providers.registry import shipped_controller, shipped_resource
 from fivespot.providers.sdk import Override
@@ -34,6 +32,8 @@ from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import run_virtual
 from fivespot.ui.outlook import outlook
 from fivespot.ui.rows import schedule_row
+from fivespot.views.explanation.explain import explain
+from fivespot.views.explanation.judge import judge
 from support.schedule_kinds import MANUAL, Schedules, body, composite, daily, key_of, mirror, ref, switch
 
 from .fleet import SCHEDULED_MACHINES, add_machine

@@ -11,8 +11,6 @@ import pytest
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine import MachineSettings
-from fivespot.explanation.explain import explain
-from fivespot.explanation.judge import judge
 from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import Key, merge_patch
 from fivespot.runtime.objects import rfc3339
@@ -20,6 +18,8 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import run_virtual
 from fivespot.ui.rows import machine_row
+from fivespot.views.explanation.explain import explain
+from fivespot.views.explanation.judge import judge
 from harness.providers import provider_crd
 from support.schedule_kinds import body
 

@@ -18,8 +18,6 @@ from fivespot.controllers import scheduledmachine, workload
 from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, SCHEDULED_MACHINES, MachineSettings
 from fivespot.controllers.workload.contents import SECRETS
 from fivespot.controllers.workload.nodes import NODES
-from fivespot.explanation.explain import explain
-from fivespot.explanation.judge import judge
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import build_controller
 from fivespot.runtime import Client, Key, NotFoundError, find_condition, merge_patch
@@ -30,6 +28,8 @@ from fivespot.testing.clusterapi import KindFamily
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Faults, Rule
 from fivespot.testing.system import EmbeddedSystem
+from fivespot.views.explanation.explain import explain
+from fivespot.views.explanation.judge import judge
 from simulation.fleet import add_machine, add_switch, turn
 
 KUBEADM = KindFamily(bootstrap_kind="KubeadmConfig")

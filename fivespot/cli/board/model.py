@@ -8,16 +8,16 @@ from datetime import datetime
 from typing import Final
 
 from fivespot.cli.cluster.fleet import read_fleet_object
-from fivespot.cli.cluster.summaries import (
+from fivespot.lending.kinds import ScheduleId
+from fivespot.runtime import Change, ChangeType, Key, Resource
+from fivespot.views.summaries import (
     ClusterMachineSummary,
     MachineSummary,
-    ScheduleId,
     ScheduleSummary,
     summarize_cluster_machine,
     summarize_machine,
     summarize_schedule,
 )
-from fivespot.runtime import Change, ChangeType, Key, Resource
 
 _INSTANT: Final = re.compile(
     r"(?:[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d [\w/+-]+(?: \([^)]*\))? = )?"

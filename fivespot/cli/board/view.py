@@ -14,9 +14,9 @@ from rich.console import Console, Group
 from rich.live import Live
 from rich.text import Text
 
-from fivespot.cli.cluster.summaries import MachineSummary, ScheduleSummary
 from fivespot.cli.console import count, natural
 from fivespot.runtime import Key
+from fivespot.views.summaries import MachineSummary, ScheduleSummary
 
 from .feed import ActivityFeed, Line
 from .keys import DOWN, PAGE_DOWN, PAGE_UP, UP

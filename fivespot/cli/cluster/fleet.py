@@ -8,11 +8,13 @@ from typing import Final, NamedTuple
 from fivespot.api import ConditionType, Reason
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.runtime import ForbiddenError, Key, Object, Resource
+from fivespot.views.summaries import MachineSummary, condition, summarize_machine
 
 from .kinds import DiscoveredKind
 from .session import Session
-from .summaries import MachineSummary, ScheduleId, condition, items_at, summarize_machine, text_at, value_at
 
 FLEET_KINDS: Final = {
     kind.resource: kind for kind in (DiscoveredKind(SCHEDULED_CAPACITIES, ("scap",)), DiscoveredKind(SETS, ("sms",)))

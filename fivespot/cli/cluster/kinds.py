@@ -10,8 +10,8 @@ from typing import Final
 import msgspec
 
 from fivespot.api import names
-from fivespot.explanation.live import served_group
 from fivespot.runtime import Client, ConfigError, Discovery, GroupKind, Resource
+from fivespot.views.explanation.live import served_group
 
 INSTALL: Final = "install fivespot with Helm or kustomize; see docs/operate/install.md"
 MACHINE: Final = GroupKind(names.CLUSTER_API_GROUP, "Machine")

@@ -5,10 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from fivespot.api import names
+from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import ApiError, GroupKind, Object
+from fivespot.views.summaries import summarize_schedule
 
 from .session import Session
-from .summaries import ScheduleId, summarize_schedule
 
 
 @dataclass(slots=True)

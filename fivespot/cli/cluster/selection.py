@@ -12,12 +12,13 @@ from typing import Final, NamedTuple, Self
 from fivespot.api.names import LABEL_SET, SET_KIND
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.console import warn
+from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import ApiError, ConfigError, Key, Object, Selector
 from fivespot.runtime.objects.selection import EVERYTHING, DoesNotExist, Exists, In, NotIn, Requirement
+from fivespot.views.summaries import summarize_machine
 
 from .fleet import FLEET_KINDS, read_fleet_object
 from .session import Session
-from .summaries import ScheduleId, summarize_machine
 from .targets import NamedObject, read_target
 
 _COMMA: Final = re.compile(r",(?![^(]*\))")

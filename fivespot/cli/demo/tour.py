@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from fivespot.cli.board.model import Board
-from fivespot.cli.cluster.summaries import ScheduleId
+from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import Key
 

@@ -11,10 +11,10 @@ from typing import Final, NamedTuple
 from fivespot.api import names
 from fivespot.cli.cluster.fleet import FLEET_KINDS
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
-from fivespot.cli.cluster.summaries import value_at
 from fivespot.cli.console import count
 from fivespot.cli.options import MACHINE_CONTROLLER, admission_policies
 from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, unbound_reason, unnamed_reason
+from fivespot.lending.status import value_at
 from fivespot.runtime import CRDS, Client, ConfigError, ForbiddenError, Key, Resource
 
 from .findings import Cause, CheckResult

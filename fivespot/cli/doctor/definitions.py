@@ -9,16 +9,16 @@ from typing import Any, Final
 
 from fivespot import __version__
 from fivespot.api import names
-from fivespot.cli.cluster.summaries import items_at, text_at, value_at
 from fivespot.cli.console import count
 from fivespot.cli.crds.definitions import definitions
 from fivespot.cli.options import FLEET_CONTROLLERS
 from fivespot.controllers.scheduledmachine import KNOWN_VERSIONS
-from fivespot.explanation.live import served_group
+from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.providers.registry import REQUIRED
 from fivespot.runtime import CRDS, ApiError, Key, Object, TransportError
 from fivespot.runtime.cache.crds import read_definition
 from fivespot.runtime.errors import ProtocolError
+from fivespot.views.explanation.live import served_group
 
 from .findings import Cause, CheckResult
 from .installation import Installation

@@ -9,10 +9,11 @@ from typing import Final, NamedTuple
 import msgspec
 
 from fivespot.api import ConditionType
-from fivespot.cli.cluster.summaries import condition, text_at, value_at
 from fivespot.cli.console import natural
 from fivespot.lending.servers import Server, server_of
+from fivespot.lending.status import text_at, value_at
 from fivespot.runtime import Key, Object
+from fivespot.views.summaries import condition
 
 from .findings import CheckResult
 

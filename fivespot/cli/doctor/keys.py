@@ -7,8 +7,8 @@ from collections import defaultdict
 
 from fivespot.api import names
 from fivespot.api.types import DNS_SUBDOMAIN_PATTERN
-from fivespot.cli.cluster.summaries import text_at
 from fivespot.cli.console import count, natural
+from fivespot.lending.status import text_at
 from fivespot.runtime import ForbiddenError, Key, NotFoundError
 from fivespot.runtime.resources import SECRETS
 

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from fivespot.api import names
 from fivespot.cli.cluster.session import Session
 from fivespot.contract import clean
-from fivespot.controllers.scheduledmachine import read_instant
+from fivespot.lending.status import read_instant
 from fivespot.runtime import Key, NotFoundError
 from fivespot.runtime.manager.clock_skew import SKEW_LIMIT
 from fivespot.runtime.manager.election import LEASES

@@ -7,12 +7,12 @@ from contextlib import suppress
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import MACHINE, SCHEDULED_MACHINE
 from fivespot.cli.cluster.schedules import list_schedules
-from fivespot.cli.cluster.summaries import summarize_machine
 from fivespot.cli.console import count, natural
-from fivespot.controllers.scheduledmachine import read_instant
-from fivespot.explanation.live import served_group
+from fivespot.lending.status import read_instant
 from fivespot.runtime import ApiError, Head, Key, NotFoundError, Resource, Selector
 from fivespot.runtime.objects import Exists
+from fivespot.views.explanation.live import served_group
+from fivespot.views.summaries import summarize_machine
 
 from .findings import Cause, CheckResult
 from .installation import Installation, custom_kinds

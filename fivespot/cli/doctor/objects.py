@@ -10,21 +10,14 @@ from typing import Final
 from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.cli.cluster.fleet import fleet_objects
 from fivespot.cli.cluster.schedules import list_schedules
-from fivespot.cli.cluster.summaries import (
-    PATIENCE,
-    condition,
-    items_at,
-    summarize_machine,
-    summarize_schedule,
-    text_at,
-    value_at,
-)
 from fivespot.cli.console import count
 from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
-from fivespot.controllers.scheduledmachine import WORKLOAD_CONDITIONS, read_instant
+from fivespot.lending.health import WORKLOAD_CONDITIONS
+from fivespot.lending.status import items_at, read_instant, text_at, value_at
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.summaries import PATIENCE, condition, summarize_machine, summarize_schedule
 
 from .findings import Cause, CheckResult
 from .hosts import check_servers

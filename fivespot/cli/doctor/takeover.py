@@ -10,9 +10,10 @@ from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, names
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.summaries import condition, items_at, text_at, value_at
 from fivespot.controllers.scheduledmachine import BINDINGS
+from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.runtime import ConfigError, ForbiddenError, GroupKind, Key, Object, Resource, Selector
+from fivespot.views.summaries import condition
 
 from .access import Right, review
 from .findings import CheckResult

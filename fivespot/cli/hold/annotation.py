@@ -12,16 +12,17 @@ from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.schedules import find_schedule
 from fivespot.cli.cluster.selection import Chosen, Selection
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.summaries import summarize_machine, text_at
 from fivespot.cli.override.instants import read_duration, read_until
 from fivespot.cli.timeline.period import read_zone
 from fivespot.contract import clean
 from fivespot.controllers.scheduledmachine import TEXT_BYTES
+from fivespot.lending.status import text_at
 from fivespot.runtime import ApiError, ConfigError, ConflictError, Key, Object, TransportError, merge_patch
 from fivespot.runtime.client.identity import user_name
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import UnknownZone, Zone, load_zone
+from fivespot.views.summaries import summarize_machine
 
 _ATTEMPTS: Final = 5
 

@@ -7,10 +7,11 @@ from typing import Final
 
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import MACHINE
-from fivespot.cli.cluster.summaries import summarize_machine, value_at
-from fivespot.controllers.scheduledmachine import Pause, read_instant, read_pause, read_spec
+from fivespot.controllers.scheduledmachine import Pause, read_pause, read_spec
+from fivespot.lending.status import read_instant, value_at
 from fivespot.runtime import ApiError, Object, TransportError
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome, Terms
 

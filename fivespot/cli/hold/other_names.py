@@ -8,8 +8,8 @@ from typing import NamedTuple, Self
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import MACHINE, SCHEDULED_MACHINE
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.summaries import value_at
 from fivespot.lending.servers import Server, read_server, server_of
+from fivespot.lending.status import value_at
 from fivespot.runtime import ApiError, Object
 
 

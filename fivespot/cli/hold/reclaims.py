@@ -13,7 +13,6 @@ from msgspec import structs
 from fivespot.api import Reason, names
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.server_time import server_clock
-from fivespot.cli.cluster.summaries import summarize_machine
 from fivespot.contract import clean
 from fivespot.contract.reclaim import (
     ANNOTATION_EMERGENCY,
@@ -24,12 +23,13 @@ from fivespot.contract.reclaim import (
     read_ordinary_reclaim,
 )
 from fivespot.controllers.scheduledmachine import TEXT_BYTES, Answers, read_stored_status, reported_others
-from fivespot.explanation.explain import Explanation, Settled, explain
-from fivespot.explanation.judge import judge_object
-from fivespot.explanation.live import LiveInputs
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.servers import server_of
 from fivespot.runtime import Clock, ConfigError, FivespotError, Key, Object
+from fivespot.views.explanation.explain import Explanation, Settled, explain
+from fivespot.views.explanation.judge import judge_object
+from fivespot.views.explanation.live import LiveInputs
+from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome, Terms
 from .caveats import caveat

@@ -14,14 +14,15 @@ from fivespot.cli.cluster.flags import (
 )
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE, find_kind, named_kind
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.summaries import ScheduleId, summarize_machine
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.console import echo_json, table
 from fivespot.cli.timeline.live import with_dependencies
 from fivespot.cli.timeline.period import read_zone
 from fivespot.contract import clean
+from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.sdk import Override
 from fivespot.runtime import ApiError, ConfigError, Key
+from fivespot.views.summaries import summarize_machine
 
 from .effect import describe, predict
 from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, owners, remove_entries

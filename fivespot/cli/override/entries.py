@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any, Final
 
-from fivespot.cli.cluster.summaries import value_at
+from fivespot.lending.status import value_at
 from fivespot.providers.sdk import Override
 from fivespot.providers.sdk.override_spec import MAX_OVERRIDES
 from fivespot.runtime import Client, ConfigError, ConflictError, InvalidError, NotFoundError, json_patch

@@ -9,10 +9,10 @@ from typing import Any, Final
 
 from fivespot.api import InvalidObject, validate
 from fivespot.api.names import ProviderReason
-from fivespot.cli.cluster.summaries import items_at
 from fivespot.contract import clean
 from fivespot.forecast.schedules import Schedule, followed_exchanges, own_zone
 from fivespot.forecast.stored import stored_rule
+from fivespot.lending.status import items_at
 from fivespot.providers.references import section
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import NoVerdict, Override, OverrideRecord, Verdict

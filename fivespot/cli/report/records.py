@@ -13,12 +13,12 @@ from fivespot.api import names
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.summaries import text_at, value_at
 from fivespot.cli.console import warn
 from fivespot.contract import clean
 from fivespot.contract.history import History, read_history
 from fivespot.contract.replica_time import ReplicaTime, read_replica_time
 from fivespot.controllers.scheduledmachineset import SETS, Account, read_ledger
+from fivespot.lending.status import text_at, value_at
 from fivespot.runtime import ForbiddenError, Object, Resource
 from fivespot.runtime.errors import NotServedError, ProtocolError
 from fivespot.runtime.objects import Selector

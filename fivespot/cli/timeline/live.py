@@ -8,11 +8,13 @@ from typing import Any, Final
 
 from fivespot.cli.cluster.schedules import find_schedule, sources_of
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.summaries import ScheduleId, items_at, summarize_machine, summarize_schedule, text_at
 from fivespot.cli.cluster.targets import read_target
+from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.status import items_at, text_at
 from fivespot.providers.grants import GRANTS
 from fivespot.runtime import ConfigError, ForbiddenError, GroupKind, Key, Object
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.summaries import summarize_machine, summarize_schedule
 
 _MOST: Final = 1000
 _CONFIG_MAP: Final = GroupKind("", "ConfigMap")

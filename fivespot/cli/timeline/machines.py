@@ -11,14 +11,14 @@ from typing import Any, Final
 import click
 
 from fivespot.api import ConditionType, Reason, names
-from fivespot.cli.cluster.summaries import text_at, value_at
 from fivespot.cli.console import count
 from fivespot.cli.timeline.formats import length, moment
 from fivespot.contract.reclaim import Reclaim, reclaim_in_force
-from fivespot.controllers.scheduledmachine import Pause, read_instant, read_pause, read_shortest_grace, read_spec
+from fivespot.controllers.scheduledmachine import Pause, read_pause, read_shortest_grace, read_spec
 from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.lending import Lending, ShutdownTerms, lendings
 from fivespot.forecast.schedules import Schedule
+from fivespot.lending.status import read_instant, text_at, value_at
 from fivespot.providers.references import section
 from fivespot.runtime import ConfigError, find_condition
 from fivespot.runtime.objects import group_of, rfc3339

@@ -9,10 +9,10 @@ from typing import Any, Final
 
 from fivespot.api import InvalidObject, names, scheduledmachine, scheduledmachineset, validate
 from fivespot.api.scheduledmachineset import ScheduledMachineSetSpec
-from fivespot.cli.cluster.summaries import text_at
 from fivespot.controllers.scheduledmachineset import expand, read_set
 from fivespot.forecast.schedules import find_schedules
 from fivespot.forecast.spec_fields import unknown_fields
+from fivespot.lending.status import text_at
 from fivespot.runtime import ConfigError
 
 Json = dict[str, Any]

@@ -12,15 +12,6 @@ from fivespot.cli.cluster.fleet import FLEET_KINDS, FleetObject, fleet_objects, 
 from fivespot.cli.cluster.kinds import MACHINE
 from fivespot.cli.cluster.schedules import find_schedule, list_schedules
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.summaries import (
-    ScheduleId,
-    condition,
-    summarize_cluster_machine,
-    summarize_machine,
-    summarize_schedule,
-    text_at,
-    value_at,
-)
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.console import natural
 from fivespot.contract import clean
@@ -33,8 +24,11 @@ from fivespot.controllers.scheduledmachine import (
     read_references,
     read_stored_status,
 )
-from fivespot.explanation.wording import stable_word
+from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.status import text_at, value_at
 from fivespot.runtime import ApiError, ForbiddenError, Key, Object
+from fivespot.views.summaries import condition, summarize_cluster_machine, summarize_machine, summarize_schedule
+from fivespot.views.wording import stable_word
 
 
 @dataclass(slots=True)

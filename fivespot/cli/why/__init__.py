@@ -1,1 +1,1 @@
-"""``fivespot why``: prints the explanation of one machine (:mod:`fivespot.explanation`), with the user's rights."""
+"""``fivespot why``: prints the answers of :mod:`fivespot.views.explanation`, with the user's rights."""

@@ -14,10 +14,10 @@ from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
-from fivespot.explanation.explain import Explanation, explain
-from fivespot.explanation.judge import judge
 from fivespot.runtime import METADATA, Cache, FivespotError, Selector
 from fivespot.runtime.clock import system_random
+from fivespot.views.explanation.explain import Explanation, explain
+from fivespot.views.explanation.judge import judge
 
 from .fleet import FleetExplanation, explain_fleet_object
 from .schedule import ScheduleExplanation, explain_schedule

@@ -10,11 +10,11 @@ from fivespot.api import Reason, names
 from fivespot.cli.cluster.fleet import FleetObject
 from fivespot.cli.cluster.schedules import schedule_state
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.summaries import items_at, text_at, value_at
-from fivespot.explanation.explain import Settled
-from fivespot.explanation.remedies import Remedy
-from fivespot.explanation.wording import stable_word
+from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.explanation.explain import Settled
+from fivespot.views.explanation.remedies import Remedy
+from fivespot.views.wording import stable_word
 
 _FIELDS = ("type", "status", "reason", "message")
 

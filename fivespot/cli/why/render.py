@@ -12,12 +12,12 @@ from typing import Any, Final
 import click
 
 from fivespot.cli.console import WIDEST, count
-from fivespot.explanation.coming import Next
-from fivespot.explanation.document import to_json
-from fivespot.explanation.explain import Explanation, Said, ScheduleFacts, Settled
-from fivespot.explanation.remedies import right_to_read
-from fivespot.explanation.wording import verdict_word
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.explanation.coming import Next
+from fivespot.views.explanation.document import to_json
+from fivespot.views.explanation.explain import Explanation, Said, ScheduleFacts, Settled
+from fivespot.views.explanation.remedies import right_to_read
+from fivespot.views.wording import verdict_word
 
 from .ask import Answer
 from .fleet import FleetExplanation

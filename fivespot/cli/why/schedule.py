@@ -10,21 +10,14 @@ from typing import Any
 from fivespot.cli.cluster.fleet import fleet_objects
 from fivespot.cli.cluster.schedules import schedule_state, sources_of
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.summaries import (
-    MachineSummary,
-    ScheduleId,
-    ScheduleSummary,
-    items_at,
-    summarize_machine,
-    summarize_schedule,
-    text_at,
-    value_at,
-)
-from fivespot.explanation.explain import Settled
-from fivespot.explanation.remedies import Remedy
-from fivespot.explanation.wording import stable_word
+from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.runtime import ApiError, ConfigError, Object, Resource
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.explanation.explain import Settled
+from fivespot.views.explanation.remedies import Remedy
+from fivespot.views.summaries import MachineSummary, ScheduleSummary, summarize_machine, summarize_schedule
+from fivespot.views.wording import stable_word
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,8 +4,6 @@ Start reading at :mod:`.reconciler`. Other packages import from this module alon
 and ``why``, ``doctor`` and the UI observe and decide with its code. None of it is public API.
 """
 
-from fivespot.lending.controls import Want
-
 from .controller import build
 from .decide.decision import decide as decide_machine
 from .decide.down import deletion_limit, grace_period, is_limited
@@ -25,7 +23,6 @@ from .limits.policy_check import BINDINGS, POLICIES, PolicyCheck, named_users, u
 from .limits.restrictions import Restrictions
 from .observe.child_kinds import KATA_PATHS
 from .observe.cluster_api import CLUSTER, MACHINE, Known, MachineView, read_machine
-from .observe.instants import read_instant
 from .observe.large_objects import abridged
 from .observe.live_lookup import LiveLookup
 from .observe.others import reported_others
@@ -37,7 +34,7 @@ from .observe.snapshot import Answers, ChildRole, CreationDelay, Question, Refus
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SCHEDULED_MACHINES, SpecView, read_duration, read_handback, read_references, read_spec
 from .observe.stored_status import StoredStatus, read_shortest_grace, read_stored_status
-from .observe.workload import WORKLOAD_CONDITIONS, with_access
+from .observe.workload import with_access
 from .observe.world import CLUSTER_KIND, KNOWN_VERSIONS, MACHINE_KIND, machine_version, named_kinds, observe_machine
 from .report.status import build_status
 from .settings import ActivationLimits, MachineSettings
@@ -55,7 +52,6 @@ __all__ = [
     "POLICIES",
     "SCHEDULED_MACHINES",
     "TEXT_BYTES",
-    "WORKLOAD_CONDITIONS",
     "ActivationLimits",
     "Answers",
     "ChildRole",
@@ -85,7 +81,6 @@ __all__ = [
     "Step",
     "StoredStatus",
     "Timings",
-    "Want",
     "abridged",
     "build",
     "build_status",
@@ -105,7 +100,6 @@ __all__ = [
     "observe_machine",
     "read_duration",
     "read_handback",
-    "read_instant",
     "read_machine",
     "read_pause",
     "read_references",

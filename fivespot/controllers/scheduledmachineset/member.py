@@ -14,8 +14,9 @@ from fivespot.contract import clean
 from fivespot.contract.history import read_history
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import read_reclaim, reclaim_in_force
-from fivespot.controllers.scheduledmachine import read_instant, read_pause
+from fivespot.controllers.scheduledmachine import read_pause
 from fivespot.lending.servers import Server, server_of
+from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import UNDECODABLE, Head, Object
 from fivespot.schedule.durations import whole_seconds
 

@@ -11,7 +11,7 @@ from datetime import datetime
 from typing import Final, NamedTuple
 
 from fivespot.contract import agent
-from fivespot.controllers.scheduledmachine import read_instant
+from fivespot.lending.status import read_instant
 from fivespot.runtime import Head
 
 SILENCE: Final = 2.5 * agent.HEARTBEAT

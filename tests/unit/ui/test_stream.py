@@ -16,9 +16,6 @@ from fivespot.api import names
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.apiserver.protocol.messages import json_response
 from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
-from fivespot.explanation.document import to_json
-from fivespot.explanation.explain import explain
-from fivespot.explanation.judge import judge
 from fivespot.providers.grants import GRANTS, grant_definition
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import build_controller
@@ -30,6 +27,9 @@ from fivespot.ui import TokenViewers, WebUi
 from fivespot.ui.assets import Assets
 from fivespot.ui.server import STREAMS_PER_VIEWER
 from fivespot.ui.viewers import Denied
+from fivespot.views.explanation.document import to_json
+from fivespot.views.explanation.explain import explain
+from fivespot.views.explanation.judge import judge
 from simulation.disaster_day import Backup
 from support.ui_fleet import (
     HOURS,

@@ -18,11 +18,11 @@ from structlog.testing import capture_logs
 from fivespot.cli.board.view import _MARKS, _mark
 from fivespot.cli.cluster import flags
 from fivespot.cli.cluster.fleet import read_fleet_object
-from fivespot.cli.cluster.summaries import summarize_machine
 from fivespot.runtime import Key
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from fivespot.ui.rows import machine_row
+from fivespot.views.summaries import summarize_machine
 from simulation.fleet import SCHEDULED_MACHINES
 from support.situations import NAME, SITUATIONS, bring_about
 from unit.cli.cluster.terminal import Terminal

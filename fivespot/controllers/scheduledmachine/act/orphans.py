@@ -14,6 +14,7 @@ from typing import Final
 import structlog
 
 from fivespot.api import names
+from fivespot.lending.status import read_instant
 from fivespot.runtime import (
     ApiError,
     Client,
@@ -30,7 +31,6 @@ from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import Exists, KindState
 
 from ..observe.cluster_api import read_cluster
-from ..observe.instants import read_instant
 from ..observe.pause import pause_in_force
 from ..observe.protocols import Inputs, ObjectReader
 from ..observe.spec import SCHEDULED_MACHINES

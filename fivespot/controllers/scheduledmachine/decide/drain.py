@@ -8,9 +8,9 @@ from typing import Final
 
 from fivespot.api import names
 from fivespot.lending.controls import CAUSES, Drain, Want
+from fivespot.lending.status import read_instant
 
 from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, MachineView
-from ..observe.instants import read_instant
 from ..observe.snapshot import Snapshot
 from .common_plans import unprepared
 from .handback import SLACK

@@ -12,10 +12,11 @@ from fivespot.api import Reason
 from fivespot.contract import EffectiveVerdict, Resolved, Unreadable, Unresolved
 from fivespot.contract.handback import announced_close
 from fivespot.lending.controls import Want
+from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import rfc3339
 
 from ..observe.cluster_api import MachineView
-from ..observe.instants import read_instant, whole_second
+from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
 
 SLACK: Final = timedelta(seconds=30)

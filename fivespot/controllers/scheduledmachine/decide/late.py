@@ -20,11 +20,12 @@ from fivespot.contract.late import (
     late_reason,
 )
 from fivespot.lending.controls import HOLD, PAUSE, STOP, Drain, Want
+from fivespot.lending.status import read_instant
 from fivespot.runtime import Condition, find_condition
 from fivespot.runtime.objects import replace, rfc3339
 
 from ..observe.cluster_api import Known
-from ..observe.instants import read_instant, whole_second
+from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
 from .down import allowance, grace_end, grace_period
 from .handback import SLACK, close_of, no_verdict, went_early

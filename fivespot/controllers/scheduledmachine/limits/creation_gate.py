@@ -8,12 +8,13 @@ from functools import partial
 from typing import Final
 
 from fivespot.api import Reason, names
+from fivespot.lending.status import read_instant
 from fivespot.runtime import Head, Key
 from fivespot.runtime.clock import Clock
 from fivespot.runtime.objects import rfc3339
 
 from ..observe.informers import MachineInformers
-from ..observe.instants import read_instant, whole_second
+from ..observe.instants import whole_second
 from ..observe.snapshot import CreationDelay
 from ..observe.stored_status import stored_status_of
 from ..settings import ActivationLimits

@@ -10,8 +10,8 @@ from datetime import timedelta
 from typing import Final
 
 from fivespot.api import Reason, names
+from fivespot.lending.status import read_instant
 
-from ..observe.instants import read_instant
 from ..observe.record import Attempt, Record
 from ..observe.snapshot import CreationDelay, Snapshot
 

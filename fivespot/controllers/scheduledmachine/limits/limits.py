@@ -10,6 +10,7 @@ from typing import Final
 
 from fivespot.api import Phase, names
 from fivespot.lending.controls import Want
+from fivespot.lending.status import read_instant
 from fivespot.runtime import Clock, Key, Resource, TransportError
 from fivespot.runtime.errors import ServerError, ServerTimeoutError
 from fivespot.runtime.objects import replace
@@ -19,7 +20,6 @@ from ..decide.decision import decide
 from ..decide.down import is_limited
 from ..decide.plan import CreateChildren, CreateReleasingMachine, DeleteMachine, Plan, StepResults
 from ..observe.informers import MachineInformers
-from ..observe.instants import read_instant
 from ..observe.live_lookup import LiveLookup
 from ..observe.record import Record
 from ..observe.snapshot import Snapshot

@@ -11,11 +11,10 @@ import msgspec
 
 from fivespot.api import duration_seconds, names
 from fivespot.contract import clean
+from fivespot.lending.status import read_instant
 from fivespot.runtime import GroupKind, Head, Object, Projection
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import encode_exact, group_of
-
-from .instants import read_instant
 
 EXCLUDE_DRAIN: Final = "machine.cluster.x-k8s.io/exclude-node-draining"
 EXCLUDE_VOLUMES: Final = "machine.cluster.x-k8s.io/exclude-wait-for-node-volume-detach"

@@ -2,19 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import MAXYEAR, MINYEAR, datetime, timedelta
-
-from fivespot.runtime.objects import parse_rfc3339
-
-
-def read_instant(value: object) -> datetime | None:
-    """Parse an RFC 3339 instant, in UTC; None for anything else."""
-    try:
-        instant = parse_rfc3339(value) if isinstance(value, str) else None
-    except ValueError:
-        return None
-    # Adding a delay to such a date would overflow.
-    return instant if instant is not None and MINYEAR < instant.year < MAXYEAR else None
+from datetime import datetime, timedelta
 
 
 def whole_second(instant: datetime) -> datetime:

@@ -14,9 +14,8 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.contract import clean
+from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import UNDECODABLE, rfc3339
-
-from .instants import read_instant
 
 TEXT_BYTES: Final = 256
 """The longest name and the longest reason that are shown."""

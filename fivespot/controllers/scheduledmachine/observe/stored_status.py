@@ -16,11 +16,11 @@ from fivespot.api import ConditionType
 from fivespot.contract import HeldVerdict
 from fivespot.contract.verdict_status import last_verdict
 from fivespot.lending.controls import Cause
+from fivespot.lending.status import read_instant
 from fivespot.runtime import Condition, GroupKind, Object, find_condition
 from fivespot.runtime.objects import group_of
 
 from .cluster_api import ChildRef
-from .instants import read_instant
 from .large_objects import with_status_only
 
 

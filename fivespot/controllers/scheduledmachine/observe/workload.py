@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import clean
 from fivespot.runtime import find_condition
@@ -12,15 +10,6 @@ from fivespot.runtime.objects import replace
 from .child_kinds import KATA_PATHS
 from .spec import SpecView
 from .stored_status import StoredStatus
-
-WORKLOAD_CONDITIONS: Final = (
-    ConditionType.CHILD_CLUSTER_REACHABLE,
-    ConditionType.NODE_TAINTED,
-    ConditionType.KATA_CONFIGURED,
-    ConditionType.RECLAIM_ARMED,
-    ConditionType.NODE_RETURNED,
-)
-"""The controllers of workload clusters write them. Where access is off, the machine controller removes them."""
 
 
 def with_access(spec: SpecView, stored: StoredStatus) -> SpecView:

@@ -8,11 +8,11 @@ from typing import Any, Final
 from fivespot.api import Reason
 from fivespot.contract.history import Facts, added, advance
 from fivespot.contract.late import late_reason
+from fivespot.lending.status import read_instant
 from fivespot.runtime import Metrics
 
 from ..decide.late import Timeliness
 from ..decide.plan import DeleteMachine, Plan
-from ..observe.instants import read_instant
 from ..observe.record import Record
 from ..observe.snapshot import Snapshot
 

@@ -13,6 +13,7 @@ from fivespot.contract import (
 )
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.lending.controls import CAUSES, Want
+from fivespot.lending.health import WORKLOAD_CONDITIONS
 from fivespot.lending.servers import read_server
 from fivespot.runtime import Condition, find_condition, set_conditions
 from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
@@ -24,7 +25,6 @@ from ..decide.plan import Plan
 from ..observe.cluster_api import Known, MachineView
 from ..observe.pause import Pause
 from ..observe.snapshot import Child, Snapshot
-from ..observe.workload import WORKLOAD_CONDITIONS
 from .calendar_end import calendar_warning
 from .history import with_history
 

@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 
 from fivespot.cli.board.view import _FAILED, _mark
-from fivespot.cli.cluster.summaries import summarize_machine
 from fivespot.runtime import Key
 from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi.workload import set_node_ready
 from fivespot.testing.faults import Fail, Rule
 from fivespot.ui.rows import machine_row
+from fivespot.views.summaries import summarize_machine
 from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
 from unit.cli.cluster.terminal import Terminal
 

@@ -12,8 +12,8 @@ from fivespot.cli.cluster.flags import ClusterFlags
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.main import cli
 from fivespot.cli.why.ask import WhyQuery
-from fivespot.explanation.explain import explain
-from fivespot.explanation.judge import Evaluated
+from fivespot.views.explanation.explain import explain
+from fivespot.views.explanation.judge import Evaluated
 from unit.cli.why.test_text import GRACE, grace, judgement
 from unit.controllers.scheduledmachine.build import BLIND, ready_machine, snapshot
 

@@ -13,11 +13,11 @@ from fivespot.cli.why.command import EXIT
 from fivespot.cli.why.render import render
 from fivespot.contract import Display, Resolved
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Snapshot
-from fivespot.explanation.document import to_json
-from fivespot.explanation.explain import Settled, explain
-from fivespot.explanation.judge import Evaluated
-from fivespot.explanation.live import Unread
 from fivespot.runtime import GroupKind, Key, Object
+from fivespot.views.explanation.document import to_json
+from fivespot.views.explanation.explain import Settled, explain
+from fivespot.views.explanation.judge import Evaluated
+from fivespot.views.explanation.live import Unread
 from unit.controllers.scheduledmachine.build import (
     BLIND,
     BOOTSTRAP,

@@ -8,8 +8,9 @@ import pytest
 
 from fivespot.contract import Display, Resolved, Unresolved
 from fivespot.contract.handback import Handback
-from fivespot.controllers.scheduledmachine import CreateChildren, DeleteMachine, PatchMachine, Want, read_handback
+from fivespot.controllers.scheduledmachine import CreateChildren, DeleteMachine, PatchMachine, read_handback
 from fivespot.controllers.scheduledmachine.report.events import status_events
+from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace, rfc3339
 from unit.controllers.scheduledmachine.build import (
     BLIND,

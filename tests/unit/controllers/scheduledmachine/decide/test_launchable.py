@@ -9,8 +9,6 @@ from datetime import timedelta
 import pytest
 
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded
-from fivespot.explanation.explain import explain
-from fivespot.explanation.judge import judge
 from fivespot.runtime import Key, merge_patch
 from fivespot.runtime.clock import LoopClock
 from fivespot.testing.clusterapi import SIMULATED, KindFamily
@@ -18,6 +16,8 @@ from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.faults import Fail, HalfOpen, Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.ui.rows import machine_row
+from fivespot.views.explanation.explain import explain
+from fivespot.views.explanation.judge import judge
 from simulation.fleet import SCHEDULED_MACHINES, add_machine, add_schedule, add_switch
 from unit.controllers.one_machine import KEY, One, one_machine
 

@@ -13,7 +13,6 @@ from fivespot.contract import PROVIDER_UNREADABLE, Unreadable, Unresolved, clean
 from fivespot.contract.late import late_reason
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import (
-    WORKLOAD_CONDITIONS,
     ChildRole,
     CreateChildren,
     CreateReleasingMachine,
@@ -24,15 +23,16 @@ from fivespot.controllers.scheduledmachine import (
     PatchMachine,
     Snapshot,
     Step,
-    Want,
-    read_instant,
 )
-from fivespot.explanation.coming import Next, coming
-from fivespot.explanation.judge import Evaluated
-from fivespot.explanation.live import Unread
-from fivespot.explanation.remedies import Remedy, remedies
-from fivespot.explanation.wording import verdict_word
+from fivespot.lending.controls import Want
+from fivespot.lending.health import WORKLOAD_CONDITIONS
+from fivespot.lending.status import read_instant
 from fivespot.runtime import find_condition
+from fivespot.views.explanation.coming import Next, coming
+from fivespot.views.explanation.judge import Evaluated
+from fivespot.views.explanation.live import Unread
+from fivespot.views.explanation.remedies import Remedy, remedies
+from fivespot.views.wording import verdict_word
 
 _TEXT: Final = 2048
 """Bytes of the longest text that is shown; a status message may have half of it."""

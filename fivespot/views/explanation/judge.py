@@ -34,14 +34,13 @@ from fivespot.controllers.scheduledmachine import (
     is_limited,
     launch_inputs,
     observe_machine,
-    read_instant,
     read_shortest_grace,
     read_spec,
     read_stored_status,
     reported_others,
     with_access,
 )
-from fivespot.explanation.live import LiveInputs, Unread
+from fivespot.lending.status import read_instant
 from fivespot.runtime import (
     Client,
     Clock,
@@ -53,6 +52,7 @@ from fivespot.runtime import (
     find_condition,
 )
 from fivespot.runtime.objects import replace
+from fivespot.views.explanation.live import LiveInputs, Unread
 
 REQUEST: Final = re.compile(r"(create|delete|patch) ([a-z0-9.-]+) ")
 """The beginning of a refusal's message: the verb and the resource of the request."""

@@ -18,13 +18,14 @@ from fivespot.contract import (
     Unresolved,
 )
 from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME, late_reason
-from fivespot.controllers.scheduledmachine import Known, Want
+from fivespot.controllers.scheduledmachine import Known
 from fivespot.controllers.scheduledmachineset import stopped_by_set
-from fivespot.explanation.judge import REQUEST, Evaluated
-from fivespot.explanation.live import Unread
+from fivespot.lending.controls import Want
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import GroupKind, find_condition
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.explanation.judge import REQUEST, Evaluated
+from fivespot.views.explanation.live import Unread
 
 _TAKEN_BY: Final = re.compile(rf" is taken back by {names.KIND} ([a-z0-9.-]+): ")
 

@@ -10,8 +10,10 @@ from fivespot.api import Phase, Reason
 from fivespot.api.names import ProviderReason
 from fivespot.contract import Resolved, Unresolved
 from fivespot.contract.handback import announced_close
-from fivespot.controllers.scheduledmachine import Snapshot, Want, deletion_limit, grace_period, read_instant
-from fivespot.explanation.judge import Evaluated
+from fivespot.controllers.scheduledmachine import Snapshot, deletion_limit, grace_period
+from fivespot.lending.controls import Want
+from fivespot.lending.status import read_instant
+from fivespot.views.explanation.judge import Evaluated
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from fivespot.explanation.explain import Explanation, Settled, explain
-from fivespot.explanation.judge import Evaluated, judge
 from fivespot.runtime import Key
-from unit.cli.why.server import NAME, NAMESPACE, PROVIDERS, Json, Server
+from fivespot.views.explanation.explain import Explanation, Settled, explain
+from fivespot.views.explanation.judge import Evaluated, judge
+from unit.views.explanation.server import NAME, NAMESPACE, PROVIDERS, Json, Server
 
 KEY = Key(NAMESPACE, NAME)
 CRDS = "customresourcedefinitions.apiextensions.k8s.io"

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 from fivespot.contract.reclaim import Emergency, Reclaim
-from fivespot.explanation.explain import Explanation, Said
-from fivespot.explanation.remedies import right_to_read
-from fivespot.explanation.wording import stable_word
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.explanation.explain import Explanation, Said
+from fivespot.views.explanation.remedies import right_to_read
+from fivespot.views.wording import stable_word
 
 
 def to_json(e: Explanation) -> dict[str, Any]:

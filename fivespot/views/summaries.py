@@ -10,15 +10,17 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from itertools import islice
-from typing import Any, Final, NamedTuple
+from typing import Final
 
 from fivespot.api import ConditionType, Phase, Reason, names
-from fivespot.contract import Resolved, clean, read_provider
+from fivespot.contract import Resolved, read_provider
 from fivespot.contract.reclaim import Reclaim, read_reclaim
-from fivespot.controllers.scheduledmachine import Pause, read_instant, read_pause
-from fivespot.explanation.wording import verdict_word
+from fivespot.controllers.scheduledmachine import Pause, read_pause
+from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.status import read_instant, text_at, value_at
 from fivespot.runtime import Key, Object, find_condition
 from fivespot.runtime.objects import group_of, rfc3339
+from fivespot.views.wording import verdict_word
 
 PATIENCE: Final = timedelta(seconds=60)
 """The time that a working controller may take to report a change."""
@@ -31,52 +33,13 @@ _WARNINGS: Final = (
     "CalendarProvisional",
 )
 """Conditions that ask for attention while they are True."""
-_TEXT_BYTES: Final = 1024
 _MOST_REFERENCES: Final = 256
 _DEEPEST_REFERENCE: Final = 8
-
-
-def value_at(body: object, *path: str) -> Any:
-    """Return the value at a path of fields; None if there is none."""
-    for name in path:
-        body = body.get(name) if isinstance(body, Mapping) else None
-    return body
-
-
-def text_at(body: object, *path: str) -> str:
-    """Return the text at a path, safe to print; "" if there is none."""
-    value = value_at(body, *path)
-    return clean(value, _TEXT_BYTES) if isinstance(value, str) else ""
-
-
-def items_at(body: object, *path: str) -> list[Any]:
-    """Return the list at a path; empty if there is none."""
-    value = value_at(body, *path)
-    return value if isinstance(value, list) else []
 
 
 def condition(status: object, type_: str) -> object:
     """Return a condition of a status, to be read with :func:`text_at`; None if there is none."""
     return find_condition(value_at(status, "conditions"), type_)
-
-
-class ScheduleId(NamedTuple):
-    """The identity of a schedule; as text it is ``NAMESPACE/KIND/NAME``, which commands accept."""
-
-    namespace: str
-    kind: str
-    name: str
-
-    @property
-    def key(self) -> Key:
-        return Key(self.namespace, self.name)
-
-    @property
-    def label(self) -> str:
-        return f"{self.kind}/{self.name}"
-
-    def __str__(self) -> str:
-        return "/".join(self)
 
 
 @dataclass(frozen=True, slots=True)
