@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from contextlib import suppress
+from functools import partial
 from typing import Final
 
 from fivespot.controllers.scheduledmachine import (
@@ -16,7 +17,8 @@ from fivespot.controllers.scheduledmachine import (
     NamedKind,
     machine_version,
 )
-from fivespot.runtime import Cache, GroupKind, Informer, KindAbsent, KindUnknown, Projection
+from fivespot.runtime import Cache, GroupKind, Informer, KindAbsent, KindUnknown, Projection, Resource
+from fivespot.runtime.cache.dynamic_informers import DynamicInformers, Opened, is_gone
 from fivespot.runtime.objects import KindState
 from fivespot.views.explanation.live import LiveKind, LiveObjects
 
@@ -31,18 +33,20 @@ class CachedInputs:
 
     Informers are opened on first use with the machine controller's own projections, so in a manager they are shared.
 
-    :param schedules: the informers of schedules, by kind.
+    :param schedules: the informers of all kinds of schedule.
     """
 
     unread = ()
 
     def __init__(
-        self, cache: Cache, definitions: Definitions, schedules: Mapping[str, Informer], capi_version: str | None
+        self, cache: Cache, definitions: Definitions, schedules: DynamicInformers, capi_version: str | None
     ) -> None:
         self._cache = cache
         self._definitions = definitions
         self._schedules = schedules
-        self._opened: dict[tuple[GroupKind, str], Informer] = {}
+        self._machines = DynamicInformers(partial(self._start, MACHINE))
+        self._clusters = DynamicInformers(partial(self._start, CLUSTER))
+        self._children = DynamicInformers(partial(self._start, CHILDREN))
         self._fresh: list[Informer] = []
         self.capi_version = capi_version
         self.plurals: dict[GroupKind, str] = {}
@@ -51,11 +55,11 @@ class CachedInputs:
     def machines(self) -> Informer | None:
         state = self.lookup(MACHINE_KIND)
         version = machine_version(state, self.capi_version) if isinstance(state, KindState) else ""
-        return self._open(MACHINE_KIND, MACHINE, version) if version else None
+        return self._open(self._machines, MACHINE_KIND, version) if version else None
 
     @property
     def clusters(self) -> Informer | None:
-        return self._open(CLUSTER_KIND, CLUSTER, "")
+        return self._open(self._clusters, CLUSTER_KIND, "")
 
     def lookup(self, gk: GroupKind) -> KindState | KindAbsent | KindUnknown:
         state = self._definitions.lookup(gk)
@@ -69,14 +73,14 @@ class CachedInputs:
         return self._definitions.in_group(group)
 
     def schedules(self, gk: GroupKind) -> LiveKind | None:
-        return _as_open(self._schedules.get(gk.kind))
+        return _as_open(self._schedules.get(gk))
 
     def children(self, gk: GroupKind) -> LiveKind | None:
-        return _as_open(self._opened.get((gk, CHILDREN.name)))
+        return _as_open(self._children.get(gk))
 
     def require(self, schedule: GroupKind, children: Iterable[NamedKind]) -> None:
         for named in children:
-            self._open(named.group_kind, CHILDREN, named.version)
+            self._open(self._children, named.group_kind, named.version)
 
     async def complete(self) -> bool:
         fresh, self._fresh = self._fresh, []
@@ -92,24 +96,26 @@ class CachedInputs:
 
     def release(self) -> None:
         """Release all informers; the next use opens them again."""
-        while self._opened:
-            self._opened.popitem()[1].release()
+        for informers in (self._machines, self._clusters, self._children):
+            informers.close_except()
 
-    def _open(self, gk: GroupKind, projection: Projection, version: str) -> Informer | None:
-        state, key = self.lookup(gk), (gk, projection.name)
-        served = state.served if isinstance(state, KindState) and state.established else ()
-        if key in self._opened and self._opened[key].resource.version not in served:
-            self._opened.pop(key).release()
-        if key not in self._opened and isinstance(state, KindState) and served:
-            resource = state.resource(version if version in served else None)
-            self._opened[key] = self._cache.informer(resource, projection=projection)
-            self._fresh.append(self._opened[key])
-        return self._opened.get(key)
-
-
-def _as_open(informer: Informer | None) -> LiveKind | None:
-    if informer is None:
+    def _open(self, informers: DynamicInformers, gk: GroupKind, version: str) -> Informer | None:
+        state = self.lookup(gk)
+        if (opened := informers.get(gk)) is not None and is_gone(opened.resource, state):
+            informers.close(gk)
+        if isinstance(state, KindState) and state.established and state.served:
+            return informers.open(gk, state, version).informer
         return None
+
+    def _start(self, projection: Projection, resource: Resource) -> Informer:
+        self._fresh.append(self._cache.informer(resource, projection=projection))
+        return self._fresh[-1]
+
+
+def _as_open(opened: Opened | None) -> LiveKind | None:
+    if opened is None:
+        return None
+    informer = opened.informer
     if not informer.synced and (error := informer.status.last_error) is not None:
         # The refusal may be the viewer's alone, so it must not be explained as a failure of the controller.
         return LiveKind(informer.resource, LiveObjects(informer.resource, last_error=error))

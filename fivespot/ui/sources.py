@@ -13,6 +13,7 @@ from fivespot.api import names
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.runtime import Cache, Change, ChangeType, Clock, ForbiddenError, Informer, KindUnknown, Resource
 from fivespot.runtime.cache import InformerStatus
+from fivespot.runtime.cache.dynamic_informers import DynamicInformers
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 from fivespot.runtime.objects import FULL, share
 
@@ -40,7 +41,7 @@ class Sources:
         self._feed = feed
         self._forecaster = forecaster
         self.machines: Informer
-        self.schedules: dict[str, Informer] = {}
+        self.schedules = DynamicInformers(self._open_schedules)
         self.synced = False
         self.gaps: deque[tuple[int, int | None]] = deque(maxlen=32)
 
@@ -63,9 +64,9 @@ class Sources:
             yield f"ScheduledMachines cannot be watched: {problem}. The page may be out of date."
             return
         kinds: dict[str, list[str]] = {}
-        for kind, informer in self.schedules.items():
+        for informer in self.schedules.informers():
             if problem := _problem(informer.status):
-                kinds.setdefault(problem, []).append(kind)
+                kinds.setdefault(problem, []).append(informer.resource.kind)
         for problem, affected in kinds.items():
             yield f"{', '.join(affected)} objects cannot be watched: {problem}."
 
@@ -96,19 +97,20 @@ class Sources:
         states = self._definitions.in_group(names.PROVIDER_GROUP)
         if isinstance(states, KindUnknown):
             return
-        served = {state.kind: state.resource() for state in states if state.usable and state.namespaced}
-        for kind, informer in list(self.schedules.items()):
-            if served.get(kind) != informer.resource:
-                self.schedules.pop(kind).release()
-                # By the feed: the informer may have dropped objects whose deletion it has not delivered yet.
-                for entry in self._feed.after(0):
-                    if entry.scope.resource == informer.resource.qualified and not isinstance(entry.row, Removed):
-                        self._remove_schedule(entry.row.id)
-        for kind, resource in served.items():
-            if kind not in self.schedules:
-                projection = FULL if self._forecaster.reads(kind) else STATUS_ONLY
-                self.schedules[kind] = self._cache.informer(resource, projection=projection)
-                self.schedules[kind].subscribe(partial(self._schedule_changed, resource))
+        served = [state.resource() for state in states if state.usable and state.namespaced]
+        self.schedules.follow(served, closed=self._remove_schedules)
+
+    def _open_schedules(self, resource: Resource) -> Informer:
+        projection = FULL if self._forecaster.reads(resource.kind) else STATUS_ONLY
+        informer = self._cache.informer(resource, projection=projection)
+        informer.subscribe(partial(self._schedule_changed, resource))
+        return informer
+
+    def _remove_schedules(self, resource: Resource) -> None:
+        # The feed is searched, because the informer may have dropped objects whose deletion it had not delivered yet.
+        for entry in self._feed.after(0):
+            if entry.scope.resource == resource.qualified and not isinstance(entry.row, Removed):
+                self._remove_schedule(entry.row.id)
 
     def _track_gaps(self, status: InformerStatus) -> None:
         in_gap = bool(self.gaps) and self.gaps[-1][1] is None
@@ -118,8 +120,8 @@ class Sources:
             self.gaps[-1] = (self.gaps[-1][0], self._now())
 
     def _release(self) -> None:
-        for informer in (self.machines, *self.schedules.values()):
-            informer.release()
+        self.machines.release()
+        self.schedules.close_except()
 
     def _now(self) -> int:
         return int(self._clock.now().timestamp())

@@ -15,6 +15,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.contract import clean
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
 from fivespot.runtime import Cache, Change, ForbiddenError, Informer, Projection, Resource, Selector
+from fivespot.runtime.cache.dynamic_informers import DynamicInformers
 from fivespot.runtime.errors import NotServedError
 from fivespot.runtime.objects import EVERYTHING, Exists
 from fivespot.runtime.objects.wire import decode, encode_exact
@@ -67,7 +68,7 @@ class BoardInformers:
         self._board = board
         self._cache = cache
         self._namespace = namespace
-        self._informers: dict[Resource, Informer] = {}
+        self._informers = DynamicInformers(self._open)
 
     async def discover(self, session: Session) -> None:
         """Watch the kinds that are served now, and drop the kinds of schedules that are not any more."""
@@ -75,16 +76,8 @@ class BoardInformers:
         schedules = [kind.resource for kind in await session.schedule_kinds()]
         machines = await session.resource(MACHINE)
         fleet = [resource for resource in FLEET_KINDS if await self._may_watch(session, resource)]
-        for resource in self._informers.keys() - {*schedules, *fleet, machines, SCHEDULED_MACHINE.resource}:
-            self._informers.pop(resource).release()
-            self._board.kind_removed(resource.kind)
-        for resource in schedules:
-            self._watch(resource, _STATUS, partial(self._board.schedule_changed, resource.kind))
-        self._watch(SCHEDULED_MACHINE.resource, _MACHINES, self._board.machine_changed)
-        for resource in fleet:
-            self._watch(resource, _MACHINES, partial(self._board.fleet_object_changed, resource))
-        if machines is not None:
-            self._watch(machines, _STATUS, self._board.cluster_machine_changed, Selector(Exists(names.LABEL_MACHINE)))
+        served = [*schedules, SCHEDULED_MACHINE.resource, *fleet, *([machines] if machines is not None else [])]
+        self._informers.follow(served, closed=lambda resource: self._board.kind_removed(resource.kind))
 
     async def _may_watch(self, session: Session, resource: Resource) -> bool:
         """Whether an optional kind is served and granted: roles from before it existed are no cause for an alert."""
@@ -97,21 +90,29 @@ class BoardInformers:
     @property
     def loading(self) -> bool:
         """Whether a first list is still under way."""
-        return any(not each.synced and each.status.last_error is None for each in self._informers.values())
+        return any(not each.synced and each.status.last_error is None for each in self._informers.informers())
 
     def problem(self) -> str:
         """Say what cannot be watched, so that nobody takes a stale board for the truth; "" if all is well."""
-        statuses = {resource.plural: informer.status for resource, informer in self._informers.items()}
+        statuses = {informer.resource.plural: informer.status for informer in self._informers.informers()}
         errors = {plural: status.last_error for plural, status in statuses.items() if status.error_since is not None}
         for plural, error in errors.items():
             if not isinstance(error, ForbiddenError):
                 return clean(f"out of date: cannot watch {plural}: {error}", 256)
         return f"you may not watch {', '.join(errors)}" if errors else ""
 
-    def _watch(
-        self, resource: Resource, kept: Projection, handler: Callable[[Change], None], selector: Selector = EVERYTHING
-    ) -> None:
-        if resource not in self._informers:
-            informer = self._cache.informer(resource, namespace=self._namespace, selector=selector, projection=kept)
-            informer.subscribe(handler)
-            self._informers[resource] = informer
+    def _open(self, resource: Resource) -> Informer:
+        handler: Callable[[Change], None]
+        kept, selector = _MACHINES, EVERYTHING
+        if resource.group == names.PROVIDER_GROUP:
+            kept, handler = _STATUS, partial(self._board.schedule_changed, resource.kind)
+        elif resource == SCHEDULED_MACHINE.resource:
+            handler = self._board.machine_changed
+        elif resource in FLEET_KINDS:
+            handler = partial(self._board.fleet_object_changed, resource)
+        else:
+            kept, handler = _STATUS, self._board.cluster_machine_changed
+            selector = Selector(Exists(names.LABEL_MACHINE))
+        informer = self._cache.informer(resource, namespace=self._namespace, selector=selector, projection=kept)
+        informer.subscribe(handler)
+        return informer

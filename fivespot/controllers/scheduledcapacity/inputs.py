@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -62,7 +63,9 @@ class CapacityInputs:
         self.capacities = cache.informer(SCHEDULED_CAPACITIES)
         self.capacities.add_index(_USES, _uses)
         self.capacities.subscribe(self._capacity_changed)
-        self._schedules = DynamicInformers(cache, SCHEDULE_PROJECTION, self._schedule_changed, self._wake)
+        self._schedules = DynamicInformers(
+            partial(cache.informer, projection=SCHEDULE_PROJECTION), self._schedule_changed, self._wake
+        )
         self._machines: Informer | None = None
         self._kinds.watch_group(names.PROVIDER_GROUP)
         self._kinds.subscribe(self._group_changed)
@@ -113,7 +116,7 @@ class CapacityInputs:
 
     def _group_changed(self, group: str) -> None:
         if group == names.PROVIDER_GROUP:
-            self._schedules.refresh(group)
+            self._schedules.close_gone(self._kinds.lookup)
             self.enqueue_all()
 
     def _capacity_changed(self, change: Change) -> None:

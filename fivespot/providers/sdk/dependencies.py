@@ -14,7 +14,7 @@ from fivespot.api.names import PROVIDER_GROUP
 from fivespot.contract import SCHEDULE_PROJECTION, UNREADABLE_PATIENCE, Reference, Resolution, resolve_schedule
 from fivespot.runtime import Cache, Change, ChangeType, GroupKind, Informer, Key, Object, Resource
 from fivespot.runtime.cache.dynamic_informers import DynamicInformers
-from fivespot.runtime.objects import FULL, KindState, KindUnknown
+from fivespot.runtime.objects import KindState, KindUnknown
 
 from .context import SCHEDULES, DependencyReader, Index, NoDependencies, Poller, Readable, Schedules, Selection
 from .verdict import NoVerdict
@@ -136,8 +136,10 @@ class Dependencies:
         self._indexes: set[Index] = set()
         self._declared: dict[Resource, dict[str | None, Informer]] = {}
         self._reads_schedules = SCHEDULES in reads
-        self._verdicts = DynamicInformers(cache, SCHEDULE_PROJECTION, self._schedule_changed, self._kind_changed)
-        self._objects = DynamicInformers(cache, FULL, self._object_changed, self._kind_changed)
+        self._verdicts = DynamicInformers(
+            partial(cache.informer, projection=SCHEDULE_PROJECTION), self._schedule_changed, self._kind_changed
+        )
+        self._objects = DynamicInformers(cache.informer, self._object_changed, self._kind_changed)
         for read in reads:
             if not isinstance(read, Schedules):
                 self._open(read if isinstance(read, Selection) else Selection(read))
@@ -149,8 +151,7 @@ class Dependencies:
     def loading(self) -> bool:
         """Whether a first list is under way that decisions may be waiting for."""
         informers = [informer for parts in self._declared.values() for informer in parts.values()]
-        for dynamic in (self._verdicts, self._objects):
-            informers += [opened.informer for kind in dynamic.kinds() if (opened := dynamic.get(kind))]
+        informers += [*self._verdicts.informers(), *self._objects.informers()]
         return any(not informer.synced and informer.status.last_error is None for informer in informers)
 
     def begin(self, dependent: Key) -> DependencyReader:
@@ -277,18 +278,16 @@ class Dependencies:
     def _group_changed(self, group: str) -> None:
         if group != PROVIDER_GROUP:
             return
-        self._verdicts.refresh(group)
-        self._objects.refresh(group)
+        self._verdicts.close_gone(self._cache.kinds.lookup)
+        self._objects.close_gone(self._cache.kinds.lookup)
         for group_kind in self._index.kinds():
             if group_kind.group == group:
                 self._kind_changed(group_kind)
 
     def _close_unread(self) -> None:
         read = self._index.kinds()
-        for dynamic in (self._verdicts, self._objects):
-            for group_kind in dynamic.kinds():
-                if group_kind not in read:
-                    dynamic.close(group_kind)
+        self._verdicts.close_except(read)
+        self._objects.close_except(read)
 
 
 def _indexed(index: Index, obj: Object | None) -> list[Key]:

@@ -1,41 +1,52 @@
-"""Informers of kinds that users' objects name, opened when first named and closed when no object names them."""
+"""Informers of kinds that come and go: opened when they are needed, and closed when they are not, or are gone."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
+from functools import partial
+from typing import TypeAlias
 
 import msgspec
 
-from fivespot.runtime.objects import Change, GroupKind, KindState, KindUnknown, Projection, Resource
+from fivespot.runtime.objects import Change, GroupKind, KindAbsent, KindState, KindUnknown, Resource
 
-from .cache import Cache
-from .informer import Informer, Subscription
+from .informer import Informer
+
+KindFacts: TypeAlias = KindState | KindAbsent | KindUnknown
+
+
+def is_gone(resource: Resource, facts: KindFacts) -> bool:
+    """Whether a resource is known to be served no more.
+
+    The objects of a definition that is being deleted exist until they are removed one by one, so it is not gone yet.
+    """
+    if isinstance(facts, KindState):
+        return not (facts.established and resource.version in facts.served and resource.plural == facts.plural)
+    return isinstance(facts, KindAbsent)
 
 
 class Opened(msgspec.Struct):
-    """One running informer of a named kind."""
+    """One running informer of a kind."""
 
     resource: Resource
     informer: Informer
-    subscription: Subscription
 
 
 class DynamicInformers:
-    """The informers of all named kinds that share a projection.
+    """At most one informer for each kind.
 
+    :param start: returns a new informer of a resource; it is released when its kind is closed.
     :param on_change: called for every change of every object of these kinds.
     :param on_kind: called when a kind became readable, or ceased to be: objects that name it need another run.
     """
 
     def __init__(
         self,
-        cache: Cache,
-        projection: Projection,
-        on_change: Callable[[GroupKind, Change], None],
-        on_kind: Callable[[GroupKind], None],
+        start: Callable[[Resource], Informer],
+        on_change: Callable[[GroupKind, Change], None] | None = None,
+        on_kind: Callable[[GroupKind], None] = lambda group_kind: None,
     ) -> None:
-        self._cache = cache
-        self._projection = projection
+        self._start = start
         self._on_change = on_change
         self._on_kind = on_kind
         self._opened: dict[GroupKind, Opened] = {}
@@ -47,6 +58,10 @@ class DynamicInformers:
         """The kinds that are open."""
         return tuple(self._opened)
 
+    def informers(self) -> Sequence[Informer]:
+        """The informers that are open."""
+        return [opened.informer for opened in self._opened.values()]
+
     def get(self, group_kind: GroupKind) -> Opened | None:
         """The informer of a kind, if it is open."""
         return self._opened.get(group_kind)
@@ -56,48 +71,45 @@ class DynamicInformers:
 
         :param version: read at this version where it is served; only for a kind that is not open yet.
         """
-        found = self._opened.get(group_kind)
-        if found is not None:
-            return found
-        resource = state.resource(version if version in state.served else None)
-        informer = self._cache.informer(resource, projection=self._projection)
+        return self._opened.get(group_kind) or self._open(state.resource(version if version in state.served else None))
 
-        def changed(change: Change) -> None:
-            self._on_change(group_kind, change)
+    def follow(self, resources: Collection[Resource], closed: Callable[[Resource], None]) -> None:
+        """Have exactly these resources open.
 
-        def readable(*_: object) -> None:
-            self._on_kind(group_kind)
-
-        informer.on_status(readable)
-        subscription = informer.subscribe(changed, on_synced=readable)
-        opened = Opened(resource, informer, subscription)
-        self._opened[group_kind] = opened
-        return opened
+        :param closed: called with each that is closed, before any is opened. Its objects are not reported as deleted.
+        """
+        for group_kind, opened in list(self._opened.items()):
+            if opened.resource not in resources:
+                self.close(group_kind)
+                closed(opened.resource)
+        for resource in resources:
+            if resource.group_kind not in self._opened:
+                self._open(resource)
 
     def close(self, group_kind: GroupKind) -> None:
         """Stop reading a kind; harmless when it is not open."""
         opened = self._opened.pop(group_kind, None)
         if opened is not None:
-            opened.subscription.close()
             opened.informer.release()
 
-    def refresh(self, group: str) -> tuple[GroupKind, ...]:
-        """Close the kinds of a group that are gone or served otherwise, after its definitions changed.
-
-        :returns: all open kinds of the group; the next :meth:`open` of a closed one opens it anew.
-        """
-        affected = tuple(gk for gk in self._opened if gk.group == group)
-        for group_kind in affected:
-            state = self._cache.kinds.lookup(group_kind)
-            if isinstance(state, KindUnknown):
-                continue
-            resource = self._opened[group_kind].resource
-            same = (
-                isinstance(state, KindState)
-                and state.established
-                and resource.version in state.served
-                and resource.plural == state.plural
-            )
-            if not same:
+    def close_except(self, needed: Collection[GroupKind] = ()) -> None:
+        """Stop reading all kinds but these."""
+        for group_kind in self.kinds():
+            if group_kind not in needed:
                 self.close(group_kind)
-        return affected
+
+    def close_gone(self, lookup: Callable[[GroupKind], KindFacts]) -> None:
+        """Close the kinds that are gone or served otherwise; the next :meth:`open` of one opens it anew."""
+        self.close_except([kind for kind, each in self._opened.items() if not is_gone(each.resource, lookup(kind))])
+
+    def _open(self, resource: Resource) -> Opened:
+        group_kind, informer = resource.group_kind, self._start(resource)
+
+        def readable(*_: object) -> None:
+            self._on_kind(group_kind)
+
+        if self._on_change is not None:
+            informer.on_status(readable)
+            informer.subscribe(partial(self._on_change, group_kind), on_synced=readable)
+        opened = self._opened[group_kind] = Opened(resource, informer)
+        return opened

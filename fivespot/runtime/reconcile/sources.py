@@ -14,6 +14,7 @@ import structlog
 
 from fivespot._deprecated import renamed
 from fivespot.runtime.cache import InformerStatus
+from fivespot.runtime.cache.dynamic_informers import is_gone
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, KindAbsent, KindState, KindUnknown, Object, Resource
 from fivespot.runtime.telemetry.logs import traceback_text
@@ -300,19 +301,13 @@ class KindSource:
         facts = self._kinds.lookup(self._group_kind)
         if isinstance(facts, KindUnknown):
             return
-        # Objects of a definition that is being deleted still exist until they are removed one by one.
-        readable = isinstance(facts, KindState) and facts.established and bool(facts.served)
-        read = self._resource
-        wanted = self._version(facts) if self._version is not None and isinstance(facts, KindState) else ""
-        if read is not None and not (
-            isinstance(facts, KindState)
-            and readable
-            and read.version in facts.served
-            and read.version == (wanted or read.version)
-            and read.plural == facts.plural
-        ):
+        if not isinstance(facts, KindState):
             self._release()
-        if self._feed is None and isinstance(facts, KindState) and readable:
+            return
+        read, wanted = self._resource, self._version(facts) if self._version is not None else ""
+        if read is not None and (is_gone(read, facts) or wanted not in ("", read.version)):
+            self._release()
+        if self._feed is None and facts.established and facts.served:
             self._start(facts.resource(wanted or None))
 
     def _start(self, resource: Resource) -> None:
@@ -330,13 +325,13 @@ class KindSource:
         self._resource = None
         if feed is None:
             return
-        held = feed.informer.list()
+        objects = feed.informer.list()
         feed.detach()
         if status is not None:
             status.close()
         feed.informer.release()
         if self._attached:
-            for obj in held:
+            for obj in objects:
                 with self._isolated():
                     self._deliver(Change(ChangeType.DELETED, obj, obj, final_state_unknown=True))
         self._changed()

@@ -15,13 +15,12 @@ from fivespot.runtime import (
     GroupKind,
     Informer,
     Key,
-    KindAbsent,
     KindUnknown,
     Object,
     Resource,
     not_written_by,
 )
-from fivespot.runtime.cache.dynamic_informers import DynamicInformers, Opened
+from fivespot.runtime.cache.dynamic_informers import DynamicInformers, KindFacts, Opened
 from fivespot.runtime.cache.informer import Subscription
 from fivespot.runtime.objects import KindState
 
@@ -43,8 +42,6 @@ from .sources import (
 )
 from .spec import SCHEDULED_MACHINES
 from .world import CLUSTER_KIND, MACHINE_KIND, machine_version
-
-KindInfo = KindState | KindAbsent | KindUnknown
 
 
 class MachineInformers:
@@ -70,12 +67,15 @@ class MachineInformers:
         self._machines: Informer | None = None
         self._clusters: Informer | None = None
         self._outages: dict[tuple[str, str | None], str] = {}
-        self._schedules = DynamicInformers(cache, SCHEDULE_PROJECTION, self._schedule_changed, self._kind_changed)
-        self._children = DynamicInformers(cache, CHILDREN, self._child_changed, self._kind_changed)
-        self.servers = ServerUsers(self.scheduled_machines, lambda: self._machines, self._child_informers, enqueue)
-        # The facts of the kinds that decisions rest on; each entry is removed with the last machine that names the
-        # kind.
-        self._required: dict[GroupKind, KindInfo] = {}
+        self._schedules = DynamicInformers(
+            partial(cache.informer, projection=SCHEDULE_PROJECTION), self._schedule_changed, self._kind_changed
+        )
+        self._children = DynamicInformers(
+            partial(cache.informer, projection=CHILDREN), self._child_changed, self._kind_changed
+        )
+        self.servers = ServerUsers(self.scheduled_machines, lambda: self._machines, self._children.informers, enqueue)
+        # The definitions as decisions last saw them, until no machine names the kind any more.
+        self._required: dict[GroupKind, KindFacts] = {}
         self._groups: dict[GroupKind, Subscription] = {}
 
     # What an evaluation reads --------------------------------------------------------------------------------------
@@ -88,7 +88,7 @@ class MachineInformers:
     def clusters(self) -> Informer | None:
         return self._clusters
 
-    def lookup(self, gk: GroupKind) -> KindInfo:
+    def lookup(self, gk: GroupKind) -> KindFacts:
         return self._kinds.lookup(gk)
 
     def in_group(self, group: str) -> tuple[KindState, ...] | KindUnknown:
@@ -191,9 +191,6 @@ class MachineInformers:
         self._machines.subscribe(self.servers.object_changed)
         return self._machines
 
-    def _child_informers(self) -> Iterable[Informer]:
-        return [opened.informer for kind in self._children.kinds() if (opened := self._children.get(kind))]
-
     def _open_clusters(self, resource: Resource) -> Informer:
         self._clusters = self._cache.informer(resource, projection=CLUSTER)
         return self._clusters
@@ -224,8 +221,8 @@ class MachineInformers:
             self._enqueue(key, 0.0)
 
     def _group_changed(self, group: str) -> None:
-        self._schedules.refresh(group)
-        self._children.refresh(group)
+        self._schedules.close_gone(self._kinds.lookup)
+        self._children.close_gone(self._kinds.lookup)
         if group == names.CLUSTER_API_GROUP:
             self.enqueue_all()
         for group_kind, before in list(self._required.items()):
