@@ -12,7 +12,7 @@ import structlog
 
 from fivespot.api import InvalidObject, Reason, names, validate
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, CapacityPhase, CapacityReason, ScheduledCapacitySpec
-from fivespot.contract import UNREADABLE_PATIENCE, Reference, Unreadable, due_wait
+from fivespot.contract import UNREADABLE_PATIENCE, Unreadable, due_wait
 from fivespot.contract.late import READY_TIMEOUT, late_reason
 from fivespot.contract.verdict_status import resolved_condition
 from fivespot.controllers.scheduledmachine import Restrictions
@@ -185,8 +185,8 @@ class _Reconciler:
         stored: Mapping[str, Any],
         target: Target | Unusable,
     ) -> Snapshot:
-        namespace, now, monotonic = obj.head.namespace, self._clock.now(), self._clock.monotonic()
-        resolution = self._inputs.resolve(namespace, Reference(spec.schedule.kind, spec.schedule.name))
+        now, monotonic = self._clock.now(), self._clock.monotonic()
+        resolution, rival, node_machine = self._inputs.read(obj, spec)
         resolved = resolved_condition(resolution)
         record.unresolved = None if resolved.status == "True" else (spec.schedule.kind, resolved.reason)
         running, since = monotonic - self._leading_since, monotonic if record.due_since is None else record.due_since
@@ -199,8 +199,8 @@ class _Reconciler:
             resolution=resolution,
             target=target,
             due_wait=due_wait(resolution, now, waited=monotonic - since, running=running),
-            rival=self._inputs.rival(obj),
-            node_machine=self._inputs.node_machine(namespace, spec.node_name) if spec.node_name else "",
+            rival=rival,
+            node_machine=node_machine,
             stopped=self._restrictions.stopped,
             unguarded=delay.message if (delay := self._restrictions.creation) else "",
             ready_timeout=self._ready_timeout,

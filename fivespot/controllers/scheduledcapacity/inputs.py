@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
 from fivespot.api import names
-from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, ScheduledCapacitySpec
 from fivespot.contract import SCHEDULE_PROJECTION, Reference, Resolution, resolve_schedule
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.runtime import Cache, Change, ChangeType, GroupKind, Informer, Key, Object, Projection
 from fivespot.runtime.cache.dynamic_informers import DynamicInformers
 from fivespot.runtime.objects import group_of
+from fivespot.runtime.reconcile.dependency_index import Dependency, DependencyIndex
 
-_USES: Final = "uses"
-"""The one index: of ScheduledCapacities by the kinds and objects that they name, and of ScheduledMachines by Node."""
+_BY_TARGET: Final = "target"
+_BY_NODE: Final = "node"
+_CAPACITIES: Final = SCHEDULED_CAPACITIES.group_kind
 _MACHINES: Final = SCHEDULED_MACHINES.group_kind
 
 
@@ -28,10 +30,8 @@ class _Named(msgspec.Struct, rename="camel"):
 
 
 class _Spec(msgspec.Struct, rename="camel"):
-    schedule: _Named = msgspec.field(default_factory=_Named)
     target: _Named = msgspec.field(default_factory=_Named)
     scale_target_ref: _Named | None = None
-    node_name: str = ""
 
 
 class _Capacity(msgspec.Struct):
@@ -50,8 +50,20 @@ _capacity, _machine = msgspec.json.Decoder(_Capacity), msgspec.json.Decoder(_Mac
 _NODES: Final = Projection.fields("node", _Machine, annotations=frozenset())
 
 
+class Surroundings(NamedTuple):
+    """What the caches say about one ScheduledCapacity.
+
+    :param rival: the oldest ScheduledCapacity with the same target; "" if that is this one.
+    :param node_machine: the ScheduledMachine that has its Node; "" if none has, None if that is not known.
+    """
+
+    resolution: Resolution
+    rival: str
+    node_machine: str | None
+
+
 class CapacityInputs:
-    """Keeps the inputs current; every change enqueues the ScheduledCapacities that it concerns.
+    """Keeps the inputs current; every change enqueues the ScheduledCapacities whose last run read it.
 
     A kind is read from the first ScheduledCapacity that needs it until the last one that does is gone.
     """
@@ -60,59 +72,79 @@ class CapacityInputs:
         self._kinds = cache.kinds
         self._cache = cache
         self._enqueue = enqueue
+        self._index = DependencyIndex()
         self.capacities = cache.informer(SCHEDULED_CAPACITIES)
-        self.capacities.add_index(_USES, _uses)
+        self.capacities.add_index(_BY_TARGET, lambda change: [str(_target(change.object))])
         self.capacities.subscribe(self._capacity_changed)
-        self._schedules = DynamicInformers(
-            partial(cache.informer, projection=SCHEDULE_PROJECTION), self._schedule_changed, self._wake
-        )
+        open_schedules = partial(cache.informer, projection=SCHEDULE_PROJECTION)
+        self._schedules = DynamicInformers(open_schedules, self._schedule_changed, self._kind_changed)
         self._machines: Informer | None = None
         self._kinds.watch_group(names.PROVIDER_GROUP)
         self._kinds.subscribe(self._group_changed)
 
-    def resolve(self, namespace: str, reference: Reference) -> Resolution:
-        return resolve_schedule(
-            reference,
-            group=names.PROVIDER_GROUP,
-            namespace=namespace,
-            field="spec.schedule",
-            lookup=self._kinds.lookup,
-            open_kind=self._schedules.open,
+    def read(self, obj: Object, spec: ScheduledCapacitySpec) -> Surroundings:
+        """Read the inputs of one run. From now on a change of these, and of no others, enqueues the object."""
+        self._index.begin(obj.key)
+        found = Surroundings(
+            self._resolve(obj.key, Reference(spec.schedule.kind, spec.schedule.name)),
+            self._rival(obj),
+            self._node_machine(obj.key, spec.node_name) if spec.node_name else "",
         )
-
-    def rival(self, obj: Object) -> str:
-        """Return the oldest ScheduledCapacity with the same target; "" if that is this one."""
-        heads = [each.head for each in self.capacities.by_index(_USES, _target(obj)) if not each.head.deleting]
-        first = min(heads, key=lambda head: (head.creation_timestamp, head.name), default=obj.head)
-        return "" if first.name == obj.head.name else first.name
-
-    def node_machine(self, namespace: str, node: str) -> str | None:
-        """Return the ScheduledMachine that has a Node; "" if none has, None if that is not known."""
-        if self._machines is None:
-            self._machines = self._cache.informer(SCHEDULED_MACHINES, projection=_NODES)
-            self._machines.add_index(_USES, lambda change: _nodes(change.object))
-            self._machines.on_status(lambda _: self._wake(_MACHINES))
-            self._machines.subscribe(self._machine_changed, on_synced=lambda: self._wake(_MACHINES))
-        if not self._machines.status_in(namespace).synced:
-            return None
-        return min((key.name for key in self._machines.keys_by_index(_USES, f"{namespace}/node/{node}")), default="")
+        self._index.end(obj.key)
+        self._close_unread()
+        return found
 
     def enqueue_all(self) -> None:
         for obj in self.capacities.list():
             self._enqueue(obj.key)
 
-    def _wake(self, used: object) -> None:
-        for key in self.capacities.keys_by_index(_USES, str(used)):
+    def _resolve(self, capacity: Key, reference: Reference) -> Resolution:
+        kind = GroupKind(names.PROVIDER_GROUP, reference.kind)
+        self._index.add(capacity, Dependency(kind, Key(capacity.namespace, reference.name)))
+        return resolve_schedule(
+            reference,
+            group=names.PROVIDER_GROUP,
+            namespace=capacity.namespace,
+            field="spec.schedule",
+            lookup=self._kinds.lookup,
+            open_kind=self._schedules.open,
+        )
+
+    def _rival(self, obj: Object) -> str:
+        target = _target(obj)
+        self._index.add(obj.key, Dependency(_CAPACITIES, target, _BY_TARGET))
+        heads = [each.head for each in self.capacities.by_index(_BY_TARGET, str(target)) if not each.head.deleting]
+        first = min(heads, key=lambda head: (head.creation_timestamp, head.name), default=obj.head)
+        return "" if first.name == obj.head.name else first.name
+
+    def _node_machine(self, capacity: Key, node_name: str) -> str | None:
+        node = Key(capacity.namespace, node_name)
+        self._index.add(capacity, Dependency(_MACHINES, node, _BY_NODE))
+        if self._machines is None:
+            self._machines = self._cache.informer(SCHEDULED_MACHINES, projection=_NODES)
+            self._machines.add_index(_BY_NODE, lambda change: map(str, _nodes(change.object)))
+            self._machines.on_status(lambda _: self._kind_changed(_MACHINES))
+            self._machines.subscribe(self._machine_changed, on_synced=lambda: self._kind_changed(_MACHINES))
+        if not self._machines.status_in(node.namespace).synced:
+            return None
+        return min((key.name for key in self._machines.keys_by_index(_BY_NODE, str(node))), default="")
+
+    def _changed(self, dependency: Dependency) -> None:
+        for key in self._index.dependents(dependency):
+            self._enqueue(key)
+
+    def _kind_changed(self, kind: GroupKind) -> None:
+        for key in self._index.dependents_of_kind(kind):
             self._enqueue(key)
 
     def _schedule_changed(self, kind: GroupKind, change: Change) -> None:
-        self._wake(f"{change.key.namespace}/schedule/{kind.kind}/{change.key.name}")
+        self._changed(Dependency(kind, change.key))
 
     def _machine_changed(self, change: Change) -> None:
         before, after = _nodes(change.old) if change.old else [], _nodes(change.object)
         if before != after or change.type is ChangeType.DELETED:
             for node in (*before, *after):
-                self._wake(node)
+                self._changed(Dependency(_MACHINES, node, _BY_NODE))
 
     def _group_changed(self, group: str) -> None:
         if group == names.PROVIDER_GROUP:
@@ -122,29 +154,25 @@ class CapacityInputs:
     def _capacity_changed(self, change: Change) -> None:
         if change.type is ChangeType.ADDED or (change.type is ChangeType.MODIFIED and change.same_generation):
             return
-        self._wake(_target(change.object))
-        for kind in self._schedules.kinds():
-            if not self.capacities.keys_by_index(_USES, str(kind)):
-                self._schedules.close(kind)
-        if self._machines is not None and not self.capacities.keys_by_index(_USES, str(_MACHINES)):
+        if change.type is ChangeType.DELETED:
+            self._index.forget(change.key)
+            self._close_unread()
+        self._changed(Dependency(_CAPACITIES, _target(change.object), _BY_TARGET))
+
+    def _close_unread(self) -> None:
+        read = self._index.kinds()
+        self._schedules.close_except(read)
+        if self._machines is not None and _MACHINES not in read:
             self._machines.release()
             self._machines = None
 
 
-def _target(obj: Object) -> str:
+def _target(obj: Object) -> Key:
     spec = obj.decode_as(_capacity, truncate=True).spec
     target = spec.scale_target_ref or spec.target
-    return f"{obj.head.namespace}/target/{group_of(target.api_version)}/{target.kind}/{target.name or obj.head.name}"
+    return Key(obj.head.namespace, f"{group_of(target.api_version)}/{target.kind}/{target.name or obj.head.name}")
 
 
-def _uses(change: Change) -> Iterable[str]:
-    spec, namespace = change.object.decode_as(_capacity, truncate=True).spec, change.key.namespace
-    kind, name = spec.schedule.kind, spec.schedule.name
-    node = [str(_MACHINES), f"{namespace}/node/{spec.node_name}"] if spec.node_name else []
-    schedule = [str(GroupKind(names.PROVIDER_GROUP, kind)), f"{namespace}/schedule/{kind}/{name}"]
-    return [_target(change.object), *schedule, *node]
-
-
-def _nodes(machine: Object) -> list[str]:
+def _nodes(machine: Object) -> list[Key]:
     status = machine.decode_as(_machine).status
-    return [f"{machine.head.namespace}/node/{status.node_ref.name}"] if status and status.node_ref else []
+    return [Key(machine.head.namespace, status.node_ref.name)] if status and status.node_ref else []

@@ -5,20 +5,38 @@ from __future__ import annotations
 import builtins
 import hashlib
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field
 from typing import Any, Final, Literal
 
 from fivespot.runtime._explain import MisuseError
 from fivespot.runtime.cache import Informer
 from fivespot.runtime.errors import AlreadyExistsError
 from fivespot.runtime.manager import ManagerContext
-from fivespot.runtime.objects import EVERYTHING, Change, In, Key, Object, Resource, Selector, owner_reference
+from fivespot.runtime.objects import EVERYTHING, Change, GroupKind, In, Key, Object, Resource, Selector, owner_reference
 from fivespot.runtime.objects.models import Body, encode_json, fields_of, with_metadata
+from fivespot.runtime.reconcile import Records
+from fivespot.runtime.reconcile.dependency_index import Dependency, DependencyIndex
 from fivespot.runtime.telemetry import ObjectRef
 
 from .children import apply_child, mark_for_pruning
-from .inputs import Inputs
 
 _BY_CONTROLLER: Final = "controller uid"
+_BY_LABEL: Final = "label"
+"""A list by label depends on ``Key(label's name, value)`` in this index."""
+_BY_NAMESPACE: Final = "namespace"
+"""Any other list depends on ``Key(namespace, "")`` in this one."""
+
+
+@dataclass(slots=True)
+class Memory:
+    """What is kept of one object between runs.
+
+    :param applied: for each child, the digest of the body that was last applied, and the version that it gave.
+    :param failing_since: when the first of the runs failed that have failed in a row, on the monotonic clock.
+    """
+
+    applied: dict[tuple[Resource, Key], tuple[bytes, int]] = field(default_factory=dict)
+    failing_since: float | None = None
 
 
 class Shared:
@@ -44,12 +62,24 @@ class Shared:
         self.name = name
         self.state: Any = None
         self.stopped: Callable[[], bool] = lambda: False
-        self.inputs = Inputs()
+        self.dependencies = DependencyIndex()
+        self.records = Records(Memory, dropped=lambda key, _: self.dependencies.forget(key))
         self.owned = {each: informer_of(each) for each in owns}
         self.readable = {each: informer_of(each) for each in reads if each not in self.owned} | self.owned
         self.objects = manager.cache.informer(resource)
         for informer in self.owned.values():
             informer.add_index(_BY_CONTROLLER, _controller_uid)
+
+    def dependents(self, kind: GroupKind, change: Change) -> Iterable[Key]:
+        """Return the keys whose last run read the object that changed, or a list that it was or is in."""
+        if kind not in self.dependencies.kinds():
+            return ()
+        head = change.head
+        labels = {*head.labels.items(), *(change.old.head.labels.items() if change.old is not None else ())}
+        touched = [Dependency(kind, change.key)]
+        touched += [Dependency(kind, Key(namespace, ""), _BY_NAMESPACE) for namespace in (head.namespace, "")]
+        touched += [Dependency(kind, Key(*label), _BY_LABEL) for label in labels]
+        return sorted({key for dependency in touched for key in self.dependencies.dependents(dependency)})
 
 
 def _controller_uid(change: Change) -> Iterable[str]:
@@ -78,8 +108,8 @@ class ReconcileContext:
         self._shared = shared
         self._wanted: set[tuple[Resource, Key]] = set()
         self._removed: set[str] = set()
-        self._memory = shared.inputs.records.of(obj)
-        shared.inputs.forget(self.key, self._memory)
+        self._memory = shared.records.of(obj)
+        shared.dependencies.forget(self.key)
         # Only what this run applies is remembered, so that children of the past take no memory.
         self._applied, self._memory.applied = self._memory.applied, {}
 
@@ -87,7 +117,7 @@ class ReconcileContext:
         """Return an object of a kind in ``reads`` or ``owns``; None if it is not known."""
         informer = self._informer(resource, self._shared.readable, "reads")
         key = key if resource.namespaced else Key("", key.name)
-        self._shared.inputs.note(self.key, self._memory, (resource, "key", *key))
+        self._shared.dependencies.add(self.key, Dependency(resource.group_kind, key))
         return informer.get(key)
 
     def list(
@@ -97,8 +127,8 @@ class ReconcileContext:
         informer = self._informer(resource, self._shared.readable, "reads")
         namespace = namespace if resource.namespaced else ""
         wanted = (labels or {}).items()
-        read = ("label", *min(wanted)) if wanted else ("all", namespace, "")
-        self._shared.inputs.note(self.key, self._memory, (resource, *read))
+        key, index = (Key(*min(wanted)), _BY_LABEL) if wanted else (Key(namespace, ""), _BY_NAMESPACE)
+        self._shared.dependencies.add(self.key, Dependency(resource.group_kind, key, index))
         return [obj for obj in informer.list(namespace) if wanted <= obj.head.labels.items()]
 
     def owned(self, resource: Resource) -> builtins.list[Object]:

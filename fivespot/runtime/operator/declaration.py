@@ -95,9 +95,7 @@ def controller_for(
             obj = objects.get(key)
             return DONE if obj is None else await declared.run(shared, obj)
 
-        controller = context.controller(
-            name, run, workers=workers, timeout=timeout + _STEPS, records=shared.inputs.records
-        )
+        controller = context.controller(name, run, workers=workers, timeout=timeout + _STEPS, records=shared.records)
         shared.stopped = lambda: controller.queue.closed
         if lifespan is not None:
             controller._run_within(lifespan, partial(setattr, shared, "state"))
@@ -107,7 +105,7 @@ def controller_for(
             controller.owns(informer, predicate=foreign)
         for each, informer in shared.readable.items():
             # Without the predicate, because one object may read what the run of another has written.
-            controller.watches(informer, partial(shared.inputs.readers, each))
+            controller.watches(informer, partial(shared.dependents, each.group_kind))
         return controller
 
     return with_rules(build, resource, owns=owns, reads=reads, finalizes=bool(finalizer), prunes=prune)

@@ -66,7 +66,7 @@ class Declared(Generic[T]):
         """Reconcile or finalize an object."""
         wanted = self.wants(obj)
         if not wanted and self.finalizer not in obj.head.finalizers:
-            shared.inputs.records.drop(obj.key, obj.head.uid)
+            shared.records.drop(obj.key, obj.head.uid)
             return DONE
         return await _Run(self, shared, obj).run(wanted)
 
@@ -76,7 +76,7 @@ class _Run(Generic[T]):
         self._declared, self._shared = declared, shared
         self._client, self._resource = shared.manager.client, shared.resource
         self._context = ReconcileContext(shared, obj)
-        self._memory = shared.inputs.records.of(obj)
+        self._memory = shared.records.of(obj)
         self._reported: BaseException | None = None
         self._wrote_status = False
         self._interrupted: FivespotError | None = None

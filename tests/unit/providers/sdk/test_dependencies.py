@@ -1,4 +1,4 @@
-"""Dependencies of decisions: who read what, and reads that were not declared."""
+"""Dependencies of decisions: reads of declared objects, and reads that were not declared."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from fivespot.providers.sdk import (
     Context,
     NoVerdict,
 )
-from fivespot.providers.sdk.dependencies import Dependencies, Dependency, DependencyIndex
-from fivespot.runtime import GroupKind, Key, Object, Resource
+from fivespot.providers.sdk.dependencies import Dependencies
+from fivespot.runtime import Key, Object, Resource
 
 
 def test_a_context_reads_nothing_that_was_not_declared() -> None:
@@ -23,39 +23,6 @@ def test_a_context_reads_nothing_that_was_not_declared() -> None:
         context.schedule("Kind", "name")
     with pytest.raises(ValueError, match="declare it in the provider's reads"):
         context.get(Resource("", "v1", "configmaps", "ConfigMap"), "name")
-
-
-KIND, OTHER = GroupKind("g", "Kind"), GroupKind("g", "Other")
-
-
-def dependency(name: str, kind: GroupKind = KIND) -> Dependency:
-    return Dependency(kind, Key("ns", name))
-
-
-def test_objects_whose_decision_read_something_are_found_and_others_are_not() -> None:
-    index = DependencyIndex()
-    one, two = Key("ns", "one"), Key("ns", "two")
-    for dependent, names in ((one, ["a", "b"]), (two, ["b"])):
-        index.begin(dependent)
-        for name in names:
-            index.add(dependent, dependency(name))
-        index.end(dependent)
-    assert set(index.dependents(dependency("b"))) == {one, two}
-    assert set(index.dependents(dependency("a"))) == {one}
-    assert index.dependents(dependency("c")) == ()
-    assert set(index.dependents_of_kind(KIND)) == {one, two}
-    assert set(index.dependents_of_kind(OTHER)) == set()
-    index.begin(one)
-    index.add(one, dependency("c", OTHER))
-    assert set(index.dependents(dependency("a"))) == {one}, "until the new decision is complete"
-    index.end(one)
-    assert index.dependents(dependency("a")) == ()
-    assert index.kinds() == {KIND, OTHER}
-    index.forget(one)
-    assert index.kinds() == {KIND}
-    index.forget(two)
-    index.forget(two)
-    assert (index.kinds(), index.dependents(dependency("b"))) == (frozenset(), ())
 
 
 # Objects of a declared resource --------------------------------------------------------------------------------------
@@ -140,12 +107,3 @@ def test_a_read_that_failed_is_decided_again_once_the_cache_can_be_read() -> Non
     dependencies.forget(one)
     synced()
     assert asked == [one, one], "it is gone"
-
-
-def test_reads_of_an_interrupted_decision_are_dropped_by_the_next() -> None:
-    index, one = DependencyIndex(), Key("ns", "one")
-    index.begin(one)
-    index.add(one, dependency("a"))
-    index.begin(one)
-    index.end(one)
-    assert not index.kinds()
