@@ -296,6 +296,7 @@ COLUMNS: Final = (
     Column("KillSwitch", "boolean", ".spec.killSwitch"),
     Column("Node", "string", ".spec.nodeName"),
     Column("Age", "date", ".metadata.creationTimestamp"),
+    Column("ScheduleName", "string", ".spec.schedule.name"),
     Column("Message", "string", ".status.message", priority=1),
 )
 

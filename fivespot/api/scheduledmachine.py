@@ -331,7 +331,7 @@ COLUMNS: Final = (
     Column("Schedule", "string", ".spec.schedule.kind"),
     Column("KillSwitch", "boolean", ".spec.killSwitch"),
     Column("Age", "date", ".metadata.creationTimestamp"),
-    Column("ScheduleName", "string", ".spec.schedule.name", priority=1),
+    Column("ScheduleName", "string", ".spec.schedule.name"),
     Column("AsWanted", "string", '.status.conditions[?(@.type=="Ready")].status', priority=1),
     Column("Reason", "string", '.status.conditions[?(@.type=="Ready")].reason', priority=1),
     Column("NextCleanup", "string", ".status.nextCleanup", priority=1),

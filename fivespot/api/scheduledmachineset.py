@@ -202,7 +202,7 @@ COLUMNS: Final = (
     Column("Waiting", "integer", ".status.waiting", priority=1),
     Column("Blocked", "integer", ".status.blocked", priority=1),
     Column("Removing", "integer", ".status.removing", priority=1),
-    Column("ScheduleName", "string", ".spec.template.spec.schedule.name", priority=1),
+    Column("ScheduleName", "string", ".spec.template.spec.schedule.name"),
     Column("Message", "string", ".status.message", priority=1),
 )
 

@@ -53,8 +53,19 @@ def test_get_shows_the_columns_of_5_spot_and_more_when_wide(scenario: Scenario, 
     scenario.create()
     scenario.wait_phase("Active", "MachineCreated")
     shown = columns(kubectl("get", "sm"))
-    assert list(shown) == ["NAME", "PHASE", "READY", "INSCHEDULE", "ENABLED", "SCHEDULE", "KILLSWITCH", "AGE"]
+    assert list(shown) == [
+        "NAME",
+        "PHASE",
+        "READY",
+        "INSCHEDULE",
+        "ENABLED",
+        "SCHEDULE",
+        "KILLSWITCH",
+        "AGE",
+        "SCHEDULENAME",
+    ]
     assert re.fullmatch(r"\d+s", shown.pop("AGE"))
+    assert shown.pop("SCHEDULENAME") == columns(kubectl("get", "tbss"))["NAME"]
     assert list(shown.values()) == ["web", "Active", "false", "true", "true", "TimeBasedSpotSchedule", "false"]
     scenario.node_ready()
     scenario.wait_condition("Ready", "True")

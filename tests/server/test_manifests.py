@@ -89,7 +89,17 @@ def test_get_shows_the_columns_that_people_know(installed: ControlPlane) -> None
     }
     api.patch_status(*MACHINE, "sample", namespace, status)
     narrow = [line.split() for line in kubectl("get", "sm", "-n", namespace).splitlines()]
-    assert narrow[0] == ["NAME", "PHASE", "READY", "INSCHEDULE", "ENABLED", "SCHEDULE", "KILLSWITCH", "AGE"]
+    assert narrow[0] == [
+        "NAME",
+        "PHASE",
+        "READY",
+        "INSCHEDULE",
+        "ENABLED",
+        "SCHEDULE",
+        "KILLSWITCH",
+        "AGE",
+        "SCHEDULENAME",
+    ]
     assert narrow[1][:7] == ["sample", "ShuttingDown", "true", "false", "true", "TimeBasedSpotSchedule", "false"]
     wide = kubectl("get", "sm", "-n", namespace, "-o", "wide")
     assert "GracePeriodActive" in wide

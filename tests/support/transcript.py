@@ -17,7 +17,7 @@ from .doc_pages import read_page
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 
 _VARYING = re.compile(
-    r"\d{4}-\d\d-\d\dT[\d:]{8}Z"  # instants
+    r"\d{4}-\d\d-\d\dT[\d:]{8}(Z|[+-]\d\d:\d\d)"  # instants
     r"|[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d"
     r"|\((in [\w ]+|\d+ \w+ ago)\)"
     r"|\d+ s(?= ahead| behind)"

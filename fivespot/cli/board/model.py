@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from datetime import datetime
-from typing import Final
 
 from fivespot.cli.cluster.fleet import read_fleet_object
+from fivespot.cli.zones import in_one_zone
 from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import Change, ChangeType, Key, Resource
 from fivespot.views.summaries import (
@@ -18,12 +17,6 @@ from fivespot.views.summaries import (
     summarize_machine,
     summarize_schedule,
 )
-
-_INSTANT: Final = re.compile(
-    r"(?:[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d [\w/+-]+(?: \([^)]*\))? = )?"
-    r"(?P<instant>\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ)"
-)
-"""An instant in UTC, with the time in another zone before it."""
 
 
 class Board:
@@ -111,18 +104,6 @@ class Board:
         where = f"{key.namespace}/" if self._namespaces and key.namespace else ""
         text = state + (f" ({reason})" if reason else "") + (f": {message}" if message else "")
         self._say(f"{where}{kind}/{key.name}", in_one_zone(text, self.local))
-
-
-def in_one_zone(text: str, local: Callable[[datetime], str]) -> str:
-    """Replace the instants in a message, which has them in UTC or in two zones, by local ones."""
-
-    def shown(found: re.Match[str]) -> str:
-        try:
-            return local(datetime.fromisoformat(found["instant"]))
-        except (ValueError, OverflowError):
-            return found[0]
-
-    return _INSTANT.sub(shown, text)
 
 
 def short_time(instant: datetime, now: datetime) -> str:

@@ -15,12 +15,13 @@ from rich.live import Live
 from rich.text import Text
 
 from fivespot.cli.console import count, natural
+from fivespot.cli.zones import in_one_zone
 from fivespot.runtime import Key
 from fivespot.views.summaries import MachineSummary, ScheduleSummary
 
 from .feed import ActivityFeed, Line
 from .keys import DOWN, PAGE_DOWN, PAGE_UP, UP
-from .model import Board, in_one_zone
+from .model import Board
 
 _FINE: Final = ("+", "green")
 _OFF: Final = ("-", "")

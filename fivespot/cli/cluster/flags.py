@@ -12,6 +12,7 @@ import click
 from fivespot import __version__
 from fivespot.runtime import ConfigError, ForbiddenError, TransportError, configure_logging, connect
 from fivespot.runtime.client.connection import CHECK_SECONDS
+from fivespot.schedule import Zone
 
 from .session import Session
 
@@ -25,11 +26,12 @@ FLEET_LIMIT: Final = 300.0
 
 @dataclass(frozen=True, slots=True)
 class ClusterFlags:
-    """The cluster and namespace that the command line names; None stands for the default."""
+    """The cluster, namespace and time zone that the command line names; None stands for the default."""
 
     kubeconfig: str | None = None
     context: str | None = None
     namespace: str | None = None
+    zone: Zone | None = None
 
     def run(self, work: Callable[[Session], Awaitable[T]], *, limit: float | None = LIMIT) -> T:
         """Connect, do the work and disconnect.
@@ -51,7 +53,7 @@ class ClusterFlags:
             await connection.check(min(CHECK_SECONDS, limit or CHECK_SECONDS))
             try:
                 async with asyncio.timeout(limit):
-                    return await work(Session(connection, self.namespace))
+                    return await work(Session(connection, self.namespace, self.zone))
             except TransportError as error:
                 raise ConfigError(f"{connection.source}: {error}") from error
             except TimeoutError as error:

@@ -122,18 +122,22 @@ async def _named(session: Session, targets: Sequence[str]) -> list[Chosen]:
     return list(found.values())
 
 
+async def members_of(session: Session, owner: Key) -> list[Object]:
+    """Return the ScheduledMachines of a set."""
+    return [each for each in await session.machines(owner.namespace) if each.head.labels.get(LABEL_SET) == owner.name]
+
+
 async def _machines_of(session: Session, group: NamedObject) -> list[Object]:
     """Return the machines that the name of a set or a schedule stands for."""
     (namespace, name), kind = group.key, group.resource.kind
     if group.resource == SCHEDULED_CAPACITIES:
         raise ConfigError(f"{kind} {group.key} {_not_for_capacities(group.key)}")
     session.snapshot.prefer_lists(namespace)
-    machines = await session.machines(namespace)
     if kind == SET_KIND:
-        machines = [machine for machine in machines if machine.head.labels.get(LABEL_SET) == name]
+        machines = await members_of(session, group.key)
     else:
         schedule = ScheduleId(namespace, kind, name)
-        machines = [machine for machine in machines if summarize_machine(machine).schedule == schedule]
+        machines = [each for each in await session.machines(namespace) if summarize_machine(each).schedule == schedule]
         with suppress(ApiError):
             for each in await session.objects(SCHEDULED_CAPACITIES, namespace):
                 if read_fleet_object(SCHEDULED_CAPACITIES, each).summary.schedule == schedule:

@@ -18,6 +18,7 @@ from fivespot.runtime import (
     Resource,
 )
 from fivespot.runtime.errors import KindNotServedError, NotServedError
+from fivespot.schedule import Zone
 
 from .kinds import INSTALL, SCHEDULED_MACHINE, DiscoveredKind, schedule_kinds
 from .server_time import server_now
@@ -31,12 +32,14 @@ class Session:
     """A connection, and what has been read through it.
 
     :param namespace_flag: the value of ``--namespace``.
+    :param zone: the value of ``--timezone``; :mod:`.zones` has the rule for when there is none.
     :ivar client: sends every request.
     :ivar snapshot: repeats its answers until :meth:`refresh`.
     :ivar namespace: that of the flag, else that of the context.
     """
 
-    def __init__(self, connection: Connection, namespace_flag: str | None = None) -> None:
+    def __init__(self, connection: Connection, namespace_flag: str | None = None, zone: Zone | None = None) -> None:
+        self.zone = zone
         self.connection = connection
         self.client = connection.client
         self.namespace_flag = namespace_flag

@@ -10,8 +10,10 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
+from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import ApiError, ConfigError, ForbiddenError, Key, NotFoundError, Object, Resource, Selector
 from fivespot.runtime.errors import NotServedError
+from fivespot.views.summaries import summarize_machine
 
 from .fleet import FLEET_KINDS, read_fleet_object
 from .kinds import SCHEDULED_MACHINE, DiscoveredKind, find_kind, named_kind
@@ -76,6 +78,15 @@ async def read_target(
         schedule = read_fleet_object(target.resource, obj).summary.schedule
         raise ConfigError(f"this command takes no {target.resource.kind}; name the schedule of {text}: {schedule}")
     return target, obj
+
+
+def schedule_of(target: NamedObject, obj: Object) -> ScheduleId:
+    """Return the schedule that an object follows, or that it is."""
+    if target.resource in FLEET_KINDS:
+        return read_fleet_object(target.resource, obj).summary.schedule
+    if target.is_machine:
+        return summarize_machine(obj).schedule
+    return ScheduleId(target.key.namespace, target.resource.kind, target.key.name)
 
 
 async def _read(session: Session, target: NamedObject, kinds: Sequence[DiscoveredKind]) -> Object:

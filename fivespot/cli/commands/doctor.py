@@ -11,6 +11,7 @@ from .shared import (
     cluster_options,
     output_option,
     parse_duration,
+    timezone_option,
 )
 
 _CHECKS: Final = (
@@ -56,6 +57,7 @@ def _account(ctx: click.Context, param: click.Parameter, value: str | None) -> s
 )
 @click.option("--strict", is_flag=True, help="Also fail on warnings, and on checks that had to be skipped.")
 @output_option
+@timezone_option
 @cluster_options
 def doctor(**given: Any) -> None:
     """Check an installation and its objects, and say what to do about each fault.

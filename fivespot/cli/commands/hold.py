@@ -12,6 +12,7 @@ from .shared import (
     complete_objects,
     output_option,
     selection_options,
+    timezone_option,
 )
 
 _FORCE: Final = {
@@ -23,7 +24,6 @@ _FORCE: Final = {
 def _terms_options(command: Callable[..., None]) -> Callable[..., None]:
     for option in (
         click.option("--reason", metavar="TEXT", default="", help="Shown in status, and by why, top and the web UI."),
-        click.option("--timezone", metavar="ZONE", help="Zone of --until; default that of the machine's schedule."),
         click.option(
             "--until", metavar="TIME", help='When it ends: 20:00, "fri 20:00", a date, an instant, or forever.'
         ),
@@ -39,6 +39,7 @@ def _machine_options(noun: str) -> Callable[[Callable[..., None]], Callable[...,
     def decorate(command: Callable[..., None]) -> Callable[..., None]:
         for option in (
             cluster_options,
+            timezone_option,
             output_option,
             click.option("--dry-run", is_flag=True, help="Have the server check the change, and store nothing."),
             click.option("--force", is_flag=True, help=_FORCE[noun]),
@@ -58,7 +59,7 @@ def hold(**given: Any) -> None:
     """Keep machines as they are, up or down, whatever their schedule says.
 
     Sets the annotation cluster.x-k8s.io/paused with your name and the end of the hold. Until then nothing is created
-    or deleted; only the kill switch and a reclaim still act. The name of a schedule stands for all its machines.
+    or deleted; only the kill switch and a reclaim still act. A set or a schedule stands for all its machines.
 
     \b
     fivespot hold web-1 --for 2h --reason "taking a heap dump"
@@ -96,13 +97,14 @@ def reclaim(**given: Any) -> None:
 
     Sets the annotation 5spot.finos.org/reclaim with your name and the end. The machine gets its grace period, is
     drained and deleted, and is not created again before that end. The manager's limit on deletions applies to
-    machines that -l, --all or the name of a schedule chooses. --end also ends an emergency reclaim.
+    machines that -l, --all, a set or a schedule chooses. --end also ends an emergency reclaim.
     It warns if a pause or the administrator's stop keeps the machine, or if the drain may outlast the reclaim.
 
     \b
     fivespot reclaim web-1 --for 4h --reason "replacing a disk"
     fivespot reclaim --node gpu-17 --until "mon 08:00" --now
     fivespot reclaim web-1 --now      already reclaimed: end its grace period
+    fivespot reclaim sms/lab --until 18:00
     fivespot reclaim -l rack=r1 --end
 
     Exit codes: 0 done, 1 a machine was not changed, 2 the arguments or the cluster cannot be used.

@@ -11,6 +11,7 @@ from .shared import (
     cluster_options,
     complete_schedules,
     output_option,
+    timezone_option,
 )
 
 _DEFAULT_NAME: Final = "by-hand"
@@ -41,7 +42,6 @@ def override() -> None:
     "[default: nextTransition]",
     show_default=False,
 )
-@click.option("--timezone", metavar="ZONE", help="Zone of --until; default that of the schedule.")
 @click.option("--reason", metavar="TEXT", default="", help="Shown in the message of the schedule.", show_default=False)
 @click.option(
     "--name", default=_DEFAULT_NAME, metavar="NAME", help="Name of the entry; an entry of that name is replaced."
@@ -49,6 +49,7 @@ def override() -> None:
 @click.option("--force", is_flag=True, help="Write it even if it changes nothing.")
 @click.option("--dry-run", is_flag=True, help="Show the effect and write nothing.")
 @output_option
+@timezone_option
 @cluster_options
 def set_override(**given: Any) -> None:
     """Add an override, or replace the one of its name.
@@ -68,6 +69,7 @@ def set_override(**given: Any) -> None:
 @click.option("--name", "names", multiple=True, metavar="NAME", help="Entry to remove; may be given several times.")
 @click.option("--all", "everything", is_flag=True, help="Remove all entries, whoever made them.")
 @output_option
+@timezone_option
 @cluster_options
 def clear(**given: Any) -> None:
     """Remove overrides; by default those that this command made."""
@@ -80,6 +82,7 @@ def clear(**given: Any) -> None:
 @click.argument("schedule", metavar="[KIND[/NAME]]", required=False)
 @all_namespaces_option
 @output_option
+@timezone_option
 @cluster_options
 def list_overrides(**given: Any) -> None:
     """List overrides with their state and end, of one schedule or of all."""

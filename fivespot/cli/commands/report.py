@@ -9,10 +9,12 @@ import click
 from .shared import (
     all_namespaces_option,
     cluster_options,
+    complete_objects,
 )
 
 
 @click.command(context_settings={"show_default": True})
+@click.argument("names", metavar="[[NAMESPACE/][KIND/]NAME]...", nargs=-1, shell_complete=complete_objects)
 @click.option("--month", metavar="YYYY-MM", help="A month in UTC, or all for the 13 that are kept; default this one.")
 @click.option(
     "--by",
@@ -30,6 +32,7 @@ def report(**given: Any) -> None:
 
     \b
     fivespot report                                   this month, by machine
+    fivespot report sms/lab                           a set; also a machine, a capacity or a schedule
     fivespot report -A --by namespace --month 2027-01 -o csv
 
     It also gives the leadTime and handback.reserve that would have been enough. The figures come from status.history,

@@ -22,6 +22,14 @@ output_option = click.option(
 )
 
 
+timezone_option = click.option(
+    "--timezone",
+    "--zone",
+    envvar="FIVESPOT_TIMEZONE",
+    metavar="ZONE",
+    help="Time zone to read and show times in; default that of the schedule, else UTC.",
+)
+"""Goes with :func:`cluster_options`, which passes it on as ``cluster.zone``."""
 all_namespaces_option = click.option("-A", "--all-namespaces", is_flag=True, help="In all namespaces.")
 
 
@@ -65,10 +73,12 @@ def cluster_options(command: Callable[..., None]) -> Callable[..., None]:
     @wraps(command)
     def with_cluster(*, kubeconfig: str | None, context: str | None, namespace: str | None, **others: Any) -> None:
         from fivespot.cli.cluster.flags import ClusterFlags
+        from fivespot.cli.zones import read_zone
 
         if namespace and others.get("all_namespaces"):
             raise ConfigError("--namespace and --all-namespaces exclude each other")
-        command(cluster=ClusterFlags(kubeconfig, context, namespace or None), **others)
+        zone = read_zone(name) if (name := others.pop("timezone", None)) else None
+        command(cluster=ClusterFlags(kubeconfig, context, namespace or None, zone), **others)
 
     return with_cluster
 
@@ -92,8 +102,16 @@ def complete_schedules(ctx: click.Context, param: click.Parameter, incomplete: s
 
 
 def complete_objects(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    """Complete a ScheduledMachine or a schedule."""
-    return _complete_machines(ctx, param, incomplete) + complete_schedules(ctx, param, incomplete)
+    """Complete a ScheduledMachine, a set, a capacity or a schedule."""
+    from fivespot.cli.cluster.fleet import FLEET_KINDS
+
+    async def others(session: Session) -> list[str]:
+        found = [(kind, await session.names(resource, session.namespace)) for resource, kind in FLEET_KINDS.items()]
+        named = [f"{kind.names[0]}/{name}" for kind, names in found for name in names]
+        return named + await session.schedule_names(session.namespace)
+
+    names = [name for name in _from_cluster(ctx, others) if name.startswith(incomplete)]
+    return _complete_machines(ctx, param, incomplete) + names
 
 
 def _complete_machines(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:

@@ -12,11 +12,12 @@ from .shared import (
     exchange_data_option,
     output_option,
     provider_option,
+    timezone_option,
 )
 
 
 @click.command(context_settings={"show_default": True})
-@click.argument("target", metavar="[[NAMESPACE/]KIND/NAME]", required=False, shell_complete=complete_objects)
+@click.argument("target", metavar="[[NAMESPACE/][KIND/]NAME]", required=False, shell_complete=complete_objects)
 @click.option(
     "-f",
     "--filename",
@@ -29,7 +30,6 @@ from .shared import (
 )
 @click.option("--from", "start", metavar="T", default="now", help="Start of the period.")
 @click.option("--to", "end", metavar="T", default="+14d", help="End of the period; a distance counts from --from.")
-@click.option("--zone", metavar="ZONE", help="Time zone to read and show times in; default that of the schedule.")
 @click.option("--name", metavar="[NAMESPACE/][KIND/]NAME", help="The schedule to show, if there are several.")
 @output_option
 @click.option(
@@ -47,6 +47,7 @@ from .shared import (
     "period. Repeatable.",
 )
 @exchange_data_option
+@timezone_option
 @cluster_options
 def timeline(**given: Any) -> None:
     """Show when a schedule is active over a period.
@@ -55,6 +56,7 @@ def timeline(**given: Any) -> None:
     fivespot timeline -f hours.yaml         from a file, without a cluster
     fivespot timeline team-a/tbss/hours     from the cluster
     fivespot timeline web-1                 the schedule of a machine
+    fivespot timeline sms/lab               that of a set, with its hosts
 
     For a set, or a machine with a deadline or a reclaim, also in the files, it shows when they are drained and gone.
 

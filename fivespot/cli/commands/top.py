@@ -10,14 +10,15 @@ from .shared import (
     all_namespaces_option,
     cluster_options,
     output_option,
+    timezone_option,
 )
 
 
 @click.command()
 @all_namespaces_option
-@click.option("--zone", metavar="ZONE", help="Time zone to show times in; default that of this computer.")
 @click.option("--headless", is_flag=True, help="Write a line for each change instead of the full-screen board.")
 @output_option
+@timezone_option
 @cluster_options
 def top(**given: Any) -> None:
     """Watch schedules and machines on a live board; those that need attention come first.

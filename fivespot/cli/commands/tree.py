@@ -11,6 +11,7 @@ from .shared import (
     cluster_options,
     complete_objects,
     output_option,
+    timezone_option,
 )
 
 
@@ -18,6 +19,7 @@ from .shared import (
 @click.argument("name", metavar="[[NAMESPACE/][KIND/]NAME]", required=False, shell_complete=complete_objects)
 @all_namespaces_option
 @output_option
+@timezone_option
 @cluster_options
 def tree(**given: Any) -> None:
     """Show schedules with their machines, and each machine's objects down to its Node.
@@ -25,6 +27,7 @@ def tree(**given: Any) -> None:
     \b
     fivespot tree                     everything in the namespace
     fivespot tree web-1               one machine, below its schedule
+    fivespot tree sms/lab             a set with its hosts
     fivespot tree tbss/office-hours   one schedule with its machines
 
     Exit codes: 0 shown, 2 the arguments or the cluster cannot be used.

@@ -12,6 +12,7 @@ from .shared import (
     complete_objects,
     output_option,
     selection_options,
+    timezone_option,
 )
 
 
@@ -22,6 +23,7 @@ from .shared import (
 @click.option("-w", "--watch", is_flag=True, help="Print the answer again whenever it changes, until Ctrl-C.")
 @output_option
 @click.option("--capi-machine-api-version", envvar="CAPI_MACHINE_API_VERSION", hidden=True)
+@timezone_option
 @cluster_options
 def why(**given: Any) -> None:
     """Explain a machine or a schedule: what is wanted, who decides, what happens next, what to do.

@@ -26,7 +26,7 @@ from fivespot.cli.board.keys import ENTER, on_keys
 from fivespot.cli.board.model import Board, short_time
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.console import unusable
-from fivespot.cli.timeline.period import local, start_of
+from fivespot.cli.zones import local, start_of
 from fivespot.controllers.scheduledcapacity import build as build_capacities
 from fivespot.controllers.scheduledmachineset import build as build_sets
 from fivespot.providers.grants import grant_definition

@@ -13,7 +13,11 @@ import click
 from click.core import ParameterSource
 
 from fivespot.cli.cluster.flags import ClusterFlags
+from fivespot.cli.cluster.session import Session
+from fivespot.cli.cluster.zones import zone_of_namespace
 from fivespot.cli.console import colours, count, echo_json, progress, text_width
+from fivespot.cli.zones import in_zone
+from fivespot.schedule import Zone
 
 from .checks import CHECK_NAMES, run_checks
 from .findings import CheckResult, Severity
@@ -38,20 +42,24 @@ def doctor(
     """Check an installation and its objects, and say what to do about each fault."""
     given = click.get_current_context().get_parameter_source("stuck_after") is not ParameterSource.DEFAULT
     names, up_within = checks or CHECK_NAMES, stuck_after if given else None
+
+    async def check(session: Session) -> tuple[list[CheckResult], Zone]:
+        results = await run_checks(session, names, service_account, stuck_after, step, up_within)
+        return results, await zone_of_namespace(session, session.namespace_flag)
+
     with progress() as step:
-        results = cluster.run(
-            lambda session: run_checks(session, names, service_account, stuck_after, step, up_within), limit=None
-        )
+        results, zone = cluster.run(check, limit=None)
     worst = max(result.severity for result in results)
     if output == "json":
         echo_json({"status": str(worst), "checks": [result.to_json() for result in results]})
     else:
-        click.echo("\n".join(_lines(results, text_width())), color=colours())
+        click.echo("\n".join(_lines(results, text_width(), zone)), color=colours())
     sys.exit(int(worst >= (Severity.SKIPPED if strict else Severity.ERROR)))
 
 
-def _lines(results: Sequence[CheckResult], width: int) -> Iterator[str]:
+def _lines(results: Sequence[CheckResult], width: int, zone: Zone) -> Iterator[str]:
     def wrapped(text: str) -> str:
+        text = in_zone(zone, text)
         parts = textwrap.wrap(text, max(width - len(_INDENT), 30), break_long_words=False, break_on_hyphens=False)
         return f"\n{_INDENT}".join(parts)
 

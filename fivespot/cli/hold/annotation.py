@@ -3,25 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final, Protocol, Self
 
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
-from fivespot.cli.cluster.schedules import find_schedule
 from fivespot.cli.cluster.selection import Chosen, Selection
 from fivespot.cli.cluster.session import Session
+from fivespot.cli.cluster.zones import zone_for_input, zone_for_output
 from fivespot.cli.override.instants import read_duration, read_until
-from fivespot.cli.timeline.period import read_zone
 from fivespot.contract import clean
 from fivespot.controllers.scheduledmachine import TEXT_BYTES
-from fivespot.lending.status import text_at
 from fivespot.runtime import ApiError, ConfigError, ConflictError, Key, Object, TransportError, merge_patch
 from fivespot.runtime.client.identity import user_name
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import rfc3339
-from fivespot.schedule import UnknownZone, Zone, load_zone
+from fivespot.schedule import Zone
 from fivespot.views.summaries import summarize_machine
 
 _ATTEMPTS: Final = 5
@@ -50,24 +47,23 @@ class Terms:
     """
 
     end: timedelta | str
-    zone: Zone | None = None
     reason: str = ""
 
     @classmethod
-    def parse(cls, duration: str | None, until: str | None, timezone: str | None, reason: str) -> Self:
+    def parse(cls, duration: str | None, until: str | None, reason: str) -> Self:
         """Check the flags. :raises ConfigError: one cannot be used."""
         if (duration is None) == (until is None):
             raise ConfigError("give either --for or --until, such as --for 2h, --until 20:00 or --until forever")
         if len(reason.encode(errors="replace")) > TEXT_BYTES:
             raise ConfigError(f"--reason is longer than {TEXT_BYTES} bytes")
         end = read_duration(duration) if duration is not None else until or ""
-        return cls(end, read_zone(timezone, "--timezone") if timezone else None, clean(reason, TEXT_BYTES))
+        return cls(end, clean(reason, TEXT_BYTES))
 
     async def until(self, session: Session, machine: Object, now: datetime) -> datetime | None:
         """Return the end for a machine; None for forever. :raises ConfigError: it cannot be used."""
         if isinstance(self.end, timedelta):
             return now + self.end
-        end = read_until(self.end, now, self.zone or await _schedule_zone(session, machine))
+        end = read_until(self.end, now, await zone_for_input(session, summarize_machine(machine).schedule))
         if end == "nextTransition":
             raise ConfigError("--until nextTransition is for overrides; give a time such as 20:00, or forever")
         return end if isinstance(end, datetime) else None
@@ -133,6 +129,12 @@ class Annotator:
         """Return the end for each machine, so that nothing is written unless all are valid."""
         return {obj.key: await terms.until(self.session, obj, self.now) for obj, _ in self.machines}
 
+    async def zones(self) -> dict[Key, Zone]:
+        """Return the zone in which the times of each machine are shown."""
+        schedules = {obj.key: summarize_machine(obj).schedule for obj, _ in self.machines}
+        zones = {each: await zone_for_output(self.session, [each]) for each in set(schedules.values())}
+        return {key: zones[schedule] for key, schedule in schedules.items()}
+
     def in_the_way(self, claim: Claim | None) -> bool:
         """Whether it is somebody else's, and has to stay."""
         return claim is not None and claim.in_force(self.now) and claim.by != self.user and not self.force
@@ -175,12 +177,3 @@ async def _user_name(session: Session) -> str:
         return clean(await user_name(session.client), TEXT_BYTES)
     except (ApiError, ProtocolError):
         return "an unknown user"
-
-
-async def _schedule_zone(session: Session, machine: Object) -> Zone | None:
-    with suppress(ApiError, UnknownZone):
-        schedule = await find_schedule(session, summarize_machine(machine).schedule)
-        body = schedule.decode(truncate=True) if schedule is not None else {}
-        if name := text_at(body, "status", "calendar", "timezone") or text_at(body, "spec", "timezone"):
-            return load_zone(name)
-    return None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import sys
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
 import click
@@ -13,8 +13,10 @@ from fivespot.cli.cluster.flags import FLEET_LIMIT, ClusterFlags
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.console import echo_json, progress
-from fivespot.runtime import ConfigError
+from fivespot.cli.zones import in_zone
+from fivespot.runtime import ConfigError, Key
 from fivespot.runtime.objects import rfc3339
+from fivespot.schedule import Zone
 
 from .annotation import Annotator, Outcome, Terms
 from .holds import set_holds
@@ -43,15 +45,16 @@ def _on_machines(noun: str) -> Callable[[Callable[..., _Work]], Callable[..., No
             selection = Selection.parse(names, selector, node, everything=everything)
             work = prepare(**others)
 
-            async def run(session: Session) -> list[Outcome]:
-                return await work(await Annotator.begin(session, selection, force=force, dry_run=dry_run, step=step))
+            async def run(session: Session) -> tuple[dict[Key, Zone], list[Outcome]]:
+                annotator = await Annotator.begin(session, selection, force=force, dry_run=dry_run, step=step)
+                return await annotator.zones(), await work(annotator)
 
             with progress() as step:
-                results = cluster.run(run, limit=FLEET_LIMIT)
+                zones, results = cluster.run(run, limit=FLEET_LIMIT)
             if output == "json":
                 echo_json([result.to_json(noun) for result in results])
             else:
-                _print(results, dry_run=dry_run)
+                _print(results, zones, dry_run=dry_run)
             sys.exit(int(any(result.failed for result in results)))
 
         return command
@@ -59,19 +62,20 @@ def _on_machines(noun: str) -> Callable[[Callable[..., _Work]], Callable[..., No
     return decorate
 
 
-def _print(results: list[Outcome], *, dry_run: bool) -> None:
+def _print(results: list[Outcome], zones: Mapping[Key, Zone], *, dry_run: bool) -> None:
     for result in results:
-        click.echo(f"{result.machine} {result.message}{' (dry run)' if dry_run else ''}", err=result.failed)
+        shown = functools.partial(in_zone, zones[result.machine])
+        click.echo(shown(f"{result.machine} {result.message}{' (dry run)' if dry_run else ''}"), err=result.failed)
         if result.warning:
-            click.secho(f"  warning: {result.warning}", fg="yellow")
+            click.secho(shown(f"  warning: {result.warning}"), fg="yellow")
         for at, what in result.next:
-            click.echo(f"  {rfc3339(at)}: {what}" if at else f"  {what}")
+            click.echo(shown(f"  {rfc3339(at)}: {what}" if at else f"  {what}"))
 
 
 @_on_machines("hold")
-def hold(*, duration: str | None, until: str | None, timezone: str | None, reason: str) -> _Work:
+def hold(*, duration: str | None, until: str | None, reason: str) -> _Work:
     """Keep machines as they are, up or down, whatever their schedule says."""
-    return functools.partial(set_holds, terms=Terms.parse(duration, until, timezone, reason))
+    return functools.partial(set_holds, terms=Terms.parse(duration, until, reason))
 
 
 @_on_machines("hold")
@@ -81,14 +85,12 @@ def release() -> _Work:
 
 
 @_on_machines("reclaim")
-def reclaim(
-    *, duration: str | None, until: str | None, timezone: str | None, reason: str, now: bool, end: bool
-) -> _Work:
+def reclaim(*, duration: str | None, until: str | None, reason: str, now: bool, end: bool) -> _Work:
     """Take machines back for a time, whatever their schedule or a hold says."""
-    has_terms = duration is not None or until is not None or bool(timezone or reason)
+    has_terms = duration is not None or until is not None or bool(reason)
     if end and (has_terms or now):
-        raise ConfigError("--end takes none of --for, --until, --timezone, --reason and --now")
+        raise ConfigError("--end takes none of --for, --until, --reason and --now")
     if end:
         return end_reclaims
-    terms = Terms.parse(duration, until, timezone, reason) if has_terms or not now else None
+    terms = Terms.parse(duration, until, reason) if has_terms or not now else None
     return functools.partial(set_reclaims, terms=terms, at_once=now)

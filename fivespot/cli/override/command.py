@@ -12,16 +12,19 @@ import click
 from fivespot.cli.cluster.flags import (
     ClusterFlags,
 )
+from fivespot.cli.cluster.fleet import FLEET_KINDS
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE, find_kind, named_kind
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
+from fivespot.cli.cluster.zones import zone_for_input, zone_for_output
 from fivespot.cli.console import echo_json, table
 from fivespot.cli.timeline.live import with_dependencies
-from fivespot.cli.timeline.period import read_zone
+from fivespot.cli.zones import in_zone
 from fivespot.contract import clean
 from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.sdk import Override
 from fivespot.runtime import ApiError, ConfigError, Key
+from fivespot.schedule import Zone
 from fivespot.views.summaries import summarize_machine
 
 from .effect import describe, predict
@@ -36,7 +39,6 @@ def set_override(
     active: bool | None,
     duration: str | None,
     until: str | None,
-    timezone: str | None,
     reason: str,
     name: str,
     force: bool,
@@ -52,12 +54,12 @@ def set_override(
 
     async def work(session: Session, found: LiveSchedule) -> None:
         now = found.free_start(await session.now())
-        zone = read_zone(timezone, "--timezone") if timezone is not None else found.zone
+        zone = await zone_for_input(session, found.id)
         end = (
             now + read_duration(duration) if duration is not None else read_until(until or "nextTransition", now, zone)
         )
         entry = Override(name, active, now, end, reason)
-        effect = predict(found, entry, now, zone)
+        effect = predict(found, entry, now, await zone_for_output(session, [found.id]))
         facts = {"override": entry_of(entry), "effective": effect.changes}
         if not (effect.changes or force):
             message = f"{effect.sentence}. Not written; --force writes it all the same."
@@ -93,8 +95,8 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
             _report(output, found, f"{found.label} has no override made by this command{others}", removed=[])
             return
         left = replace(await remove_entries(session.client, found, chosen), sources=found.sources)
-        now = await session.now()
-        message = f"Removed override {', '.join(chosen)}. {describe(left, left.overrides, now)}."
+        now, zone = await session.now(), await zone_for_output(session, [found.id])
+        message = f"Removed override {', '.join(chosen)}. {describe(left, left.overrides, now, zone)}."
         _report(output, found, message, removed=chosen)
         for name in chosen:
             foreign = [m for m in managers.get(name, ()) if not m.startswith(FIELD_MANAGER)]
@@ -106,11 +108,17 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
 
 def list_overrides(schedule: str | None, *, all_namespaces: bool, output: str, cluster: ClusterFlags) -> None:
     """List overrides with their state and end, of one schedule or of all."""
-    rows = cluster.run(lambda session: _rows(session, schedule, all_namespaces=all_namespaces))
+
+    async def read(session: Session) -> tuple[list[dict[str, Any]], Zone]:
+        rows = await _rows(session, schedule, all_namespaces=all_namespaces)
+        schedules = (ScheduleId(row["namespace"], *row["schedule"].split("/")) for row in rows)
+        return rows, await zone_for_output(session, schedules)
+
+    rows, zone = cluster.run(read)
     if output == "json":
         echo_json(rows)
     elif rows:
-        click.echo(_table(rows), nl=False)
+        click.echo(_table(rows, zone), nl=False)
     else:
         click.echo("no overrides")
 
@@ -158,11 +166,12 @@ def _row(found: LiveSchedule, entry: dict[str, Any], managers: dict[str, tuple[s
     }
 
 
-def _table(rows: list[dict[str, Any]]) -> str:
+def _table(rows: list[dict[str, Any]], zone: Zone) -> str:
     columns = ("namespace", "schedule", "name", "active", "state", "from", "until", "managers", "reason")
     lines = [[column.upper() for column in columns]]
     for row in rows:
         shown = {**row, "active": "on" if row["active"] else "off", "managers": ",".join(row["managers"])}
+        shown |= {column: in_zone(zone, str(row[column] or "")) for column in ("from", "until")}
         lines.append(["" if shown[column] is None else clean(str(shown[column]), 256) for column in columns])
     return table(lines)
 
@@ -174,7 +183,7 @@ def _run(schedule: str, cluster: ClusterFlags, work: Callable[[Session, LiveSche
 
     async def find_and_work(session: Session) -> None:
         kind = schedule.split("/")[-2]
-        if named_kind([SCHEDULED_MACHINE], kind) is None:
+        if named_kind([SCHEDULED_MACHINE, *FLEET_KINDS.values()], kind) is None:
             # A mistyped kind must not be taken for a namespace.
             find_kind(await session.schedule_kinds(), kind)
         target, obj = await read_target(session, schedule)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
-from fivespot.cli.timeline.period import local
+from fivespot.cli.zones import local
 from fivespot.providers.sdk import Override, OverrideOutcome, Verdict, apply_overrides
 from fivespot.schedule import Zone
 
@@ -41,10 +41,10 @@ class _Step:
         return self.outcome.verdict.active if self.outcome.verdict is not None else None
 
 
-def predict(schedule: LiveSchedule, override: Override, now: datetime, zone: Zone | None) -> Effect:
+def predict(schedule: LiveSchedule, override: Override, now: datetime, zone: Zone) -> Effect:
     """Predict the effect of an override that replaces the entry of its name.
 
-    :param zone: the zone in which instants are shown; None shows them in UTC.
+    :param zone: the zone in which instants are shown.
     """
     if (why := schedule.invalid) is not None:
         return Effect(False, f"{schedule.label} is invalid, and overrides have no effect until it is corrected: {why}")
@@ -55,14 +55,14 @@ def predict(schedule: LiveSchedule, override: Override, now: datetime, zone: Zon
     return _EffectWriter(schedule, override, rule, now, zone, before, after).effect()
 
 
-def describe(schedule: LiveSchedule, overrides: Sequence[Override], now: datetime) -> str:
+def describe(schedule: LiveSchedule, overrides: Sequence[Override], now: datetime, zone: Zone) -> str:
     """Describe the verdict of a schedule with these overrides, and its end."""
     steps = _simulate(schedule, overrides, schedule.rule(now), now)
     active = steps[0].active
     if active is None:
         return f"{schedule.label} follows its own schedule"
     change = next((step.at for step in steps if step.active is not active), None)
-    until = f" until {_show_instant(change, schedule.zone, now)}" if change is not None else ""
+    until = f" until {_show_instant(change, zone, now)}" if change is not None else ""
     return f"{schedule.label} is {_state(active)}{until}"
 
 
@@ -75,7 +75,7 @@ class _EffectWriter:
         override: Override,
         rule: Callable[[datetime], Verdict] | None,
         now: datetime,
-        zone: Zone | None,
+        zone: Zone,
         before: Sequence[_Step],
         after: Sequence[_Step],
     ) -> None:
@@ -176,11 +176,9 @@ class _EffectWriter:
         return _show_instant(instant, self._zone, self._now)
 
 
-def _show_instant(instant: datetime, zone: Zone | None, now: datetime) -> str:
-    """An instant in a zone (UTC if None), with the time left."""
+def _show_instant(instant: datetime, zone: Zone, now: datetime) -> str:
+    """An instant in a zone, with the time left."""
     left = _distance(instant - now)
-    if zone is None:
-        return f"{instant:%a %Y-%m-%d %H:%M} UTC ({left})"
     return f"{local(zone, instant):%a %Y-%m-%d %H:%M} {zone.name} ({left})"
 
 

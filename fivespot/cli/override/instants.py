@@ -6,7 +6,7 @@ import re
 from datetime import UTC, date, datetime, timedelta
 from typing import Final
 
-from fivespot.cli.timeline.period import at_reading, local
+from fivespot.cli.zones import at_reading, local, stamp
 from fivespot.providers.sdk.override_spec import FOREVER, NEXT_TRANSITION
 from fivespot.providers.sdk.overrides import Until
 from fivespot.runtime import ConfigError
@@ -48,7 +48,7 @@ def read_until(text: str, now: datetime, zone: Zone | None) -> Until:
         return "forever"
     end = _read(text, written, now, zone)
     if end <= now:
-        raise ConfigError(f"--until {text} is in the past: it is {rfc3339(now)}")
+        raise ConfigError(f"--until {text} is in the past: it is {stamp(zone, now) if zone else rfc3339(now)}")
     if end - now > _LONGEST:
         raise ConfigError(f"--until {text} is more than ten years ahead; write {FOREVER}")
     return end
@@ -70,8 +70,8 @@ def _read(text: str, written: str, now: datetime, zone: Zone | None) -> datetime
 def _required(zone: Zone | None, text: str) -> Zone:
     if zone is None:
         raise ConfigError(
-            f"--until {text}: the schedule has no time zone of its own; add --timezone Europe/Berlin, or write an "
-            "instant with its offset such as 2027-03-12T19:00:00Z"
+            f"--until {text}: the schedule has no time zone, or builds on several; add --timezone Europe/Berlin, or "
+            "write an instant with its offset such as 2027-03-12T19:00:00Z"
         )
     return zone
 

@@ -10,8 +10,9 @@ from typing import Any, Final
 from fivespot.api import InvalidObject, validate
 from fivespot.api.names import ProviderReason
 from fivespot.contract import clean
-from fivespot.forecast.schedules import Schedule, followed_exchanges, own_zone
+from fivespot.forecast.schedules import Schedule
 from fivespot.forecast.stored import stored_rule
+from fivespot.lending.kinds import ScheduleId
 from fivespot.lending.status import items_at
 from fivespot.providers.references import section
 from fivespot.providers.registry import SHIPPED
@@ -21,7 +22,6 @@ from fivespot.providers.sdk.overrides import OverrideState
 from fivespot.providers.sdk.status import INVALID_SPEC
 from fivespot.runtime import Client, ConfigError, Key, NotFoundError, Resource, find_condition
 from fivespot.runtime.objects import parse_rfc3339
-from fivespot.schedule import UnknownZone, Zone, load_zone
 
 _DERIVED: Final = ("CompositeSchedule", "ManualSchedule", "MirroredSchedule")
 """Kinds that may change before the time that they announce, because a switch or a query below them does."""
@@ -39,6 +39,10 @@ class LiveSchedule:
     key: Key
     body: Mapping[str, Any]
     sources: Sequence[Mapping[str, Any]] = ()
+
+    @property
+    def id(self) -> ScheduleId:
+        return ScheduleId(self.key.namespace, self.resource.kind, self.key.name)
 
     @property
     def label(self) -> str:
@@ -95,17 +99,6 @@ class LiveSchedule:
         while now in taken:
             now += timedelta(seconds=1)
         return now
-
-    @property
-    def zone(self) -> Zone | None:
-        """The time zone in which the schedule is written, None if it names none."""
-        name = own_zone(self._stored, followed_exchanges([self._stored.body]))
-        if name is None and self.resource.kind == "TimeBasedSpotSchedule":
-            name = "UTC"
-        try:
-            return load_zone(name) if isinstance(name, str) else None
-        except UnknownZone:
-            return None
 
     def rule(self, now: datetime) -> Callable[[datetime], Verdict] | None:
         """The verdict of the schedule itself at any instant, overrides left aside; None if it cannot be computed here.

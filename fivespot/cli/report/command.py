@@ -14,12 +14,13 @@ from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import Selector
 
 from .formats import as_csv, as_json, as_text
-from .records import read_records
+from .records import read_named, read_records
 from .rows import Report, build_report
 
 
 def report(
     *,
+    names: tuple[str, ...],
     month: str | None,
     by: str,
     selector: str | None,
@@ -31,6 +32,8 @@ def report(
     """Show for how long machines were lent, and how often they were late."""
     if month is not None and not re.fullmatch(r"all|2[0-9]{3}-(0[1-9]|1[0-2])", month):
         raise ConfigError(f"--month {month!r}: write a year and a month, such as 2027-01, or all")
+    if names and all_namespaces:
+        raise ConfigError("names and --all-namespaces exclude each other; write NAMESPACE/NAME")
     labels = Selector() if selector is None else parse_selector(selector)
 
     async def read(session: Session) -> Report:
@@ -38,7 +41,10 @@ def report(
         chosen = None if month == "all" else month or f"{now:%Y-%m}"
         if chosen is not None and chosen > f"{now:%Y-%m}":
             raise ConfigError(f"--month {month} has not begun; fivespot timeline shows what is planned")
-        records = await read_records(session, None if all_namespaces else session.namespace, labels)
+        if names:
+            records = await read_named(session, names, labels)
+        else:
+            records = await read_records(session, None if all_namespaces else session.namespace, labels)
         return build_report(records, chosen, by, now)
 
     with progress() as show:
@@ -53,10 +59,12 @@ def report(
     elif output == "csv":
         click.echo(as_csv(found), nl=False)
     elif found.rows:
-        click.echo(as_text(found, all_namespaces=all_namespaces), nl=False)
+        click.echo(
+            as_text(found, all_namespaces=all_namespaces or len({row.namespace for row in found.rows}) > 1), nl=False
+        )
     else:
         which = "no machines" if selector is None else "no machines with these labels"
-        click.echo(f"{which}{'' if all_namespaces else ' in this namespace; try -A'}", err=True)
+        click.echo(f"{which}{'' if all_namespaces or names else ' in this namespace; try -A'}", err=True)
 
 
 def _picture(found: Report) -> bytes:

@@ -11,8 +11,10 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
+from fivespot.cli.cluster.fleet import FLEET_KINDS
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.session import Session
+from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.console import warn
 from fivespot.contract import clean
 from fivespot.contract.history import History, read_history
@@ -42,6 +44,11 @@ class Record:
     history: History | Account | None
     set_name: str = ""
     replicas: ReplicaTime | None = None
+
+    @property
+    def known_as(self) -> set[str]:
+        """``KIND/NAME`` of itself and of the objects that stand for it."""
+        return {f"{self.kind}/{self.name}", f"{names.SET_KIND}/{self.set_name}", self.schedule}
 
 
 class _Reference(msgspec.Struct):
@@ -75,6 +82,19 @@ async def read_records(session: Session, namespace: str | None, selector: Select
         found[resource.kind] = await _if_possible(session, resource, namespace, "they")
     records = [_record(kind, obj) for kind, each in found.items() for obj in each if selector.matches(obj.head.labels)]
     return [*records, *_former_hosts(sets, {obj.head.uid for obj in machines}, selector)]
+
+
+async def read_named(session: Session, targets: Sequence[str], selector: Selector) -> list[Record]:
+    """Read the records of machines and capacities, and all that the name of a set or a schedule stands for.
+
+    :raises ConfigError: one of the objects does not exist.
+    """
+    named = [(await read_target(session, text, also=FLEET_KINDS.values()))[0] for text in targets]
+    found = []
+    for namespace in dict.fromkeys(each.key.namespace for each in named):
+        labels = {f"{each.resource.kind}/{each.key.name}" for each in named if each.key.namespace == namespace}
+        found += [each for each in await read_records(session, namespace, selector) if labels & each.known_as]
+    return found
 
 
 async def _if_possible(session: Session, resource: Resource, namespace: str | None, what: str) -> Sequence[Object]:

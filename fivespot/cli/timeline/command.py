@@ -15,11 +15,12 @@ from fivespot.cli.provider_loader import load_providers
 from fivespot.cli.timeline.documents import STDIN
 from fivespot.cli.timeline.files import read_files
 from fivespot.cli.timeline.live import read_live
-from fivespot.cli.timeline.period import read_period, read_zone
+from fivespot.cli.timeline.period import read_period
 from fivespot.cli.timeline.report import TimelineInputs, TimelineReport
 from fivespot.cli.timeline.samples import read_samples
 from fivespot.cli.timeline.sets import with_members
 from fivespot.cli.timeline.text import ASCII, UNICODE
+from fivespot.cli.zones import read_zone
 from fivespot.forecast.schedules import ProviderKinds, followed_exchanges, listed, select, zone_name
 from fivespot.forecast.simulate import prepare
 from fivespot.runtime import ConfigError, SystemClock
@@ -33,7 +34,6 @@ def timeline(
     filenames: tuple[str, ...],
     start: str,
     end: str,
-    zone: str | None,
     name: str | None,
     output: str,
     png: str | None,
@@ -44,6 +44,7 @@ def timeline(
 ) -> None:
     """Show when a schedule is active over a period."""
     _check_source(target, filenames, name)
+    zone = cluster.zone.name if cluster.zone else None
     if png == ics == "-":
         raise ConfigError("--png - and --ics - both write to standard output: name a file for one of them")
     exchanges, recordings = read_catalog(exchange_data), read_samples(samples)
@@ -74,8 +75,7 @@ def timeline(
             # Problems of all schedules are reported before anything is shown.
             prepare(schedule, known.provider(schedule))
     for number, schedule in enumerate(chosen):
-        origin = "--zone" if zone else f"{schedule}: spec.timezone"
-        zoned = read_zone(zone or zone_name(schedule, inputs.schedules, exchanges), origin)
+        zoned = read_zone(zone or zone_name(schedule, inputs.schedules, exchanges), f"{schedule}: spec.timezone")
         period = read_period(start, end, zoned, now)
         with _adding(reported):
             report = TimelineReport(inputs, schedule, period, zoned, now)

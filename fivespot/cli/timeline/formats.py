@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from fivespot.cli.timeline.days import ClockChange, DaySpan
-from fivespot.cli.timeline.period import at_reading, local
+from fivespot.cli.zones import at_reading, local
 from fivespot.schedule import Zone
 
 _SECOND: Final = timedelta(seconds=1)

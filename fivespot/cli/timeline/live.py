@@ -6,15 +6,19 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
+from fivespot.api import names
+from fivespot.cli.cluster.fleet import FLEET_KINDS
 from fivespot.cli.cluster.schedules import find_schedule, sources_of
+from fivespot.cli.cluster.selection import members_of
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.targets import read_target
+from fivespot.cli.cluster.targets import read_target, schedule_of
+from fivespot.cli.cluster.zones import zone_for_output
+from fivespot.cli.zones import stamp
 from fivespot.lending.kinds import ScheduleId
 from fivespot.lending.status import items_at, text_at
 from fivespot.providers.grants import GRANTS
 from fivespot.runtime import ConfigError, ForbiddenError, GroupKind, Key, Object
-from fivespot.runtime.objects import rfc3339
-from fivespot.views.summaries import summarize_machine, summarize_schedule
+from fivespot.views.summaries import summarize_schedule
 
 _MOST: Final = 1000
 _CONFIG_MAP: Final = GroupKind("", "ConfigMap")
@@ -24,7 +28,7 @@ _CONFIG_MAP: Final = GroupKind("", "ConfigMap")
 class FetchedSchedule:
     """A schedule with its sources, grants and feeds.
 
-    :param bodies: the objects, the schedule first, and the machine if one was named.
+    :param bodies: the objects, the schedule first, and the machine or the members of the set that was named.
     :param now: by the API server's clock.
     :param reported: the schedule's own status in words, for when its future cannot be computed.
     """
@@ -35,18 +39,20 @@ class FetchedSchedule:
 
 
 async def read_live(session: Session, name: str) -> FetchedSchedule:
-    """Read the schedule of that name, or that of the machine of that name.
+    """Read the schedule of that name, or that of the machine, set or capacity of that name.
 
     :raises ConfigError: it, or an object that it depends on, does not exist or may not be read.
     """
-    target, obj = await read_target(session, name)
-    first = ScheduleId(target.key.namespace, target.resource.kind, target.key.name)
+    target, obj = await read_target(session, name, also=FLEET_KINDS.values())
+    first = schedule_of(target, obj)
     machines = [obj] if target.is_machine else []
-    if target.is_machine:
-        first = summarize_machine(obj).schedule
+    if target.resource.kind == names.SET_KIND:
+        # While a set changes its schedule, the hosts that still follow the former one are left out.
+        machines = await members_of(session, target.key)
+    if (first.kind, first.key) != (target.resource.kind, target.key):
         obj = _required(await find_schedule(session, first), name, first.label)
     summary = summarize_schedule(first.kind, obj)
-    until = f" until {rfc3339(summary.next)}" if summary.next else ""
+    until = f" until {stamp(await zone_for_output(session, [first]), summary.next)}" if summary.next else ""
     reported = f"the status of {first.label} says: {summary.state}{until}"
     try:
         objects = await with_dependencies(session, first, obj)

@@ -13,6 +13,7 @@ import click
 from fivespot.api import ConditionType, Reason, names
 from fivespot.cli.console import count
 from fivespot.cli.timeline.formats import length, moment
+from fivespot.cli.zones import in_zone
 from fivespot.contract.reclaim import Reclaim, reclaim_in_force
 from fivespot.controllers.scheduledmachine import Pause, read_pause, read_shortest_grace, read_spec
 from fivespot.forecast.forecast import Forecast, Interval, Period
@@ -94,7 +95,7 @@ class MachineTimeline:
             title += f": gone {f'{length(handback.deadline)} after' if handback.deadline else 'at'} the close"
         yield title
         if self.note:
-            yield click.style(f"{self.note[0].upper()}{self.note[1:]}", fg="yellow")
+            yield click.style(in_zone(zone, f"{self.note[0].upper()}{self.note[1:]}"), fg="yellow")
         if self.lendings:
             yield click.style(_cells("Wanted from", "Drain begins", "Gone by" if handback else ""), dim=True)
         for lending in self.lendings[:_ROWS]:

@@ -3,37 +3,24 @@
 from __future__ import annotations
 
 import re
-from datetime import UTC, date, datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import Final
 
+from fivespot.cli.zones import at_reading, local, stamp
 from fivespot.forecast.forecast import Period
 from fivespot.runtime import ConfigError
-from fivespot.runtime.objects import rfc3339
-from fivespot.schedule import UnknownZone, Zone, load_zone
+from fivespot.schedule import Zone
 from fivespot.schedule.durations import whole_seconds
-from fivespot.schedule.intervals import seconds_of
 
 LONGEST: Final = timedelta(days=3660)
 """Ten years; more does not make a readable table."""
 
-_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _CLOCK = re.compile(r"([01][0-9]|2[0-3]):([0-5][0-9])", re.ASCII)
 _RELATIVE = re.compile(r"([+-])(?=[0-9.])(?:([0-9]{1,6})w)?(?:([0-9]{1,6})d)?([0-9.].*)?", re.ASCII)
 _FORMS: Final = (
     "write an instant such as 2027-03-28T01:00:00Z, a local date or time such as 2027-03-28 or 2027-03-28T02:30, a "
     "time of day such as 17:00, now, or a distance such as +7d or +1h30m (s, m, h, d or w)"
 )
-
-
-def read_zone(name: str, option: str = "--zone") -> Zone:
-    """Load the zone of that name.
-
-    :raises ConfigError: there is none; the message suggests a name where possible.
-    """
-    try:
-        return load_zone(name)
-    except UnknownZone as error:
-        raise ConfigError(f"{option}: {error}") from error
 
 
 def read_period(start: str, end: str, zone: Zone, now: datetime) -> Period:
@@ -48,21 +35,10 @@ def read_period(start: str, end: str, zone: Zone, now: datetime) -> Period:
     begins = _read("--from", start, zone, now, now)
     ends = _read("--to", end, zone, now, begins)
     if ends <= begins:
-        raise ConfigError(f"--to {end} is not after --from {start}: {rfc3339(begins)} to {rfc3339(ends)}")
+        raise ConfigError(f"--to {end} is not after --from {start}: {stamp(zone, begins)} to {stamp(zone, ends)}")
     if ends - begins > LONGEST:
         raise ConfigError(f"--from {start} to --to {end} is longer than {LONGEST.days} days: ask for a shorter period")
     return Period(begins, ends)
-
-
-def local(zone: Zone, instant: datetime) -> datetime:
-    """Return the instant with the offset that the zone has then."""
-    offset = zone.era(seconds_of(instant)).offset
-    return instant.astimezone(timezone(timedelta(seconds=offset)))
-
-
-def start_of(zone: Zone, day: date) -> datetime:
-    """Return the first instant at which the zone's wall clock shows that date or a later one."""
-    return at_reading(zone, datetime(day.year, day.month, day.day))  # noqa: DTZ001 - a wall clock has no offset
 
 
 def _read(option: str, text: str, zone: Zone, now: datetime, base: datetime) -> datetime:
@@ -105,9 +81,3 @@ def _moved(zone: Zone, base: datetime, distance: re.Match[str]) -> datetime:
     if days := 7 * int(distance[2] or 0) + int(distance[3] or 0):
         base = at_reading(zone, local(zone, base).replace(tzinfo=None) + timedelta(days=sign * days))
     return base + timedelta(seconds=sign * seconds)
-
-
-def at_reading(zone: Zone, reading: datetime) -> datetime:
-    """Return the first instant at which the zone's wall clock shows the reading or a later one."""
-    seconds = zone.instant_of(seconds_of(reading.replace(tzinfo=UTC)))
-    return _EPOCH + timedelta(seconds=seconds, microseconds=reading.microsecond)

@@ -14,7 +14,7 @@ from fivespot.cli.picture import ACTIVE, FAINT, INK, WARNING, WIDTH, label, pict
 from fivespot.cli.timeline.days import Day, days_of, total
 from fivespot.cli.timeline.formats import length, moment, offset, share
 from fivespot.cli.timeline.machines import MachineTimeline
-from fivespot.cli.timeline.period import local
+from fivespot.cli.zones import local
 from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, OverriddenTimes
 from fivespot.runtime import ConfigError

@@ -6,17 +6,13 @@ import sys
 
 from fivespot.cli.cluster.flags import ClusterFlags
 from fivespot.cli.extras import require_modules
-from fivespot.cli.timeline.period import read_zone
 
 from .monitor import Monitor
 
 
-def top(*, all_namespaces: bool, zone: str | None, headless: bool, output: str, cluster: ClusterFlags) -> None:
+def top(*, all_namespaces: bool, headless: bool, output: str, cluster: ClusterFlags) -> None:
     """Watch schedules and machines on a live board; those that need attention come first."""
     screen = output == "text" and not headless and sys.stdout.isatty()
     if screen:
         require_modules("rich", extra="demo", alternative=", or use --headless")
-    chosen = read_zone(zone) if zone else None
-    cluster.run(
-        lambda session: Monitor(session, all_namespaces, chosen, "screen" if screen else output).run(), limit=None
-    )
+    cluster.run(lambda session: Monitor(session, all_namespaces, "screen" if screen else output).run(), limit=None)

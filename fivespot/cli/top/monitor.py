@@ -15,13 +15,14 @@ from fivespot.cli.board.model import Board, short_time
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.session import NOT_INSTALLED, Session
-from fivespot.cli.timeline.period import local
+from fivespot.cli.cluster.zones import zone_of_namespace
+from fivespot.cli.zones import local
 from fivespot.runtime import ApiError, Cache, ConfigError, FivespotError
 from fivespot.runtime.clock import system_random
 from fivespot.runtime.errors import NotServedError
 from fivespot.runtime.manager.entrypoint import stop_on_signals
 from fivespot.runtime.objects import rfc3339
-from fivespot.schedule import Zone
+from fivespot.schedule import load_zone
 
 _FRAME: Final = 0.5
 _HEARTBEAT: Final = 5.0
@@ -33,14 +34,13 @@ _KEYS: Final = " up/down scroll   ? legend   q quit "
 class Monitor:
     """Shows the cluster until it is told to stop.
 
-    :param zone: None for that of this computer.
     :param output: ``screen``, ``text`` or ``json``.
     """
 
-    def __init__(self, session: Session, all_namespaces: bool, zone: Zone | None, output: str) -> None:
+    def __init__(self, session: Session, all_namespaces: bool, output: str) -> None:
         self._session = session
         self._namespace = None if all_namespaces else session.namespace
-        self._zone = zone
+        self._zone = load_zone("UTC")
         self._screen = output == "screen"
         self._clock = session.client.clock
         self._stop = asyncio.Event()
@@ -61,6 +61,7 @@ class Monitor:
         except NotServedError as error:
             raise ConfigError(NOT_INSTALLED) from error
         self._clock = await server_clock(session.connection)
+        self._zone = await zone_of_namespace(session, self._namespace)
         # The board reports the informers' problems itself.
         with logs_to(None):
             async with Cache(session.client, clock=session.client.clock, rng=system_random()) as cache:
@@ -96,8 +97,7 @@ class Monitor:
         def draw() -> None:
             now = self._local(self._clock.now())
             where = f"namespace {self._namespace}" if self._namespace else "all namespaces"
-            zone = self._zone.name if self._zone else now.tzname()
-            title = f"fivespot top   {now:%a %H:%M:%S} {zone}   {where}   {self._session.connection.server}"
+            title = f"fivespot top   {now:%a %H:%M:%S} {self._zone.name}   {where}   {self._session.connection.server}"
             alert = self._outage or informers.problem() or ("loading..." if informers.loading else "")
             view.draw(Frame(now, title, _KEYS, alert))
 
@@ -112,7 +112,7 @@ class Monitor:
                 await asyncio.sleep(_FRAME)
 
     def _local(self, instant: datetime) -> datetime:
-        return local(self._zone, instant) if self._zone else instant.astimezone()
+        return local(self._zone, instant)
 
     def _stamp(self) -> str:
         return f"{self._local(self._clock.now()):%a %H:%M:%S}"

@@ -13,8 +13,13 @@ from fivespot.cli.cluster.flags import (
     FLEET_LIMIT,
     ClusterFlags,
 )
+from fivespot.cli.cluster.session import Session
+from fivespot.cli.cluster.zones import zone_for_output
 from fivespot.cli.console import colours, echo_json, shows, table
+from fivespot.cli.zones import in_zone
+from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import ConfigError
+from fivespot.schedule import Zone
 
 from .branches import Branch, read_tree
 
@@ -26,18 +31,24 @@ def tree(*, name: str | None, all_namespaces: bool, output: str, cluster: Cluste
     """Show schedules with their machines, and each machine's objects down to its Node."""
     if name is not None and all_namespaces:
         raise ConfigError("a name and --all-namespaces exclude each other; write NAMESPACE/NAME")
-    roots = cluster.run(lambda session: read_tree(session, name, all_namespaces=all_namespaces), limit=FLEET_LIMIT)
+
+    async def read(session: Session) -> tuple[list[Branch], Zone]:
+        roots = await read_tree(session, name, all_namespaces=all_namespaces)
+        return roots, await zone_for_output(session, (ScheduleId(r.namespace, r.kind, r.name) for r in roots))
+
+    roots, zone = cluster.run(read, limit=FLEET_LIMIT)
     if output == "json":
         echo_json([root.to_json() for root in roots])
     elif roots:
-        text = _render(roots, all_namespaces)
+        text = _render(roots, all_namespaces, zone)
         click.echo(text if shows(sys.stdout, "├") else text.translate(_ASCII), nl=False, color=colours())
     else:
         click.echo(f"no schedules or machines{'' if all_namespaces else ' in this namespace; try -A'}", err=True)
 
 
-def _render(roots: Sequence[Branch], namespaces: bool) -> str:
+def _render(roots: Sequence[Branch], namespaces: bool, zone: Zone) -> str:
     rows = [["NAMESPACE", "NAME", "STATE", "DETAIL"], *(row for root in roots for row in _rows(root))]
+    rows = [[*row, in_zone(zone, detail)] for *row, detail in rows]
     if not namespaces:
         rows = [row[1:] for row in rows]
     if sys.stdout.isatty():

@@ -13,11 +13,14 @@ from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.targets import read_target
+from fivespot.cli.cluster.targets import read_target, schedule_of
+from fivespot.cli.cluster.zones import zone_for_output
 from fivespot.runtime import METADATA, Cache, FivespotError, Selector
 from fivespot.runtime.clock import system_random
+from fivespot.schedule import Zone
 from fivespot.views.explanation.explain import Explanation, explain
 from fivespot.views.explanation.judge import judge
+from fivespot.views.summaries import summarize_machine
 
 from .fleet import FleetExplanation, explain_fleet_object
 from .schedule import ScheduleExplanation, explain_schedule
@@ -68,6 +71,14 @@ class WhyQuery:
             if len(answers) % 100 == 0:
                 step(f"{len(answers)} of {len(machines)} machines")
         return answers
+
+    async def zone(self, session: Session) -> Zone:
+        """Return the zone in which the answers are shown. :raises ConfigError: as :meth:`ask` does."""
+        for name in self.selection.names:
+            named = await read_target(session, name, also=FLEET_KINDS.values())
+            return await zone_for_output(session, [schedule_of(*named)])
+        machines = await self.selection.machines(session)
+        return await zone_for_output(session, (summarize_machine(obj).schedule for obj, _ in machines))
 
     async def watch(self, session: Session, show: Callable[[Answer], None], warn: Callable[[str], None]) -> None:
         """Show every answer, and then each one that changes, until cancelled.

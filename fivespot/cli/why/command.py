@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import sys
 from contextlib import suppress
+from functools import partial
 from typing import Final
 
 import click
@@ -15,9 +16,11 @@ from fivespot.cli.cluster.flags import (
     ClusterFlags,
 )
 from fivespot.cli.cluster.selection import Selection
+from fivespot.cli.cluster.session import Session
 from fivespot.cli.console import colours, echo_json, progress, text_width
 from fivespot.cli.options import api_version
 from fivespot.runtime import ApiError, ConfigError
+from fivespot.schedule import Zone
 
 from .ask import Answer, WhyQuery
 from .render import as_json, render, render_all, render_change
@@ -43,26 +46,32 @@ def why(
     selection = Selection.parse(names, selector, node, everything=everything, all_namespaces=all_namespaces)
     query = WhyQuery(selection, api_version(capi_machine_api_version))
 
-    def show_change(answer: Answer) -> None:
+    def show_change(zone: Zone, answer: Answer) -> None:
         if output == "json":
             click.echo(json.dumps(as_json(answer), ensure_ascii=False))
         else:
-            click.echo(render_change(answer, width=text_width(), brief=not query.single), color=colours())
+            click.echo(render_change(answer, width=text_width(), zone=zone, brief=not query.single), color=colours())
+
+    async def follow(session: Session) -> None:
+        await query.watch(session, partial(show_change, await query.zone(session)), _warn)
+
+    async def ask(session: Session) -> tuple[list[Answer], Zone]:
+        return await query.ask(session, step), await query.zone(session)
 
     if watch:
         with suppress(KeyboardInterrupt):
-            cluster.run(lambda session: query.watch(session, show_change, _warn), limit=None)
+            cluster.run(follow, limit=None)
         return
     try:
         with progress() as step:
-            answers = cluster.run(lambda session: query.ask(session, step), limit=LIMIT if name else FLEET_LIMIT)
+            answers, zone = cluster.run(ask, limit=LIMIT if name else FLEET_LIMIT)
     except ApiError as error:
         # Exit code 1 would say that a machine is not as wanted.
         raise ConfigError(str(error)) from error
     if output == "json":
         echo_json(as_json(answers[0]) if query.single else [as_json(answer) for answer in answers])
     else:
-        text = render(answers[0], width=text_width()) if query.single else render_all(answers)
+        text = render(answers[0], width=text_width(), zone=zone) if query.single else render_all(answers, zone)
         click.echo(text, nl=False, color=colours())
     sys.exit(max((EXIT[answer.settled.value] for answer in answers), default=0))
 

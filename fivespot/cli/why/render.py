@@ -7,12 +7,14 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from itertools import groupby
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import click
 
 from fivespot.cli.console import WIDEST, count
+from fivespot.cli.zones import in_zone, stamp
 from fivespot.runtime.objects import rfc3339
+from fivespot.schedule import Zone, load_zone
 from fivespot.views.explanation.coming import Next
 from fivespot.views.explanation.document import to_json
 from fivespot.views.explanation.explain import Explanation, Said, ScheduleFacts, Settled
@@ -28,89 +30,97 @@ _NARROWEST: Final = 40
 _COLOURS: Final = {Settled.AS_WANTED: "green", Settled.NOT_AS_WANTED: "yellow", Settled.CANNOT_TELL: "red"}
 
 
+class _Page(NamedTuple):
+    width: int
+    zone: Zone
+
+
 def as_json(answer: Answer) -> dict[str, Any]:
     """Convert an answer to plain values."""
     return to_json(answer) if isinstance(answer, Explanation) else answer.to_json()
 
 
-def render(answer: Answer, *, width: int = WIDEST) -> str:
+def render(answer: Answer, *, width: int = WIDEST, zone: Zone | None = None) -> str:
     """Render an answer, with styles for a terminal. The first line is never wrapped, so that scripts can take it."""
-    lines = [click.style(answer.headline, bold=True, fg=_COLOURS[answer.settled]), ""]
+    page = _Page(width, zone or load_zone("UTC"))
+    lines = [click.style(in_zone(page.zone, answer.headline), bold=True, fg=_COLOURS[answer.settled]), ""]
     if isinstance(answer, FleetExplanation):
-        lines += _of_fleet_object(answer, width)
+        lines += _of_fleet_object(answer, page)
     else:
-        lines += _of_machine(answer, width) if isinstance(answer, Explanation) else _of_schedule(answer, width)
+        lines += _of_machine(answer, page) if isinstance(answer, Explanation) else _of_schedule(answer, page)
     return "\n".join(line.rstrip() for line in lines) + "\n"
 
 
-def render_all(answers: Sequence[Answer]) -> str:
+def render_all(answers: Sequence[Answer], zone: Zone) -> str:
     """Render a line for each answer, those that need attention last, and a total."""
     fine = [answer for answer in answers if answer.settled is Settled.AS_WANTED]
     others = [answer for answer in answers if answer.settled is not Settled.AS_WANTED]
     lines = [*map(_headline, fine + others), f"{len(fine)} of {count(len(answers), 'machine')} as wanted"]
-    return "\n".join(lines) + "\n"
+    return in_zone(zone, "\n".join(lines) + "\n")
 
 
-def render_change(answer: Answer, *, width: int, brief: bool) -> str:
+def render_change(answer: Answer, *, width: int, zone: Zone, brief: bool) -> str:
     """Render an answer of a watch, with its time."""
-    stamp = click.style(rfc3339(answer.at), dim=True)
-    return f"{stamp}  {_headline(answer)}" if brief else f"{stamp}\n{render(answer, width=width)}"
+    at = click.style(stamp(zone, answer.at), dim=True)
+    return f"{at}  {in_zone(zone, _headline(answer))}" if brief else f"{at}\n{render(answer, width=width, zone=zone)}"
 
 
 def _headline(answer: Answer) -> str:
     return click.style(answer.headline, fg=_COLOURS[answer.settled])
 
 
-def _of_schedule(e: ScheduleExplanation, width: int) -> Iterator[str]:
+def _of_schedule(e: ScheduleExplanation, page: _Page) -> Iterator[str]:
     schedule = e.schedule
     if schedule.active is None:
         yield from _wrapped(
-            width, "Verdict", "none: its machines keep the last one, and are down if there never was one"
+            page, "Verdict", "none: its machines keep the last one, and are down if there never was one"
         )
     else:
         reason = f" ({schedule.reason})" if schedule.reason else ""
         since = f" since {_instant(schedule.since, e.at)}" if schedule.since else ""
-        yield from _wrapped(width, "Verdict", f"{schedule.state}{reason}{since}")
+        yield from _wrapped(page, "Verdict", f"{schedule.state}{reason}{since}")
         following = Next(schedule.next, "inactive" if schedule.active else "active")
-        yield from _wrapped(width, "Next", _next(following, e.at) if schedule.next else "no change is announced")
-    yield from _list(width, "Overrides", e.overrides)
-    yield from _list(width, "Refers to", [f"{source}: {state}" for source, state in e.sources.items()])
-    yield from _list(width, "Warnings", [schedule.warnings] if schedule.warnings else [])
+        yield from _wrapped(page, "Next", _next(following, e.at) if schedule.next else "no change is announced")
+    yield from _list(page, "Overrides", e.overrides)
+    yield from _list(page, "Refers to", [f"{source}: {state}" for source, state in e.sources.items()])
+    yield from _list(page, "Warnings", [schedule.warnings] if schedule.warnings else [])
     phases = Counter(machine.phase or "without status" for machine in e.machines or ())
     machines = ", ".join(f"{number} {phase}" for phase, number in phases.most_common()) or "none refers to it"
-    yield from _wrapped(width, "Machines", machines if e.machines is not None else "cannot be listed")
-    yield from _list(width, "Used by", [f"{each.key.name}: {each.phase or 'without status'}" for each in e.fleet])
-    yield from _remedies(width, e)
+    yield from _wrapped(page, "Machines", machines if e.machines is not None else "cannot be listed")
+    yield from _list(page, "Used by", [f"{each.key.name}: {each.phase or 'without status'}" for each in e.fleet])
+    yield from _remedies(page, e)
 
 
-def _of_fleet_object(e: FleetExplanation, width: int) -> Iterator[str]:
+def _of_fleet_object(e: FleetExplanation, page: _Page) -> Iterator[str]:
     summary = e.subject.summary
-    yield from _wrapped(width, "Schedule", f"{summary.schedule.label}: {e.schedule_state}")
+    yield from _wrapped(page, "Schedule", f"{summary.schedule.label}: {e.schedule_state}")
     elsewhere = "\n".join([e.headline, *(note.message for note in e.subject.trouble)])
     said = [
         f"{each['type']}={each['status']} ({each['reason']})"
         + (f": {each['message']}" if each["message"] not in elsewhere else "")
         for each in e.conditions
     ]
-    yield from _list(width, "Reported", said)
-    yield from _list(width, "Hosts", [str(note) for note in e.subject.trouble])
-    yield from _remedies(width, e)
+    yield from _list(page, "Reported", said)
+    yield from _list(page, "Hosts", [str(note) for note in e.subject.trouble])
+    yield from _remedies(page, e)
 
 
-def _of_machine(e: Explanation, width: int) -> list[str]:
-    lines = _wrapped(width, "Wanted", _wanted(e))
+def _of_machine(e: Explanation, page: _Page) -> list[str]:
+    lines = _wrapped(page, "Wanted", _wanted(e))
     for number, rung in enumerate(e.precedence):
         mark = click.style("*", fg="cyan") if rung.decides else " "
-        lines.append(f"{_label('Decided by' if not number else '')}{mark} {rung.name}: {rung.state}")
-    lines += _wrapped(width, "Schedule", _schedule(e.schedule, e.at))
-    lines += _list(width, "Due now", e.due)
-    lines += _wrapped(width, "Then" if e.due else "State", _state(e))
-    lines += _list(width, "Next", [_next(entry, e.at) for entry in e.next])
-    lines += _list(width, "Also", [_said(said) for said in e.also])
+        lines.append(
+            f"{_label('Decided by' if not number else '')}{mark} {rung.name}: {in_zone(page.zone, rung.state)}"
+        )
+    lines += _wrapped(page, "Schedule", _schedule(e.schedule, e.at))
+    lines += _list(page, "Due now", e.due)
+    lines += _wrapped(page, "Then" if e.due else "State", _state(e))
+    lines += _list(page, "Next", [_next(entry, e.at) for entry in e.next])
+    lines += _list(page, "Also", [_said(said) for said in e.also])
     if e.reported is not None:
-        lines += _wrapped(width, "Reported", _reported(e.reported, e.at))
-    lines += _remedies(width, e)
-    lines += _list(width, "Not read", list(_unread(e)))
+        lines += _wrapped(page, "Reported", _reported(e.reported, e.at))
+    lines += _remedies(page, e)
+    lines += _list(page, "Not read", list(_unread(e)))
     return lines
 
 
@@ -157,9 +167,9 @@ def _reported(said: Said, at: datetime) -> str:
     return f"the controller last said: {head}" + (f": {said.message}" if said.message else "")
 
 
-def _remedies(width: int, e: Answer) -> Iterator[str]:
+def _remedies(page: _Page, e: Answer) -> Iterator[str]:
     for number, remedy in enumerate(e.remedies):
-        yield from _wrapped(width, "To do" if not number else "", remedy.problem)
+        yield from _wrapped(page, "To do" if not number else "", remedy.problem)
         # On a line of its own and not wrapped, so that it can be copied.
         yield f"{_label('')}  {click.style(f'$ {remedy.command}', fg='cyan')}"
 
@@ -187,15 +197,15 @@ def _about(gap: timedelta) -> str:
     return f"{seconds} s"
 
 
-def _list(width: int, label: str, items: list[str] | tuple[str, ...]) -> Iterator[str]:
+def _list(page: _Page, label: str, items: list[str] | tuple[str, ...]) -> Iterator[str]:
     for number, item in enumerate(items):
-        yield from _wrapped(width, label if not number else "", item)
+        yield from _wrapped(page, label if not number else "", item)
 
 
-def _wrapped(width: int, label: str, text: str) -> list[str]:
-    wrapped = textwrap.wrap(text, max(width, _NARROWEST) - _LABEL, break_long_words=False, break_on_hyphens=False) or [
-        ""
-    ]
+def _wrapped(page: _Page, label: str, text: str) -> list[str]:
+    wrapped = textwrap.wrap(
+        in_zone(page.zone, text), max(page.width, _NARROWEST) - _LABEL, break_long_words=False, break_on_hyphens=False
+    ) or [""]
     return [f"{_label(label if not number else '')}{line}" for number, line in enumerate(wrapped)]
 
 

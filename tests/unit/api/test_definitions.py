@@ -67,9 +67,10 @@ def test_the_machine_kind_has_the_existing_names_and_columns() -> None:
         ("Schedule", "string", ".spec.schedule.kind"),
         ("KillSwitch", "boolean", ".spec.killSwitch"),
         ("Age", "date", ".metadata.creationTimestamp"),
+        ("ScheduleName", "string", ".spec.schedule.name"),
     ]
     wide = [name for name, _, _ in columns_of(definition, wide=True)]
-    assert wide == ["ScheduleName", "AsWanted", "Reason", "NextCleanup", "BackBy", "Late", "Message"]
+    assert wide == ["AsWanted", "Reason", "NextCleanup", "BackBy", "Late", "Message"]
 
 
 def test_the_machine_spec_has_the_existing_fields_and_defaults() -> None:

@@ -12,9 +12,10 @@ from rich.console import Console
 
 from fivespot.cli.board.feed import ActivityFeed
 from fivespot.cli.board.keys import DOWN, ENTER, PAGE_DOWN, UP, split_keys
-from fivespot.cli.board.model import Board, in_one_zone
+from fivespot.cli.board.model import Board
 from fivespot.cli.board.view import BoardView, Frame
 from fivespot.cli.demo.sample import HOURS
+from fivespot.cli.zones import in_one_zone
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.runtime import Change, ChangeType, Key, Object, Resource

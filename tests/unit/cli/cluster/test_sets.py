@@ -83,7 +83,7 @@ def test_the_name_of_a_set_stands_for_its_members(fleet, terminal):
         assert [each["machine"] for each in terminal.json(command)] == [f"{terminal.namespace}/{n}" for n in "ab"]
     assert read_reclaim(terminal.machine("a")["metadata"]["annotations"]).limited
     assert "sms/lab" in terminal.refusal("why lab")
-    assert "ManualSchedule/hours" in terminal.refusal("timeline sms/lab")
+    assert "ManualSchedule/hours" in terminal.refusal("override set sms/lab --off")
 
 
 def test_a_machine_in_a_namespace_called_sms_is_still_found(fleet, terminal):
@@ -112,3 +112,16 @@ def test_a_removed_host_stays_in_the_report_and_doctor_explains_one_that_outlive
     terminal.delete(SETS, "lab")
     terminal.wait(60)
     assert findings(terminal) == {"MemberKept"}
+
+
+def test_timeline_and_report_take_a_set_for_its_hosts(fleet, terminal):
+    create(terminal, hosts("ab"))
+    assert [each["names"] for each in terminal.json("timeline sms/lab")["machines"]] == [["a", "b"]]
+
+    def reported(names):
+        return [row["name"] for row in terminal.json(f"report {names}")["rows"]]
+
+    assert reported("sms/lab") == ["a", "b"]
+    assert reported("web b") == ["b", "web"]
+    assert reported("manualschedule/hours sms/lab") == ["a", "b", "web"]
+    assert "did you mean lab?" in terminal.refusal("report sms/lap")

@@ -16,6 +16,7 @@ from fivespot.cli.override.schedule import LiveSchedule
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import Override
 from fivespot.runtime import Key, Resource
+from fivespot.schedule import load_zone
 from fivespot.schedule.market.catalog import Catalog
 
 NOW = datetime(2027, 3, 12, 16, 30, tzinfo=UTC)
@@ -34,7 +35,8 @@ def schedule(
 
 
 def effect(found: LiveSchedule, override: Override, now: datetime = NOW) -> Effect:
-    return predict(found, override, now, found.zone)
+    zone = "Europe/Berlin" if found.spec.get("timezone") == "Europe/Berlin" or "exchange" in found.spec else "UTC"
+    return predict(found, override, now, load_zone(zone))
 
 
 def on(until: Any = "nextTransition", **more: Any) -> Override:
@@ -165,10 +167,13 @@ def test_a_base_that_may_change_at_any_time_ends_the_override() -> None:
 
 
 def test_the_remaining_verdict_is_described() -> None:
-    assert describe(schedule(OFFICE), [], NOW) == (
+    assert describe(schedule(OFFICE), [], NOW, load_zone("Europe/Berlin")) == (
         "TimeBasedSpotSchedule/hours is active until Fri 2027-03-12 18:00 Europe/Berlin (in 30m)"
     )
-    assert describe(schedule({}, "OfficeHours"), [], NOW) == "OfficeHours/hours follows its own schedule"
+    assert (
+        describe(schedule({}, "OfficeHours"), [], NOW, load_zone("Europe/Berlin"))
+        == "OfficeHours/hours follows its own schedule"
+    )
 
 
 @given(
@@ -193,7 +198,7 @@ def test_an_override_that_changes_nothing_can_be_left_out(active: bool, minutes:
     assert found.changes is differs
 
 
-def test_an_exchange_is_predicted_in_its_zone_and_from_the_managers_data() -> None:
+def test_an_exchange_is_predicted_from_the_managers_data() -> None:
     recorded = {**Catalog().get("XETR").document(), "dates": {"2027-03-15": "closed"}}
     found = schedule({"exchange": "XETR", "timezone": "UTC"}, "CapitalMarketsSchedule", {"calendar": recorded})
     earlier = NOW - timedelta(hours=1)

@@ -188,7 +188,7 @@ def test_a_provider_of_ones_own_is_named(tmp_path: Path, monkeypatch: pytest.Mon
         ([timebased(spec={"timezone": "Europe/Berlni"})], (), 'did you mean "Europe/Berlin"?'),
         ([schedule("TimebasedSpotSchedule", "x", {})], (), "did you mean TimeBasedSpotSchedule? known: Capital"),
         ([timebased()], ("--name", "x"), "--name x:"),
-        ([timebased()], ("--zone", "Berlin"), '--zone: "Berlin" is not a time zone'),
+        ([timebased()], ("--zone", "Berlin"), '--timezone: "Berlin" is not a time zone'),
         ([timebased()], ("--from", "noon"), "--from: 'noon' is not an instant"),
         ([{"kind": "Pod", "apiVersion": "v1"}], (), "contains no schedule"),
         ([], (), "contains no schedule"),

@@ -6,7 +6,8 @@ from datetime import UTC, date, datetime, timedelta
 
 import pytest
 
-from fivespot.cli.timeline.period import local, read_period, read_zone, start_of
+from fivespot.cli.timeline.period import read_period
+from fivespot.cli.zones import local, read_zone, start_of
 from fivespot.runtime import ConfigError
 from fivespot.schedule import load_zone
 
@@ -101,5 +102,5 @@ def test_the_longest_period_is_allowed() -> None:
 
 
 def test_an_unknown_zone_is_reported_with_the_nearest_right_one() -> None:
-    with pytest.raises(ConfigError, match=r'--zone: "W. Europe Standard Time" .*did you mean "Europe/Berlin"'):
+    with pytest.raises(ConfigError, match=r'--timezone: "W. Europe Standard Time" .*did you mean "Europe/Berlin"'):
         read_zone("W. Europe Standard Time")

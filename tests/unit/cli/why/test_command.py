@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from collections.abc import Callable
 
@@ -12,6 +13,7 @@ from fivespot.cli.cluster.flags import ClusterFlags
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.main import cli
 from fivespot.cli.why.ask import WhyQuery
+from fivespot.schedule import load_zone
 from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import Evaluated
 from unit.cli.why.test_text import GRACE, grace, judgement
@@ -25,11 +27,12 @@ def run(monkeypatch: pytest.MonkeyPatch) -> Run:
     """Runs the command on a judgement in place of a server."""
 
     def run(found: Evaluated, *arguments: str) -> Result:
-        def ask(query: WhyQuery, flags: ClusterFlags, step: object) -> object:
+        async def ask(query: WhyQuery, flags: ClusterFlags, step: object) -> object:
             assert (query, flags) == (WhyQuery(Selection(("team-a/web-1",)), "v1beta1"), ClusterFlags("file"))
             return [explain(found)]
 
-        monkeypatch.setattr(ClusterFlags, "run", lambda flags, work, limit: work(flags))
+        monkeypatch.setattr(ClusterFlags, "run", lambda flags, work, limit: asyncio.run(work(flags)))
+        monkeypatch.setattr(WhyQuery, "zone", lambda *_: asyncio.sleep(0, load_zone("UTC")))
         monkeypatch.setattr(WhyQuery, "ask", ask)
         monkeypatch.setenv("CAPI_MACHINE_API_VERSION", "v1beta1")
         return CliRunner().invoke(cli, ["why", "team-a/web-1", "--kubeconfig", "file", *arguments])
