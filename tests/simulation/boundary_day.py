@@ -26,6 +26,7 @@ from fivespot.providers.registry import shipped_controller, shipped_resource
 from fivespot.providers.sdk import Override
 from fivespot.runtime import Key, ManagerSettings, merge_patch
 from fivespot.runtime.objects import rfc3339
+from fivespot.schedule import load_zone
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.system import EmbeddedSystem
@@ -199,7 +200,7 @@ class BoundaryDay:
         target = stored[index]
         override = Override(f"t{tick}", self.random.random() < 0.5, now, until)
         live = LiveSchedule(shipped_resource(target["kind"]), key_of(target), target, stored)
-        effect = predict(live, override, now, None)
+        effect = predict(live, override, now, load_zone("UTC"))
         self.log.append(f"{now:%H:%M} {entry_of(override)}: {effect.sentence}")
         overrides = [*target["spec"].get("overrides", ()), entry_of(override)]
         edited = [*stored[:index], {**target, "spec": {**target["spec"], "overrides": overrides}}, *stored[index + 1 :]]

@@ -10,18 +10,19 @@ from typing import Any, Final
 
 import click
 
-from fivespot.api import ConditionType, Reason, names
+from fivespot.api import names
 from fivespot.cli.console import count
 from fivespot.cli.timeline.formats import length, moment
-from fivespot.cli.zones import in_zone
 from fivespot.contract.reclaim import Reclaim, reclaim_in_force
 from fivespot.controllers.scheduledmachine import Pause, read_pause, read_shortest_grace, read_spec
 from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.lending import Lending, ShutdownTerms, lendings
 from fivespot.forecast.schedules import Schedule
-from fivespot.lending.status import read_instant, text_at, value_at
+from fivespot.lending.controls import Want
+from fivespot.lending.health import health_of
+from fivespot.lending.status import Status, text_at, value_at
 from fivespot.providers.references import section
-from fivespot.runtime import ConfigError, find_condition
+from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.schedule import Zone
 
@@ -95,7 +96,7 @@ class MachineTimeline:
             title += f": gone {f'{length(handback.deadline)} after' if handback.deadline else 'at'} the close"
         yield title
         if self.note:
-            yield click.style(in_zone(zone, f"{self.note[0].upper()}{self.note[1:]}"), fg="yellow")
+            yield click.style(f"{self.note[0].upper()}{self.note[1:]}", fg="yellow")
         if self.lendings:
             yield click.style(_cells("Wanted from", "Drain begins", "Gone by" if handback else ""), dim=True)
         for lending in self.lendings[:_ROWS]:
@@ -177,19 +178,19 @@ def _situation(body: Mapping[str, Any], now: datetime) -> _Situation | None:
     spec = read_spec(body)
     if problems := [each for each in spec.problems if each.startswith(_TIMEOUTS)]:
         raise ConfigError(f"{names.KIND}/{text_at(body, 'metadata', 'name')}: {'; '.join(problems)}")
-    terms = ShutdownTerms(spec.grace, spec.drain_timeout, read_shortest_grace(section(body, "status")), spec.handback)
+    status = Status(body.get("status"))
+    terms = ShutdownTerms(spec.grace, spec.drain_timeout, read_shortest_grace(status.raw), spec.handback)
     off = "down while spec.killSwitch is on" if spec.kill_switch else ""
     off = off or ("" if spec.enabled else "down while spec.enabled is false")
     claims = [each for each in (reclaim, pause) if each is not None and each.in_force(now)]
     away = max(claims, key=lambda each: (each.until is None, each.until or now), default=None)
-    status = section(body, "status")
-    due = (find_condition(status.get("conditions"), ConditionType.SCHEDULED) or {}).get("reason") == Reason.HANDING_BACK
-    up, skipped = claims == [pause] and status.get("ready") is True, due and not status.get("handbackClose")
+    up = claims == [pause] and health_of(status, value_at(body, "metadata", "generation")).lent
+    skipped = status.decided_by == Want.HANDING_BACK and status.handback_close is None
     return _Situation(terms, away, off, owner, up, _going(terms, status, now), skipped)
 
 
-def _going(terms: ShutdownTerms, status: Mapping[str, Any], now: datetime) -> Lending | None:
-    start, close = (read_instant(status.get(name)) for name in ("handbackStart", "handbackClose"))
+def _going(terms: ShutdownTerms, status: Status, now: datetime) -> Lending | None:
+    start, close = status.handback_start, status.handback_close
     if start is None or close is None or not start <= now < close:
         return None
     planned = terms.shutdown(close, held=start)

@@ -10,6 +10,7 @@ from typing import Any
 
 from fivespot.cli.timeline.machines import machine_timelines
 from fivespot.cli.timeline.text import Marks, render
+from fivespot.cli.zones import in_zone
 from fivespot.forecast.forecast import Forecast, HorizonReached, Period
 from fivespot.forecast.margins import margins, without_margins
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, overridden_times, without_overrides
@@ -105,7 +106,8 @@ class TimelineReport:
             almanac=self._simulation.almanac(self._schedule),
             marks=marks,
         )
-        return table + "".join(f"{line}\n" for each in self._machines for line in ("", *each.lines(self._zone)))
+        machines = (f"{line}\n" for each in self._machines for line in ("", *each.lines(self._zone)))
+        return in_zone(self._zone, table + "".join(machines))
 
     def png(self) -> bytes:
         try:

@@ -532,6 +532,9 @@ spec:
     - name: Age
       type: date
       jsonPath: .metadata.creationTimestamp
+    - name: ScheduleName
+      type: string
+      jsonPath: .spec.schedule.name
     - name: Message
       type: string
       jsonPath: .status.message

@@ -920,7 +920,6 @@ spec:
     - name: ScheduleName
       type: string
       jsonPath: .spec.schedule.name
-      priority: 1
     - name: AsWanted
       type: string
       jsonPath: .status.conditions[?(@.type=="Ready")].status

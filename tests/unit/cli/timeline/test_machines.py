@@ -124,14 +124,16 @@ def test_a_reclaim_takes_its_time_from_the_windows(until: str, expected: list[tu
 )
 def test_a_hold_keeps_a_machine_as_it_is(until: str, ready: bool, first: tuple[str | None, ...]) -> None:
     body = member(annotations={ANNOTATION_PAUSED: json.dumps({"until": f"{DAY}T{until}:00Z"})})
-    found = rows(body | {"status": {"ready": ready}}, NIGHT, ("20:00", "22:00"))
+    found = rows(
+        body | {"status": {"phase": "Active" if ready else "Inactive", "ready": ready}}, NIGHT, ("20:00", "22:00")
+    )
     assert (found[0], found[-1]) == (first, ("20:00", "21:38", "22:00"))
 
 
 def test_a_hold_that_outlasts_a_reclaim_keeps_the_machine_down() -> None:
     ends = {ANNOTATION_RECLAIM: "03:00", ANNOTATION_PAUSED: "04:00"}
     body = member(annotations={name: json.dumps({"until": f"{DAY}T{at}:00Z"}) for name, at in ends.items()})
-    assert rows(body | {"status": {"ready": True}}, NIGHT) == [("04:00", "06:38", "07:00")]
+    assert rows(body | {"status": {"phase": "Active", "ready": True}}, NIGHT) == [("04:00", "06:38", "07:00")]
 
 
 def test_a_time_that_the_clock_shows_twice_is_marked_the_second_time() -> None:

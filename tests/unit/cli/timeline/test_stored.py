@@ -12,6 +12,7 @@ from fivespot.cli.timeline.report import TimelineInputs
 from fivespot.forecast.schedules import ProviderKinds, followed_exchanges
 from fivespot.providers.registry import shipped_resource
 from fivespot.providers.sdk import Override
+from fivespot.schedule import load_zone
 from fivespot.schedule.market.catalog import Catalog
 from support.schedule_kinds import body, composite, daily, key_of, mirror, switch
 
@@ -29,7 +30,7 @@ def forecast(objects, start):
 
 def effect(stored, sources, override):
     live = LiveSchedule(shipped_resource(stored["kind"]), key_of(stored), stored, sources)
-    return predict(live, override, override.begin, None)
+    return predict(live, override, override.begin, load_zone("UTC"))
 
 
 @pytest.mark.parametrize("start", [8, 10, 11, 12])
