@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Final
+from functools import partial
+from itertools import islice
+from typing import Final, NamedTuple
 
 from fivespot.cli.zones import local
-from fivespot.providers.sdk import Override, OverrideOutcome, Verdict, apply_overrides
+from fivespot.providers.sdk import Override, OverrideRecord, Verdict, apply_overrides
+from fivespot.providers.sdk.overrides import OverrideTimeline, Stretch
 from fivespot.schedule import Zone
 
 from .schedule import LiveSchedule, verdict_at
@@ -29,16 +32,11 @@ class Effect:
     sentence: str
 
 
-@dataclass(frozen=True, slots=True)
-class _Step:
-    """A stretch of the future with one outcome; it begins at ``at``."""
+class _Future(NamedTuple):
+    """The records that a schedule's status would have now, and the verdicts from now on."""
 
-    at: datetime
-    outcome: OverrideOutcome
-
-    @property
-    def active(self) -> bool | None:
-        return self.outcome.verdict.active if self.outcome.verdict is not None else None
+    records: Sequence[OverrideRecord]
+    steps: Sequence[Stretch]
 
 
 def predict(schedule: LiveSchedule, override: Override, now: datetime, zone: Zone) -> Effect:
@@ -50,14 +48,14 @@ def predict(schedule: LiveSchedule, override: Override, now: datetime, zone: Zon
         return Effect(False, f"{schedule.label} is invalid, and overrides have no effect until it is corrected: {why}")
     rule = schedule.rule(now)
     others = [entry for entry in schedule.overrides if entry.name != override.name]
-    before = _simulate(schedule, schedule.overrides, rule, now)
-    after = _simulate(schedule, [*others, override], rule, now)
+    before = _future(schedule, schedule.overrides, rule, now)
+    after = _future(schedule, [*others, override], rule, now)
     return _EffectWriter(schedule, override, rule, now, zone, before, after).effect()
 
 
 def describe(schedule: LiveSchedule, overrides: Sequence[Override], now: datetime, zone: Zone) -> str:
     """Describe the verdict of a schedule with these overrides, and its end."""
-    steps = _simulate(schedule, overrides, schedule.rule(now), now)
+    steps = _future(schedule, overrides, schedule.rule(now), now).steps
     active = steps[0].active
     if active is None:
         return f"{schedule.label} follows its own schedule"
@@ -76,13 +74,13 @@ class _EffectWriter:
         rule: Callable[[datetime], Verdict] | None,
         now: datetime,
         zone: Zone,
-        before: Sequence[_Step],
-        after: Sequence[_Step],
+        before: _Future,
+        after: _Future,
     ) -> None:
         self._schedule, self._override = schedule, override
         self._rule, self._now, self._zone = rule, now, zone
-        self._before, self._after = before, after
-        self._record = next(record for record in after[0].outcome.records if record.name == override.name)
+        self._before, self._after = before.steps, after.steps
+        self._record = next(record for record in after.records if record.name == override.name)
 
     def effect(self) -> Effect:
         base = verdict_at(self._rule, self._now)
@@ -98,7 +96,7 @@ class _EffectWriter:
 
     def _pins(self, base: Verdict | None) -> bool:
         """Whether the override keeps a state that the schedule could leave at any time, as one on a query can."""
-        decides = _decider(self._after[0].outcome) == self._override.name
+        decides = self._after[0].override == self._override.name
         return decides and base is not None and not base.foreseen and self._override.until != "nextTransition"
 
     def _differs(self) -> bool:
@@ -138,10 +136,10 @@ class _EffectWriter:
 
     def _no_change(self, base: Verdict | None) -> str:
         label, state = self._schedule.label, _state(self._override.active)
-        decider = _decider(self._after[0].outcome)
+        decider = self._after[0].override
         if decider not in (None, self._override.name):
             return f"override {decider} of {label} started later and decides, so this override changes nothing"
-        by = f"override {decider}" if _decider(self._before[0].outcome) else "its own schedule"
+        by = f"override {decider}" if self._before[0].override else "its own schedule"
         end = self._record.end
         if end is None and base is not None and not base.foreseen:
             return f"{label} is {state} by {by} already, so this override changes nothing; --for or --until keeps it so"
@@ -158,7 +156,7 @@ class _EffectWriter:
         for step in self._after[1:]:
             if self._record.end is not None and step.at >= self._record.end:
                 return None
-            decider = _decider(step.outcome)
+            decider = step.override
             if decider not in (None, self._override.name) and step.active is not self._override.active:
                 return step.at, str(decider)
         return None
@@ -192,34 +190,20 @@ def _distance(left: timedelta) -> str:
     return f"in {''.join(parts[:2])}"
 
 
-def _simulate(
+def _future(
     schedule: LiveSchedule, overrides: Sequence[Override], rule: Callable[[datetime], Verdict] | None, now: datetime
-) -> list[_Step]:
-    """The outcomes from now on, one for each instant at which the verdict or an override changes."""
-    steps: list[_Step] = []
-    at, records = now, dict(schedule.records)
-    while len(steps) < _STEPS:
-        outcome = apply_overrides(overrides, records, verdict_at(rule, at), rule or _no_rule, at)
-        steps.append(_Step(at, outcome))
-        records = {record.name: record for record in outcome.records}
-        until = outcome.verdict.until if outcome.verdict is not None else None
-        later = [instant for instant in (until, outcome.again) if instant is not None and instant > at]
-        if not later:
-            break
-        at = min(later)
-    return steps
+) -> _Future:
+    records = apply_overrides(overrides, schedule.records, verdict_at(rule, now), rule or _no_rule, now).records
+    timeline = OverrideTimeline(records, partial(verdict_at, rule), now)
+    return _Future(records, list(islice(timeline.stretches(), _STEPS)))
 
 
 def _no_rule(at: datetime) -> Verdict:
     raise AssertionError("not called without a base verdict")
 
 
-def _active_at(steps: Sequence[_Step], at: datetime) -> bool | None:
+def _active_at(steps: Sequence[Stretch], at: datetime) -> bool | None:
     return next((step.active for step in reversed(steps) if step.at <= at), None)
-
-
-def _decider(outcome: OverrideOutcome) -> str | None:
-    return next((record.name for record in outcome.records if record.state.value == "InForce"), None)
 
 
 def _state(active: bool) -> str:

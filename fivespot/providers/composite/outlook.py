@@ -6,13 +6,13 @@ holds, so a search skips from one possible change to the next, however far apart
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from dataclasses import replace
+from collections.abc import Callable, Collection
 from datetime import datetime, timedelta
+from functools import partial
 from typing import Final, NamedTuple, TypeAlias
 
 from fivespot.providers.sdk import OverrideRecord, Verdict
-from fivespot.providers.sdk.overrides import OverrideState
+from fivespot.providers.sdk.overrides import OverrideTimeline
 from fivespot.providers.sdk.verdict import NEVER
 
 _STEPS: Final = 32
@@ -81,26 +81,16 @@ def shifted(result: Outlook, lead: timedelta, lag: timedelta, now: datetime, clo
     return outlook if lead or lag else result
 
 
-def overridden(base: Outlook, records: Iterable[OverrideRecord], now: datetime) -> Outlook:
+def overridden(base: Outlook, records: Collection[OverrideRecord], now: datetime) -> Outlook:
     """Lay the overrides that a status records over the schedule's own outlook."""
-
-    def with_end(record: OverrideRecord) -> OverrideRecord:
-        if record.end is not None or record.open_ended:
-            return record
-        verdict = verdict_at(base, record.start if record.state is OverrideState.PENDING else now)
-        if verdict is None:
-            return record
-        return replace(record, end=verdict.until if record.base in (None, verdict.active) else now)
-
-    entries = [with_end(record) for record in records]
-    edges = [instant for entry in entries for instant in (entry.start, entry.end) if instant is not None]
+    timeline = OverrideTimeline(records, partial(verdict_at, base), now)
 
     def outlook(at: datetime) -> StateSpan:
-        live = [entry for entry in entries if entry.live(at)]
-        span = StateSpan(max(live, key=lambda entry: (entry.start, entry.name)).active) if live else base(at)
-        return StateSpan(span.state, min([span.until, *(edge for edge in edges if edge > at)]))
+        override = timeline.deciding(at)
+        span = StateSpan(override.active) if override is not None else base(at)
+        return StateSpan(span.state, min(span.until, timeline.next_edge(at) or span.until))
 
-    return outlook if entries else base
+    return outlook if records else base
 
 
 def verdict_at(outlook: Outlook, at: datetime) -> Verdict | None:

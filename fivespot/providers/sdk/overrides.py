@@ -16,10 +16,10 @@ verdict in force, new records, and events. The rules:
 from __future__ import annotations
 
 import enum
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal, NamedTuple, TypeAlias
 
 from fivespot._deprecated import renamed
 from fivespot.contract import clean
@@ -134,13 +134,13 @@ def apply_overrides(
     entries = [replace(entry, state=_state(entry, decider, now)) for entry in entries]
     notes = [note for entry in entries for note in _notes(entry, records.get(entry.name))]
     events = [instant for entry in entries for instant in (entry.start, entry.end) if instant and instant > now]
+    timeline = OverrideTimeline(entries, lambda at: base if base is None or at == now else rule(at), now)
     verdict = base
     if decider is not None:
         reason = next(override.reason for override in overrides if override.name == decider.name)
-        lookahead = _Lookahead(entries, base, rule)
-        verdict = Verdict(decider.active, lookahead.next_change(now), OVERRIDDEN, _message(decider, reason, base))
+        verdict = Verdict(decider.active, timeline.next_change(), OVERRIDDEN, _message(decider, reason, base))
     elif base is not None and entries:
-        verdict = replace(base, until=_Lookahead(entries, base, rule).next_change(now))
+        verdict = replace(base, until=timeline.next_change())
     return OverrideOutcome(verdict, decider is not None, tuple(entries), tuple(notes), min(events, default=None))
 
 
@@ -202,44 +202,78 @@ def _state(entry: OverrideRecord, decider: OverrideRecord | None, now: datetime)
     return OverrideState.IN_FORCE if entry is decider else OverrideState.OVERRULED
 
 
-class _Lookahead:
-    """The verdicts to come, provided that nothing is edited and the schedule keeps to what it announces."""
+class Stretch(NamedTuple):
+    """A time with one verdict, from ``at`` until the next stretch.
 
-    def __init__(self, entries: Sequence[OverrideRecord], base: Verdict | None, rule: Rule) -> None:
-        self._known = base is not None
+    :param active: None if it is not known.
+    :param override: the name of the override that decides; None where the schedule itself does.
+    """
+
+    at: datetime
+    active: bool | None
+    override: str | None
+
+
+class OverrideTimeline:
+    """The future of recorded overrides, provided that nothing is edited and the schedule keeps to what it announces.
+
+    A schedule's own status, the look-ahead of composites and all previews take it from here.
+
+    :param rule: the verdict of the schedule itself at an instant; None where it is not known.
+    """
+
+    def __init__(
+        self, records: Iterable[OverrideRecord], rule: Callable[[datetime], Verdict | None], now: datetime
+    ) -> None:
         self._rule = rule
-        # One that ends when a change is seen ends at the change that is announced meanwhile.
-        change = base.until if base is not None else None
-        self._entries = [entry if entry.base is None else replace(entry, end=change) for entry in entries]
+        self._now = now
+        self._entries = [self._with_expected_end(record) for record in records]
+        self._edges = [instant for entry in self._entries for instant in (entry.start, entry.end) if instant]
 
-    def next_change(self, now: datetime) -> datetime | None:
+    def deciding(self, at: datetime) -> OverrideRecord | None:
+        """The override that decides at an instant, unless the schedule's verdict is final then."""
+        return _decider(self._entries, None, at)
+
+    def next_edge(self, at: datetime) -> datetime | None:
+        """The first instant after ``at`` at which an override starts or ends."""
+        return min((edge for edge in self._edges if edge > at), default=None)
+
+    def stretches(self) -> Iterator[Stretch]:
+        """Yield the future from now on, perhaps without end. Two stretches in a row may have the same verdict."""
+        at: datetime | None = self._now
+        while at is not None:
+            base, ends = self._rule(at), [self.next_edge(at)]
+            if (decider := _decider(self._entries, base, at)) is not None:
+                yield Stretch(at, decider.active, decider.name)
+            elif base is not None:
+                yield Stretch(at, base.active, None)
+                ends.append(base.until)
+            else:
+                yield Stretch(at, None, None)
+            at = min((end for end in ends if end is not None and end > at), default=None)
+
+    def next_change(self) -> datetime | None:
         """The instant at which ``active`` changes next; None when it never does, or is not known."""
-        at, active = now, self._active(now)
+        stretches = self.stretches()
+        active = next(stretches).active
         # Every step but the last passes a start or an end, if the rule keeps to what it announces.
-        for _ in range(2 * len(self._entries) + _SPARE_STEPS):
-            events = [instant for entry in self._entries for instant in (entry.start, entry.end)]
-            if _decider(self._entries, self._base(at), at) is None and self._known:
-                events.append(self._rule(at).until)
-            later = [instant for instant in events if instant is not None and instant > at]
-            if not later:
+        most = 2 * len(self._entries) + _SPARE_STEPS
+        for steps, stretch in enumerate(stretches, 1):
+            if stretch.active is None:
                 return None
-            at = min(later)
-            now_active = self._active(at)
-            if now_active is None:
-                return None
-            if now_active is not active:
-                return at
-        return at
+            if stretch.active is not active or steps == most:
+                return stretch.at
+        return None
 
-    def _base(self, at: datetime) -> Verdict | None:
-        return self._rule(at) if self._known else None
-
-    def _active(self, at: datetime) -> bool | None:
-        base = self._base(at)
-        decider = _decider(self._entries, base, at)
-        if decider is not None:
-            return decider.active
-        return base.active if base is not None else None
+    def _with_expected_end(self, record: OverrideRecord) -> OverrideRecord:
+        """An override that waits for the schedule's next change is expected to end at the one that is announced."""
+        if record.end is not None or record.open_ended:
+            return record
+        verdict = self._rule(record.start if record.state is OverrideState.PENDING else self._now)
+        # Under a final verdict an override has not begun to wait.
+        if verdict is None or (verdict.final and record.base is None):
+            return record
+        return replace(record, end=verdict.until if record.base in (None, verdict.active) else self._now)
 
 
 def _notes(entry: OverrideRecord, before: OverrideRecord | None) -> Iterable[EventNote]:

@@ -490,3 +490,14 @@ def test_a_recorded_end_is_not_moved_by_a_change_of_the_verdict() -> None:
     scene.run(t(11))
     scene.records["on"] = replace(scene.records["on"], end=t(12))
     assert scene.run(t(14), base=Verdict(True, foreseen=False)).records[0].end == t(12)
+
+
+def test_an_override_that_a_final_verdict_puts_off_is_expected_to_decide_after_it() -> None:
+    now = datetime(2027, 3, 1, 9, tzinfo=UTC)
+    thaw = now + timedelta(hours=2)
+
+    def rule(at: datetime) -> Verdict:
+        return Verdict(False, thaw, final=True) if at < thaw else Verdict(False)
+
+    verdict = apply_overrides([Override("a", True)], {}, rule(now), rule, now).verdict
+    assert (verdict.active, verdict.until) == (False, thaw)
