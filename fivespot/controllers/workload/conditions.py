@@ -2,33 +2,36 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Final
 
 import msgspec
 
+from fivespot.api import Reason
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.runtime import (
     ApiError,
     Condition,
     ConflictError,
     ForbiddenError,
+    Key,
     ManagerContext,
     NotFoundError,
     Object,
     ObjectRef,
     TransportError,
     find_condition,
-    merge_diff,
     set_conditions,
 )
-from fivespot.runtime.errors import UnauthorizedError
+from fivespot.runtime.backoff import Backoff
+from fivespot.runtime.errors import StaleReadError, UnauthorizedError
+from fivespot.runtime.status_writer import StatusRecord, StatusRules, StatusWriter
 from fivespot.runtime.telemetry import EventNote
 
 from .view import Status
 
-_WRITERS: Final = 8
+_STATUS: Final = StatusRules(summary=lambda _: "", corrections=Backoff(), unwritten_reason=Reason.RECONCILE_FAILED)
+"""These writes never wait, so summary and corrections are not used."""
 
 
 class Problem(Exception):
@@ -61,14 +64,23 @@ def describe(error: Exception | None, needed: str) -> tuple[str, str]:
 
 
 class Reporter:
-    """Writes the conditions of one controller, and a Warning for each new reason of one that is False."""
+    """Writes the conditions of one controller, and a Warning for each new reason of one that is False.
 
-    def __init__(self, context: ManagerContext) -> None:
+    :param get: returns the cached ScheduledMachine of a key.
+    """
+
+    def __init__(self, context: ManagerContext, get: Callable[[Key], Object | None]) -> None:
         self._context = context
-        self._writers = asyncio.Semaphore(_WRITERS)
+        self._writer = StatusWriter(context, SCHEDULED_MACHINES, get, _STATUS)
 
     async def write(
-        self, obj: Object, stored: Status, wanted: Sequence[Condition], absent: Collection[str], **fields: object
+        self,
+        obj: Object,
+        record: StatusRecord,
+        stored: Status,
+        wanted: Sequence[Condition],
+        absent: Collection[str],
+        **fields: object,
     ) -> None:
         """Write what differs from ``stored``. Conditions that are neither wanted nor absent stay as they are.
 
@@ -78,14 +90,12 @@ class Reporter:
         now = self._context.clock.now()
         conditions = set_conditions(stored.conditions, wanted, absent=absent, generation=obj.head.generation, now=now)
         after = msgspec.structs.replace(stored, conditions=conditions, **fields)
-        change = merge_diff(msgspec.to_builtins(stored), msgspec.to_builtins(after))
-        if not change or self._context.settings.dry_run:
-            return
         try:
-            async with self._writers:
-                await self._context.client.patch_status(SCHEDULED_MACHINES, obj.head, change)
-        except (ConflictError, NotFoundError):
-            # That change of the object causes the next run.
+            written = await self._writer.write(obj, record, msgspec.to_builtins(stored), msgspec.to_builtins(after))
+        except (ConflictError, NotFoundError, StaleReadError):
+            # The change that the write has met causes the next run.
+            return
+        if written.answer is None:
             return
         for condition in wanted:
             reason = (find_condition(stored.conditions, condition.type) or {}).get("reason")

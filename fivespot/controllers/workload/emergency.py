@@ -38,6 +38,7 @@ from fivespot.runtime import (
     owner_reference,
 )
 from fivespot.runtime.errors import NotLeaderError
+from fivespot.runtime.status_writer import StatusRecord
 from fivespot.runtime.telemetry import EventNote
 
 from .access import WorkloadAccess, WorkloadNode
@@ -76,13 +77,14 @@ class _Record:
     verdict: Verdict = field(default_factory=Verdict)
     missing_since: float | None = None
     no_access: str = ""
+    status: StatusRecord = field(default_factory=StatusRecord)
 
 
 class EmergencyReconciler:
     def __init__(self, access: WorkloadAccess) -> None:
         self._access = access
         self._context = access.context
-        self._reporter = Reporter(access.context)
+        self._reporter = Reporter(access.context, access.scheduled_machines.get)
         self.records = Records(_Record, dropped=self._dropped)
         metrics, labels = access.context.metrics, ("namespace", "name")
         self._reclaims = metrics.counter("fivespot_emergency_reclaims_total", "Emergency reclaims.", labels)
@@ -205,7 +207,9 @@ class EmergencyReconciler:
     async def _report(
         self, obj: Object, view: WorkloadView, condition: Condition | None, again: float | None = None
     ) -> Result:
-        await self._reporter.write(obj, view.status, [condition] if condition else [], [_ARMED])
+        await self._reporter.write(
+            obj, self.records.of(obj).status, view.status, [condition] if condition else [], [_ARMED]
+        )
         return Result(requeue_after=again)
 
     def _without_access(self) -> Iterable[tuple[tuple[str, ...], float]]:

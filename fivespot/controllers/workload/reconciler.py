@@ -21,17 +21,19 @@ from fivespot.runtime import (
     Key,
     NotFoundError,
     Object,
+    Records,
     Result,
     merge_patch,
 )
 from fivespot.runtime.errors import NotLeaderError
+from fivespot.runtime.status_writer import StatusRecord
 
 from .access import WorkloadAccess
 from .conditions import Problem, Reporter, describe
 from .kata import KataCopies
 from .links import Link, NoTurn
 from .nodes import NODES, node_spec
-from .returns import LastNodes
+from .returns import LastNodes, Lingering
 from .taints import plan_taints
 from .view import Kata, SecretRef, Spec, WorkloadView, read_workload_view
 
@@ -49,9 +51,15 @@ _WRITERS: Final = 8
 
 def build(access: WorkloadAccess) -> Controller:
     reconciler = WorkloadReconciler(access)
-    controller = access.controller("workload", reconciler, records=reconciler.last_nodes.records)
+    controller = access.controller("workload", reconciler, records=reconciler.records)
     access.watch_inputs(controller)
     return controller
+
+
+@dataclass(slots=True)
+class _Record:
+    last_node: Lingering = field(default_factory=Lingering)
+    status: StatusRecord = field(default_factory=StatusRecord)
 
 
 @dataclass(slots=True)
@@ -73,9 +81,10 @@ class WorkloadReconciler:
     def __init__(self, access: WorkloadAccess) -> None:
         self._access = access
         self._context = access.context
-        self.last_nodes = LastNodes(access)
+        self.records = Records(_Record)
+        self._last_nodes = LastNodes(access)
         self._copies = KataCopies(access)
-        self._reporter = Reporter(access.context)
+        self._reporter = Reporter(access.context, access.scheduled_machines.get)
         self._writers = asyncio.Semaphore(_WRITERS)
 
     async def reconcile(self, key: Key) -> Result:
@@ -118,7 +127,7 @@ class WorkloadReconciler:
 
     def _last_node(self, obj: Object, view: WorkloadView, link: Link | None, report: _Report) -> float | None:
         """Report whether the last Node is back; return the seconds after which to look again."""
-        seen = self.last_nodes.look(obj, view, link)
+        seen = self._last_nodes.look(obj, view, link, self.records.of(obj).last_node)
         report.last_node = None if seen.passed_on else view.status.last_node
         if seen.condition is not None:
             report.conditions.append(seen.condition)
@@ -221,4 +230,5 @@ class WorkloadReconciler:
         elif self._access.secrets[obj.head.namespace].synced:
             kata_hash = self._copies.hash_of(obj)
         fields = {"kata_hash": kata_hash, "kubeconfig": report.kubeconfig, "last_node": report.last_node}
-        await self._reporter.write(obj, view.status, report.conditions, report.absent, **fields)
+        record = self.records.of(obj).status
+        await self._reporter.write(obj, record, view.status, report.conditions, report.absent, **fields)

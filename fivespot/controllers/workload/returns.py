@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from fivespot.api import ConditionType
 from fivespot.contract import clean
-from fivespot.runtime import Condition, Key, Object, Records, find_condition
+from fivespot.runtime import Condition, Key, Object, find_condition
 
 from .access import WorkloadAccess
 from .links import Link
@@ -37,22 +37,19 @@ class Sighting(NamedTuple):
 
 
 @dataclass(slots=True)
-class _Record:
+class Lingering:
     """:ivar ready_since: since when the Node has been seen Ready without a Machine, on the monotonic clock."""
 
     ready_since: float | None = None
 
 
 class LastNodes:
-    """:ivar records: for the controller to keep."""
-
     def __init__(self, access: WorkloadAccess) -> None:
         self._access = access
-        self.records = Records(_Record)
 
-    def look(self, obj: Object, view: WorkloadView, link: Link | None) -> Sighting:
+    def look(self, obj: Object, view: WorkloadView, link: Link | None, record: Lingering) -> Sighting:
         """:param link: None if the cluster cannot be read."""
-        status, record, cluster = view.status, self.records.of(obj), view.spec.cluster_name
+        status, cluster = view.status, view.spec.cluster_name
         since, record.ready_since = record.ready_since, None
         # While the infrastructure object exists, the clean-up is still to come.
         left = status.machine_ref or status.infrastructure_ref or self._access.machine_of(obj)

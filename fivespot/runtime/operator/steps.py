@@ -22,7 +22,7 @@ from fivespot.runtime.errors import (
     TerminalError,
 )
 from fivespot.runtime.models import Status
-from fivespot.runtime.objects import Condition, Object, find_condition, merge_diff, merge_patch
+from fivespot.runtime.objects import Condition, Object, find_condition, merge_diff
 from fivespot.runtime.objects.models import Body, fields_of
 from fivespot.runtime.reconcile import DONE, Result, ensure_finalizer, remove_finalizer
 
@@ -212,7 +212,13 @@ class _Run(Generic[T]):
     async def _write(
         self, result: Any, ready: Condition | None, *, overrule: bool = False, attempts: int = ATTEMPTS
     ) -> None:
-        """Write the result of a run and Ready. :param overrule: also if the result has a Ready of its own."""
+        """Write the result of a run and Ready.
+
+        ``StatusWriter`` gives up when the object has changed, and leaves the status to the next run. Here the result
+        may be the only record of what the run did, so it is merged into the newest state of the object.
+
+        :param overrule: write ``ready`` even if the result has a Ready of its own.
+        """
         context, reports = self._context, self._declared.status is not None
         if not reports and result is None:
             return
@@ -231,8 +237,7 @@ class _Run(Generic[T]):
                 old, result, ready, removed=context._removed, kept=kept, generation=generation, now=context.now
             )
             if change := merge_diff(old, new):
-                patch = merge_patch({"status": change}, current.head)
-                answer = await self._client.patch(self._resource, read.key, patch, subresource="status")
+                answer = await self._client.patch_status(self._resource, current.head, change)
                 if current.head.version == read.head.version:
                     context.object = answer
 
