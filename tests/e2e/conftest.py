@@ -2,7 +2,7 @@
 
 ``environment`` is shared by all of them, which one worker runs: a control plane with Cluster API's core manager, the
 simulated providers and `fivespot manager` under the shipped rights. A test takes a namespace of its own from
-``scenario`` or ``environment.namespace``.
+``rig`` or ``environment.namespace``.
 
 Cluster API takes its time (it retries a drain every 20 seconds), so tests marked ``together`` run concurrently, in
 threads: all of one module begin when the first of them is due. Such a test takes ``environment`` and its parameters,
@@ -22,8 +22,8 @@ import pytest
 import testhosts
 from controlplane import BuildFailed, GoUnavailable, build_cluster_api
 from support.environment import Environment
-from support.live_scenario import LiveScenario
 from support.log_folder import log_folder, worker_name
+from support.rig import Rig
 
 _RUNS = pytest.StashKey[dict[str, "Future[None]"]]()
 _SECONDS = 300.0
@@ -113,8 +113,8 @@ def hosts_available() -> None:
 
 
 @pytest.fixture
-def scenario(request: pytest.FixtureRequest, environment: Environment) -> Iterator[LiveScenario]:
+def rig(request: pytest.FixtureRequest, environment: Environment) -> Iterator[Rig]:
     """A ScheduledMachine that is not created yet, in a namespace with a usable Cluster."""
     namespace = environment.namespace(request.node.name)
-    yield LiveScenario(environment, namespace)
+    yield Rig.on(environment, namespace)
     environment.delete_namespace(namespace)

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from support.environment import Environment
-from support.live_scenario import LiveScenario
 from support.machines import MACHINE, SCHEDULE, reference, schedule
 from support.moves import as_clusterctl_installs, move, written
+from support.rig import Rig
 
 ALWAYS = {"windows": [{"days": ["mon-sun"], "start": "00:00", "end": "24:00"}]}
 
@@ -22,19 +22,19 @@ def test_a_moved_cluster_keeps_its_machines_and_follows_their_schedules(
 ) -> None:
     # By default Cluster API reconciles an object once a second, which the other tests do without.
     target = own_environment(feature_gates={})
-    source = LiveScenario(environment, environment.namespace("move"))
+    source = Rig.on(environment, environment.namespace("move"))
     namespace = source.namespace
     as_clusterctl_installs(environment.api)
     as_clusterctl_installs(target.api)
     environment.api.create(schedule("hours", namespace, ALWAYS))
-    before = source.run(active=None, schedule=reference(), nodeDrainTimeout="0s")
+    before = source.bring_up(active=None, schedule=reference(), nodeDrainTimeout="0s")
     marks = [(w, w.plane.audit_log.mark()) for w in (environment, target)]
 
     move(environment, target, namespace, tmp_path)
 
     assert source.find() is None
     assert source.present() == []
-    moved = LiveScenario(target, namespace)
+    moved = Rig.on(target, namespace)
     after = moved.wait_ready(60)
     assert after["spec"]["providerID"] == before["spec"]["providerID"], "the same machine"
     [owner] = after["metadata"]["ownerReferences"]
@@ -54,11 +54,11 @@ def test_a_moved_cluster_keeps_its_machines_and_follows_their_schedules(
     assert target.api.get(*MACHINE, "web", namespace)["metadata"]["finalizers"]
 
     # The target has the feature gates that users have, so a whole lifecycle runs here.
-    scenario = LiveScenario(target, target.namespace("default-gates"))
-    machine = scenario.run()
-    scenario.active(False)
+    rig = Rig.on(target, target.namespace("default-gates"))
+    machine = rig.bring_up()
+    rig.active(False)
     # A verdict that changes back within milliseconds may not be seen, and then nothing is replaced.
-    scenario.until(lambda: scenario.begun(machine), what="the Machine goes")
-    scenario.active(True)
-    scenario.wait_ready(60, after=machine)
+    rig.until(lambda: rig.begun(machine), what="the Machine goes")
+    rig.active(True)
+    rig.wait_ready(60, after=machine)
     assert target.forbidden() == []

@@ -8,8 +8,9 @@ from __future__ import annotations
 import pytest
 
 from harness import MANAGER_USER
+from support.drains import add_budget, add_pod, pod_phase, seconds_to_deprovision
 from support.environment import Environment
-from support.live_scenario import LiveScenario
+from support.rig import Rig
 
 pytestmark = pytest.mark.together
 
@@ -22,98 +23,98 @@ POD = "work"
 VOLUME = "kubernetes.io/csi/example.com^data"
 
 
-def attach_volume(scenario: LiveScenario) -> None:
+def attach_volume(rig: Rig) -> None:
     """Report an attached volume as kubelet and the attach/detach controller do."""
     attached = {"volumesAttached": [{"name": VOLUME, "devicePath": ""}], "volumesInUse": [VOLUME]}
-    scenario.api.patch_status("v1", "Node", scenario.node_name, None, attached)
+    rig.api.patch_status("v1", "Node", rig.node_name, None, attached)
 
 
-def cordoned(scenario: LiveScenario, node: str) -> bool:
-    found = scenario.node(node)
+def cordoned(rig: Rig, node: str) -> bool:
+    found = rig.node(node)
     return found is not None and found["spec"].get("unschedulable") is True
 
 
 @pytest.mark.contract("B2.5")
 def test_a_disruption_budget_holds_the_drain_until_the_timeout(environment: Environment) -> None:
-    scenario = LiveScenario(environment, environment.namespace("budget"))
-    scenario.run(nodeDrainTimeout="15s")
-    scenario.pod()
-    scenario.budget()
-    node = scenario.node_name
-    scenario.active(False)
-    scenario.wait_deleting("DrainingNode")
+    rig = Rig.on(environment, environment.namespace("budget"))
+    rig.bring_up(nodeDrainTimeout="15s")
+    add_pod(rig)
+    add_budget(rig)
+    node = rig.node_name
+    rig.active(False)
+    rig.wait_deleting("DrainingNode")
     # The message names the Pod and the budget.
-    scenario.wait_message(f"Pod {scenario.namespace}/{POD}.*disruption budget {POD}")
-    assert scenario.status["phase"] == "ShuttingDown"
-    assert cordoned(scenario, node)
-    infrastructure = scenario.child(scenario.infrastructure)
+    rig.wait_message(f"Pod {rig.namespace}/{POD}.*disruption budget {POD}")
+    assert rig.status["phase"] == "ShuttingDown"
+    assert cordoned(rig, node)
+    infrastructure = rig.child(rig.infrastructure)
     assert infrastructure is not None
     assert "deletionTimestamp" not in infrastructure["metadata"], "still needed by what runs on it"
-    scenario.wait_phase("Inactive", timeout=TICKS)
-    scenario.wait_gone()
-    assert scenario.pod_phase() in {"Running", "gone"}, "never evicted: it went down with its node"
+    rig.wait_phase("Inactive", timeout=TICKS)
+    rig.wait_gone()
+    assert pod_phase(rig) in {"Running", "gone"}, "never evicted: it went down with its node"
 
 
 @pytest.mark.contract("B2.5")
 def test_a_drain_continues_once_the_budget_allows_it(environment: Environment) -> None:
-    scenario = LiveScenario(environment, environment.namespace("allowed"))
-    scenario.run(nodeDrainTimeout="10m")
-    scenario.pod()
-    scenario.budget()
-    scenario.active(False)
-    scenario.wait_deleting("DrainingNode")
-    assert scenario.pod_phase() == "Running"
-    scenario.api.delete("policy/v1", "PodDisruptionBudget", "work", scenario.namespace)
-    scenario.until(lambda: scenario.pod_phase() == "gone", TICKS, what="the Pod is evicted at the next look")
+    rig = Rig.on(environment, environment.namespace("allowed"))
+    rig.bring_up(nodeDrainTimeout="10m")
+    add_pod(rig)
+    add_budget(rig)
+    rig.active(False)
+    rig.wait_deleting("DrainingNode")
+    assert pod_phase(rig) == "Running"
+    rig.api.delete("policy/v1", "PodDisruptionBudget", "work", rig.namespace)
+    rig.until(lambda: pod_phase(rig) == "gone", TICKS, what="the Pod is evicted at the next look")
 
 
 @pytest.mark.contract("B2.5")
 def test_pods_without_a_budget_are_evicted(environment: Environment) -> None:
-    scenario = LiveScenario(environment, environment.namespace("evicted"))
-    scenario.run(nodeDrainTimeout="10m")
-    scenario.pod()
-    scenario.active(False)
-    scenario.until(lambda: scenario.pod_phase() == "gone", TICKS, what="the Pod is evicted")
-    scenario.wait_phase("Inactive", timeout=TICKS)
-    scenario.wait_gone()
+    rig = Rig.on(environment, environment.namespace("evicted"))
+    rig.bring_up(nodeDrainTimeout="10m")
+    add_pod(rig)
+    rig.active(False)
+    rig.until(lambda: pod_phase(rig) == "gone", TICKS, what="the Pod is evicted")
+    rig.wait_phase("Inactive", timeout=TICKS)
+    rig.wait_gone()
 
 
 @pytest.mark.contract("B2.5")
 def test_a_pod_that_does_not_end_is_named(environment: Environment) -> None:
-    scenario = LiveScenario(environment, environment.namespace("endless"))
-    scenario.run(nodeDrainTimeout="15s")
-    scenario.pod(ends="never")
-    scenario.active(False)
-    scenario.wait_message(f"Pod {scenario.namespace}/{POD}.*deletionTimestamp", TICKS)
-    scenario.wait_phase("Inactive", timeout=TICKS)
-    scenario.wait_gone()
+    rig = Rig.on(environment, environment.namespace("endless"))
+    rig.bring_up(nodeDrainTimeout="15s")
+    add_pod(rig, ends="never")
+    rig.active(False)
+    rig.wait_message(f"Pod {rig.namespace}/{POD}.*deletionTimestamp", TICKS)
+    rig.wait_phase("Inactive", timeout=TICKS)
+    rig.wait_gone()
 
 
 @pytest.mark.contract("B2.5")
 def test_a_drain_timeout_of_zero_skips_the_drain_and_the_wait_for_volumes(environment: Environment) -> None:
-    scenario = LiveScenario(environment, environment.namespace("undrained"))
-    scenario.run(nodeDrainTimeout="0s")
-    scenario.pod()
-    scenario.budget()
-    attach_volume(scenario)
-    node = scenario.node_name
+    rig = Rig.on(environment, environment.namespace("undrained"))
+    rig.bring_up(nodeDrainTimeout="0s")
+    add_pod(rig)
+    add_budget(rig)
+    attach_volume(rig)
+    node = rig.node_name
     mark = environment.plane.audit_log.mark()
-    scenario.active(False)
-    scenario.wait_phase("Inactive", timeout=TICKS)
-    assert scenario.seconds_to_deprovision(mark, user=MANAGER_USER, verb="delete") < AT_ONCE
-    scenario.wait_gone()
-    assert scenario.node(node) is None
-    assert scenario.pod_phase() in {"Running", "gone"}, "it was not asked to go"
+    rig.active(False)
+    rig.wait_phase("Inactive", timeout=TICKS)
+    assert seconds_to_deprovision(environment, rig, mark, user=MANAGER_USER, verb="delete") < AT_ONCE
+    rig.wait_gone()
+    assert rig.node(node) is None
+    assert pod_phase(rig) in {"Running", "gone"}, "it was not asked to go"
 
 
 @pytest.mark.contract("B2.5")
 def test_an_attached_volume_is_waited_for_until_the_timeout(environment: Environment) -> None:
     """The counterpart of the test of `0s`, which would otherwise pass without any wait for volumes."""
-    scenario = LiveScenario(environment, environment.namespace("volume"))
-    scenario.run(nodeDrainTimeout="15s")
-    attach_volume(scenario)
-    scenario.active(False)
-    scenario.wait_deleting("WaitingForVolumeDetach")
-    scenario.wait_message("[Vv]olume")
-    scenario.wait_phase("Inactive", timeout=TICKS)
-    scenario.wait_gone()
+    rig = Rig.on(environment, environment.namespace("volume"))
+    rig.bring_up(nodeDrainTimeout="15s")
+    attach_volume(rig)
+    rig.active(False)
+    rig.wait_deleting("WaitingForVolumeDetach")
+    rig.wait_message("[Vv]olume")
+    rig.wait_phase("Inactive", timeout=TICKS)
+    rig.wait_gone()

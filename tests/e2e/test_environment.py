@@ -6,8 +6,8 @@ import pytest
 
 from controlplane import ApiError
 from support.environment import Environment
-from support.live_scenario import LiveScenario
 from support.processes import LOOPBACK, listening
+from support.rig import Rig
 
 
 def test_cluster_apis_own_manager_listens_on_loopback_only(environment: Environment) -> None:
@@ -37,9 +37,9 @@ def test_cluster_apis_webhooks_validate_writes(environment: Environment) -> None
 def test_cluster_apis_conversion_webhook_serves_both_versions_of_a_machine(environment: Environment) -> None:
     if environment.core_version == "v1beta1":
         pytest.skip("this release of Cluster API serves one version only")
-    scenario = LiveScenario(environment, environment.namespace("converted"))
-    newer = scenario.run(nodeDrainTimeout="90s")
-    older = environment.api.get("cluster.x-k8s.io/v1beta1", "Machine", scenario.name, scenario.namespace)
+    rig = Rig.on(environment, environment.namespace("converted"))
+    newer = rig.bring_up(nodeDrainTimeout="90s")
+    older = environment.api.get("cluster.x-k8s.io/v1beta1", "Machine", rig.name, rig.namespace)
     assert newer["spec"]["deletion"]["nodeDrainTimeoutSeconds"] == 90
     assert older["spec"]["nodeDrainTimeout"] == "1m30s"
-    assert older["spec"]["infrastructureRef"]["apiVersion"] == scenario.infrastructure[0]
+    assert older["spec"]["infrastructureRef"]["apiVersion"] == rig.infrastructure[0]

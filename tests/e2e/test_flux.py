@@ -17,7 +17,7 @@ from support import eventually, flux
 from support.capacities import CAPACITY, scaling
 from support.deployments import add_templates, machine_deployment
 from support.environment import POLL, Environment
-from support.live_scenario import LiveScenario
+from support.rig import Rig
 from support.transcript import DOCS
 
 FLEET = ("--controllers=scheduledcapacity,scheduledmachineset", "--require-admission-policy")
@@ -42,9 +42,9 @@ def deployments(environment: Environment) -> Resource:
 @pytest.mark.contract("E10")
 @pytest.mark.usefixtures("fleet")
 def test_a_capacity_takes_over_a_machine_deployment_of_four_and_no_machine_is_deleted(
-    environment: Environment, scenario: LiveScenario, git: flux.Repository, request: pytest.FixtureRequest
+    environment: Environment, rig: Rig, git: flux.Repository, request: pytest.FixtureRequest
 ) -> None:
-    api, namespace, mark = environment.api, scenario.namespace, environment.plane.audit_log.mark()
+    api, namespace, mark = environment.api, rig.namespace, environment.plane.audit_log.mark()
     templates = add_templates(environment, namespace, request)
     resource, deployment = (
         deployments(environment),
@@ -83,16 +83,16 @@ def test_a_capacity_takes_over_a_machine_deployment_of_four_and_no_machine_is_de
 @pytest.mark.contract("B4.9")
 @pytest.mark.usefixtures("fleet")
 def test_flux_passes_waits_and_fails_alike_on_a_machine_a_set_and_a_capacity(
-    environment: Environment, scenario: LiveScenario, git: flux.Repository, request: pytest.FixtureRequest
+    environment: Environment, rig: Rig, git: flux.Repository, request: pytest.FixtureRequest
 ) -> None:
-    api, namespace = environment.api, scenario.namespace
+    api, namespace = environment.api, rig.namespace
     templates = add_templates(environment, namespace, request, create="Never")
     resource = deployments(environment)
     api.create(machine_deployment(environment, "pool", namespace, templates, replicas=0))
-    environment.schedules.create(namespace, scenario.name, active=False)
+    environment.schedules.create(namespace, rig.name, active=False)
 
     def objects(ready_timeout: str) -> list[dict]:
-        alone = scenario.body(script={"create": "Never"}, readyTimeout=ready_timeout)
+        alone = rig.body(script={"create": "Never"}, readyTimeout=ready_timeout)
         spec = {"template": {"spec": alone["spec"]}, "hosts": [{"name": "member"}]}
         together = {**alone, "apiVersion": f"{names.GROUP}/v1alpha1", "kind": names.SET_KIND, "spec": spec}
         given = {"schedule": alone["spec"]["schedule"], "capacity": {"activeValue": 1}, "readyTimeout": ready_timeout}
@@ -103,7 +103,7 @@ def test_flux_passes_waits_and_fails_alike_on_a_machine_a_set_and_a_capacity(
         return all(find_condition(obj["status"]["conditions"], type_) for obj in found)
 
     assert git.sync(objects("1h"), wait=PATIENT) == ""
-    scenario.active(True)
+    rig.active(True)
     eventually(lambda: says("Reconciling"), 60, what="all three are starting", poll=POLL)
     assert git.sync(objects("1h"), wait="10s").count("'InProgress'") == 3
     for obj in objects("1s"):
@@ -111,18 +111,18 @@ def test_flux_passes_waits_and_fails_alike_on_a_machine_a_set_and_a_capacity(
 
 
 def test_the_emergency_command_outlasts_a_sync_unless_the_manifest_has_the_field(
-    environment: Environment, scenario: LiveScenario, git: flux.Repository
+    environment: Environment, rig: Rig, git: flux.Repository
 ) -> None:
     [command] = re.findall(r"`kubectl ([^`]*killSwitch[^`]*)`", (DOCS / "operate" / "runbooks.md").read_text())
-    *plain, flag = shlex.split(command.replace("NAMESPACE", scenario.namespace).replace("NAME", scenario.name))
-    manifest = scenario.body()
+    *plain, flag = shlex.split(command.replace("NAMESPACE", rig.namespace).replace("NAME", rig.name))
+    manifest = rig.body()
 
     def outlasts(*arguments: str) -> bool:
         git.sync([manifest])
         environment.plane.kubectl(*arguments)
-        assert scenario.get()["spec"]["killSwitch"]
+        assert rig.get()["spec"]["killSwitch"]
         git.sync([manifest])
-        return bool(scenario.get()["spec"]["killSwitch"])
+        return bool(rig.get()["spec"]["killSwitch"])
 
     assert not outlasts(*plain)
     assert outlasts(*plain, flag)

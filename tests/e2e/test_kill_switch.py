@@ -6,8 +6,9 @@ import pytest
 
 from controlplane.credentials import ADMIN
 from harness import MANAGER_USER
+from support.drains import add_budget, add_pod, pod_phase, seconds_to_deprovision
 from support.environment import Environment
-from support.live_scenario import LiveScenario
+from support.rig import Rig
 
 pytestmark = pytest.mark.together
 
@@ -18,42 +19,40 @@ AT_ONCE = 15.0
 HOOKS = "machine.cluster.x-k8s.io/backup"
 
 
-def busy(environment: Environment, name: str, **spec: object) -> LiveScenario:
+def busy(environment: Environment, name: str, **spec: object) -> Rig:
     """A machine with a Pod whose disruption budget forbids eviction."""
-    scenario = LiveScenario(environment, environment.namespace(name))
-    scenario.run(nodeDrainTimeout="1h", **spec)
-    scenario.pod()
-    scenario.budget()
-    return scenario
+    rig = Rig.on(environment, environment.namespace(name))
+    rig.bring_up(nodeDrainTimeout="1h", **spec)
+    add_pod(rig)
+    add_budget(rig)
+    return rig
 
 
 @pytest.mark.contract("B1.14", "B2.6")
 def test_the_kill_switch_deletes_without_drain_or_grace(environment: Environment) -> None:
-    scenario = busy(environment, "killed", gracefulShutdownTimeout="1h")
+    rig = busy(environment, "killed", gracefulShutdownTimeout="1h")
     volume = "kubernetes.io/csi/example.com^data"
-    scenario.api.patch_status(
-        "v1", "Node", scenario.node_name, None, {"volumesAttached": [{"name": volume, "devicePath": ""}]}
-    )
+    rig.api.patch_status("v1", "Node", rig.node_name, None, {"volumesAttached": [{"name": volume, "devicePath": ""}]})
     mark = environment.plane.audit_log.mark()
-    scenario.edit(killSwitch=True)
-    scenario.wait_phase("Terminated", "KillSwitchActivated", timeout=TICKS)
-    assert scenario.seconds_to_deprovision(mark, user=MANAGER_USER, verb="delete") < AT_ONCE
-    scenario.wait_gone()
-    assert scenario.pod_phase() in {"Running", "gone"}, "it was not asked to go"
-    scenario.edit(killSwitch=False)
+    rig.edit(killSwitch=True)
+    rig.wait_phase("Terminated", "KillSwitchActivated", timeout=TICKS)
+    assert seconds_to_deprovision(environment, rig, mark, user=MANAGER_USER, verb="delete") < AT_ONCE
+    rig.wait_gone()
+    assert pod_phase(rig) in {"Running", "gone"}, "it was not asked to go"
+    rig.edit(killSwitch=False)
     # B1.15
-    scenario.wait_ready()
+    rig.wait_ready()
 
 
 @pytest.mark.contract("B2.6")
 def test_the_kill_switch_stops_a_drain_in_progress(environment: Environment) -> None:
-    scenario = busy(environment, "midway")
-    scenario.active(False)
-    scenario.wait_deleting("DrainingNode")
-    scenario.edit(killSwitch=True)
-    scenario.wait_phase("Terminated", "KillSwitchActivated", timeout=TICKS)
-    scenario.wait_gone()
-    assert scenario.pod_phase() in {"Running", "gone"}
+    rig = busy(environment, "midway")
+    rig.active(False)
+    rig.wait_deleting("DrainingNode")
+    rig.edit(killSwitch=True)
+    rig.wait_phase("Terminated", "KillSwitchActivated", timeout=TICKS)
+    rig.wait_gone()
+    assert pod_phase(rig) in {"Running", "gone"}
 
 
 @pytest.mark.contract("B2.6")
@@ -66,17 +65,17 @@ def test_the_kill_switch_stops_a_drain_in_progress(environment: Environment) -> 
     ids=["pre-drain", "pre-terminate"],
 )
 def test_lifecycle_hooks_are_respected_and_named(environment: Environment, hook: str, reason: str) -> None:
-    scenario = busy(environment, "hook")
-    scenario.annotate_machine(**{hook: "backup-operator"})
-    scenario.edit(killSwitch=True)
-    scenario.wait_deleting(reason)
-    scenario.wait_message("backup")
-    infrastructure = scenario.child(scenario.infrastructure)
+    rig = busy(environment, "hook")
+    rig.of(rig.machines).annotate({hook: "backup-operator"})
+    rig.edit(killSwitch=True)
+    rig.wait_deleting(reason)
+    rig.wait_message("backup")
+    infrastructure = rig.child(rig.infrastructure)
     assert infrastructure is not None
     assert "deletionTimestamp" not in infrastructure["metadata"]
-    assert scenario.status["phase"] == "ShuttingDown"
+    assert rig.status["phase"] == "ShuttingDown"
     mark = environment.plane.audit_log.mark()
-    scenario.annotate_machine(**{hook: None})
-    scenario.wait_phase("Terminated", "KillSwitchActivated", timeout=TICKS)
-    assert scenario.seconds_to_deprovision(mark, user=ADMIN, verb="patch") < AT_ONCE
-    scenario.wait_gone()
+    rig.of(rig.machines).annotate({hook: None})
+    rig.wait_phase("Terminated", "KillSwitchActivated", timeout=TICKS)
+    assert seconds_to_deprovision(environment, rig, mark, user=ADMIN, verb="patch") < AT_ONCE
+    rig.wait_gone()

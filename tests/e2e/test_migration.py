@@ -13,8 +13,8 @@ from controlplane import select
 from harness import MANAGER_USER, ManagerProcess
 from harness.wait import eventually
 from support.environment import Environment, at_once
-from support.live_scenario import LiveScenario
 from support.machines import MACHINE
+from support.rig import Rig
 
 Json = dict[str, Any]
 
@@ -25,12 +25,12 @@ LABELS = {"cluster.x-k8s.io/cluster-name": "prod"}
 KATA = {"kind": "ConfigMap", "name": "kata-settings"}
 
 
-def leave(scenario: LiveScenario, phase: str, *, active: bool, running: bool, **spec: Any) -> None:
+def leave(rig: Rig, phase: str, *, active: bool, running: bool, **spec: Any) -> None:
     """A ScheduledMachine with the finalizer, status and, if ``running``, the objects that 5-Spot leaves."""
-    scenario.provider.create(scenario.namespace, scenario.name, active=active)
-    body = scenario.body(**spec)
+    rig.provider.create(rig.namespace, rig.name, active=active)
+    body = rig.body(**spec)
     body["metadata"]["finalizers"] = [FINALIZER]
-    owner = scenario.api.create(body)["metadata"]
+    owner = rig.api.create(body)["metadata"]
     ready = {"type": "Ready", "status": "True", "reason": "ReconcileSucceeded", "message": ""}
     status: Json = {
         "phase": phase,
@@ -42,26 +42,26 @@ def leave(scenario: LiveScenario, phase: str, *, active: bool, running: bool, **
         "spotSchedule": {"resolved": True, "active": active, "reason": "Resolved"},
     }
     if running:
-        make_children(scenario, owner)
-        status["machineRef"] = {"apiVersion": scenario.machines[0], "kind": "Machine", "name": scenario.name}
+        make_children(rig, owner)
+        status["machineRef"] = {"apiVersion": rig.machines[0], "kind": "Machine", "name": rig.name}
         status["lastScheduledTime"] = CREATED
-    scenario.api.patch_status(*MACHINE, scenario.name, scenario.namespace, status)
+    rig.api.patch_status(*MACHINE, rig.name, rig.namespace, status)
 
 
-def make_children(scenario: LiveScenario, owner: Json) -> None:
+def make_children(rig: Rig, owner: Json) -> None:
     metadata = {
-        "name": scenario.name,
-        "namespace": scenario.namespace,
-        "labels": {**LABELS, "5spot.finos.org/scheduled-machine": scenario.name},
+        "name": rig.name,
+        "namespace": rig.namespace,
+        "labels": {**LABELS, "5spot.finos.org/scheduled-machine": rig.name},
     }
-    for api_version, kind in (scenario.bootstraps, scenario.infrastructure):
-        scenario.api.create({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": {}})
-    reference = {"apiVersion": MACHINE[0], "kind": MACHINE[1], "name": scenario.name, "uid": owner["uid"]}
+    for api_version, kind in (rig.bootstraps, rig.infrastructure):
+        rig.api.create({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": {}})
+    reference = {"apiVersion": MACHINE[0], "kind": MACHINE[1], "name": rig.name, "uid": owner["uid"]}
     owners = [{**reference, "controller": True, "blockOwnerDeletion": True}]
-    bootstrap, infrastructure = (_reference(scenario, kind) for kind in (scenario.bootstraps, scenario.infrastructure))
-    scenario.api.create(
+    bootstrap, infrastructure = (_reference(rig, kind) for kind in (rig.bootstraps, rig.infrastructure))
+    rig.api.create(
         {
-            "apiVersion": scenario.machines[0],
+            "apiVersion": rig.machines[0],
             "kind": "Machine",
             "metadata": {**metadata, "ownerReferences": owners},
             "spec": {
@@ -73,19 +73,19 @@ def make_children(scenario: LiveScenario, owner: Json) -> None:
     )
 
 
-def _reference(scenario: LiveScenario, kind: tuple[str, str]) -> Json:
-    if scenario.environment.core_version == "v1beta1":
-        return {"apiVersion": kind[0], "kind": kind[1], "name": scenario.name, "namespace": scenario.namespace}
-    return {"apiGroup": kind[0].partition("/")[0], "kind": kind[1], "name": scenario.name}
+def _reference(rig: Rig, kind: tuple[str, str]) -> Json:
+    if rig.machines[0].endswith("/v1beta1"):
+        return {"apiVersion": kind[0], "kind": kind[1], "name": rig.name, "namespace": rig.namespace}
+    return {"apiGroup": kind[0].partition("/")[0], "kind": kind[1], "name": rig.name}
 
 
-def runs(scenario: LiveScenario) -> bool:
-    machine = scenario.machine()
+def runs(rig: Rig) -> bool:
+    machine = rig.machine()
     return bool(machine.get("status", {}).get("phase") == "Running")
 
 
-def uids(scenario: LiveScenario) -> list[str]:
-    found = (scenario.child(kind) for kind in scenario.children)
+def uids(rig: Rig) -> list[str]:
+    found = (rig.child(kind) for kind in rig.children)
     return [child["metadata"]["uid"] for child in found if child and "deletionTimestamp" not in child["metadata"]]
 
 
@@ -95,7 +95,7 @@ def test_a_dry_run_lists_the_steps_and_the_take_over_keeps_wanted_machines(
     namespace = environment.namespace("takeover")
     environment.manager.stop()
     up, sticky, kata, over, wanted, cleared = (
-        LiveScenario(environment, namespace, name) for name in ("up", "sticky", "kata", "over", "wanted", "cleared")
+        Rig.on(environment, namespace, name) for name in ("up", "sticky", "kata", "over", "wanted", "cleared")
     )
     leave(up, "Active", active=True, running=True)
     leave(sticky, "Error", active=True, running=True)
@@ -103,10 +103,10 @@ def test_a_dry_run_lists_the_steps_and_the_take_over_keeps_wanted_machines(
     leave(over, "Active", active=False, running=True, nodeDrainTimeout="2m")
     leave(wanted, "Error", active=True, running=False)
     leave(cleared, "Terminated", active=False, running=False)
-    for scenario in (up, sticky, kata, over):
-        scenario.until(lambda scenario=scenario: runs(scenario), what=f"{scenario.name} runs")  # type: ignore[misc]
-    staying = {scenario.name: uids(scenario) for scenario in (up, sticky, kata)}
-    before = {scenario.name: scenario.get() for scenario in (up, sticky, kata, over, wanted, cleared)}
+    for rig in (up, sticky, kata, over):
+        rig.until(lambda rig=rig: runs(rig), what=f"{rig.name} runs")  # type: ignore[misc]
+    staying = {rig.name: uids(rig) for rig in (up, sticky, kata)}
+    before = {rig.name: rig.get() for rig in (up, sticky, kata, over, wanted, cleared)}
 
     mark = environment.plane.audit_log.mark()
     # The usual manager starts when the dry run is over.
@@ -131,11 +131,11 @@ def test_a_dry_run_lists_the_steps_and_the_take_over_keeps_wanted_machines(
         wanted.wait_ready,
         lambda: cleared.wait_phase("Inactive", "ScheduleInactive"),
     )
-    assert {scenario.name: uids(scenario) for scenario in (up, sticky, kata)} == staying
-    for scenario in (up, sticky, kata):
-        assert scenario.condition("UpToDate")["reason"] == "NoTemplateHash"
-        assert scenario.status["machineRef"]["uid"] == scenario.machine()["metadata"]["uid"]
-        assert scenario.status["spotSchedule"]["reference"] == {"kind": scenario.provider.kind, "name": scenario.name}
+    assert {rig.name: uids(rig) for rig in (up, sticky, kata)} == staying
+    for rig in (up, sticky, kata):
+        assert rig.condition("UpToDate")["reason"] == "NoTemplateHash"
+        assert rig.status["machineRef"]["uid"] == rig.machine()["metadata"]["uid"]
+        assert rig.status["spotSchedule"]["reference"] == {"kind": rig.provider.kind, "name": rig.name}
     unsupported = kata.condition("UnsupportedFields")
     assert unsupported["status"] == "True"
     assert {"kata", "killIfCommands"} <= set(unsupported["message"].replace(",", " ").replace("spec.", " ").split())

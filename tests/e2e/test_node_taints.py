@@ -7,25 +7,25 @@ import pytest
 from controlplane import select
 from harness import MANAGER_USER
 from support.environment import Environment
-from support.live_scenario import LiveScenario
 from support.machines import taint
+from support.rig import Rig
 
 KEY = "example.com/spot"
 
 
 @pytest.mark.contract("B2.7")
 def test_without_the_feature_gate_nothing_is_created(environment: Environment) -> None:
-    scenario = LiveScenario(environment, environment.namespace("gate-off"))
+    rig = Rig.on(environment, environment.namespace("gate-off"))
     mark = environment.plane.audit_log.mark()
-    scenario.create(nodeTaints=[taint(KEY, value="true")])
-    status = scenario.wait_phase("Error", "NodeTaintsUnsupported")
+    rig.create(nodeTaints=[taint(KEY, value="true")])
+    status = rig.wait_phase("Error", "NodeTaintsUnsupported")
     assert "MachineTaintPropagation" in status["message"], "the remedy"
-    assert scenario.condition("Stalled")["status"] == "True"
-    assert scenario.present() == []
+    assert rig.condition("Stalled")["status"] == "True"
+    assert rig.present() == []
     log = environment.plane.audit(since=mark)
-    tries = select(log, user=MANAGER_USER, verbs="create", namespace=scenario.namespace, rehearsals=True)
+    tries = select(log, user=MANAGER_USER, verbs="create", namespace=rig.namespace, rehearsals=True)
     tries = [event for event in tries if event["objectRef"]["resource"] != "events"]
     assert tries
     assert all("dryRun=All" in event["requestURI"] for event in tries), "only asked, and nothing else created before"
-    scenario.edit(nodeTaints=[])
-    scenario.wait_ready()
+    rig.edit(nodeTaints=[])
+    rig.wait_ready()

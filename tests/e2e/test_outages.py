@@ -11,8 +11,8 @@ import pytest
 
 from controlplane import FAST_GATES
 from support.environment import Environment
-from support.live_scenario import LiveScenario
 from support.machines import taint
+from support.rig import Rig
 
 TAINT = "example.com/spot"
 
@@ -24,10 +24,10 @@ def test_taints_reach_the_node_and_outages_of_cluster_api_are_survived(
 ) -> None:
     environment = own_environment(feature_gates={**FAST_GATES, "MachineTaintPropagation": True})
     namespace = environment.namespace("outage")
-    running, ending, coming = (LiveScenario(environment, namespace, name) for name in ("running", "ending", "coming"))
+    running, ending, coming = (Rig.on(environment, namespace, name) for name in ("running", "ending", "coming"))
     can_taint = environment.core_version == "v1beta2"
     running.create(nodeTaints=[taint(TAINT, value="true"), taint(TAINT, "NoExecute")] if can_taint else [])
-    ending.run()
+    ending.bring_up()
     coming.create(active=False)
     coming.wait_phase("Inactive")
     running.wait_ready()
@@ -41,21 +41,21 @@ def test_taints_reach_the_node_and_outages_of_cluster_api_are_survived(
     without_it_machines_are_errors_and_deletions_end(environment, running, ending, coming)
 
 
-def taints_reach_the_node(scenario: LiveScenario) -> None:
+def taints_reach_the_node(rig: Rig) -> None:
     def tainted() -> bool:
-        node = scenario.node()
+        node = rig.node()
         assert node is not None
         found = {(t["key"], t.get("value", ""), t["effect"]) for t in node["spec"].get("taints", [])}
         return {(TAINT, "true", "NoSchedule"), (TAINT, "", "NoExecute")} <= found
 
-    scenario.until(tainted, what="the Node carries the taints")
+    rig.until(tainted, what="the Node carries the taints")
     # The taints are permanent: a removed one is restored.
-    scenario.api.patch("v1", "Node", scenario.node_name, None, {"spec": {"taints": []}})
-    scenario.until(tainted, what="the Node carries them again")
+    rig.api.patch("v1", "Node", rig.node_name, None, {"spec": {"taints": []}})
+    rig.until(tainted, what="the Node carries them again")
 
 
 def while_its_webhooks_are_down_states_are_held(
-    environment: Environment, running: LiveScenario, ending: LiveScenario, coming: LiveScenario
+    environment: Environment, running: Rig, ending: Rig, coming: Rig
 ) -> None:
     """The length of the outage does not matter, because no timer of the contract starts with it."""
     before = running.machine()["metadata"]["uid"]
@@ -75,16 +75,16 @@ def while_its_webhooks_are_down_states_are_held(
     assert running.machine()["metadata"]["uid"] == before
 
 
-def without_it_machines_are_errors_and_deletions_end(environment: Environment, *scenarios: LiveScenario) -> None:
-    wanted = scenarios[0]
+def without_it_machines_are_errors_and_deletions_end(environment: Environment, *rigs: Rig) -> None:
+    wanted = rigs[0]
     environment.plane.cluster_api.uninstall()
     # While the definitions go, the message may be about a kind that takes no new objects.
     wanted.wait_message("Cluster API is not installed", 90)
     wanted.wait_phase("Error", "MachineCreationFailed")
     assert wanted.condition("Stalled")["status"] == "True"
     # There can be no children, so nothing holds a deletion.
-    for scenario in scenarios:
-        scenario.delete()
-    for scenario in scenarios:
-        scenario.until(lambda scenario=scenario: scenario.find() is None, what=f"{scenario.name} is gone")  # type: ignore[misc]
+    for rig in rigs:
+        rig.delete()
+    for rig in rigs:
+        rig.until(lambda rig=rig: rig.find() is None, what=f"{rig.name} is gone")  # type: ignore[misc]
     assert environment.manager.running

@@ -6,47 +6,47 @@ import pytest
 
 from controlplane import ApiError
 from support.environment import Environment
-from support.live_scenario import LiveScenario, machine_condition
 from support.machines import MACHINE
+from support.rig import Rig, machine_condition
 
 pytestmark = pytest.mark.together
 
 PAUSED = "cluster.x-k8s.io/paused"
 
 
-def pause_cluster(environment: Environment, scenario: LiveScenario, *, paused: bool) -> None:
+def pause_cluster(environment: Environment, rig: Rig, *, paused: bool) -> None:
     """Returns when Cluster API has seen it: its Machine controller reads the same cache of Clusters."""
-    environment.api.patch(*environment.clusters, "prod", scenario.namespace, {"spec": {"paused": paused}})
+    environment.api.patch(*environment.clusters, "prod", rig.namespace, {"spec": {"paused": paused}})
 
     def seen() -> bool:
-        cluster = environment.api.get(*environment.clusters, "prod", scenario.namespace)
+        cluster = environment.api.get(*environment.clusters, "prod", rig.namespace)
         return machine_condition(cluster, "Paused").get("status") == str(paused)
 
-    scenario.until(seen, what="Cluster API knows of the pause" if paused else "Cluster API knows of its end")
+    rig.until(seen, what="Cluster API knows of the pause" if paused else "Cluster API knows of its end")
     if not paused:
-        touch(scenario)
+        touch(rig)
 
 
-def touch(scenario: LiveScenario) -> None:
+def touch(rig: Rig) -> None:
     """Have Cluster API look at the Machine, unless it is gone.
 
     Its Machine controller does not notice the end of a Cluster's pause (1.14): it looks again at its next full pass,
     hours later, or when something touches the Machine.
     """
     try:
-        scenario.annotate_machine(**{"example.com/resumed": ""})
+        rig.of(rig.machines).annotate({"example.com/resumed": ""})
     except ApiError as error:
         if error.status != 404:
             raise
 
 
-def pause_object(environment: Environment, scenario: LiveScenario, *, paused: bool) -> None:
+def pause_object(environment: Environment, rig: Rig, *, paused: bool) -> None:
     note = {PAUSED: "" if paused else None}
-    environment.api.patch(*MACHINE, scenario.name, scenario.namespace, {"metadata": {"annotations": note}})
+    environment.api.patch(*MACHINE, rig.name, rig.namespace, {"metadata": {"annotations": note}})
 
 
-def pause_machine(environment: Environment, scenario: LiveScenario, *, paused: bool) -> None:
-    scenario.annotate_machine(**{PAUSED: "" if paused else None})
+def pause_machine(environment: Environment, rig: Rig, *, paused: bool) -> None:
+    rig.of(rig.machines).annotate({PAUSED: "" if paused else None})
 
 
 @pytest.mark.contract("B6.2")
@@ -55,30 +55,30 @@ def pause_machine(environment: Environment, scenario: LiveScenario, *, paused: b
 )
 def test_a_paused_machine_is_kept_and_deleted_once_unpaused(environment: Environment, pause: object) -> None:
     assert callable(pause)
-    scenario = LiveScenario(environment, environment.namespace("paused"))
-    machine = scenario.run()
-    pause(environment, scenario, paused=True)
-    scenario.wait_condition("Paused", "True")
-    scenario.active(False)
-    scenario.wait_phase("ShuttingDown", "Paused")
-    assert "deletionTimestamp" not in scenario.machine()["metadata"]
-    assert scenario.machine()["metadata"]["uid"] == machine["metadata"]["uid"]
-    pause(environment, scenario, paused=False)
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    scenario.wait_gone()
+    rig = Rig.on(environment, environment.namespace("paused"))
+    machine = rig.bring_up()
+    pause(environment, rig, paused=True)
+    rig.wait_condition("Paused", "True")
+    rig.active(False)
+    rig.wait_phase("ShuttingDown", "Paused")
+    assert "deletionTimestamp" not in rig.machine()["metadata"]
+    assert rig.machine()["metadata"]["uid"] == machine["metadata"]["uid"]
+    pause(environment, rig, paused=False)
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    rig.wait_gone()
 
 
 @pytest.mark.contract("B6.2")
 def test_a_kill_during_a_pause_is_requested_and_completes_once_cluster_api_is_unpaused(
     environment: Environment,
 ) -> None:
-    scenario = LiveScenario(environment, environment.namespace("killed"))
-    scenario.run()
-    pause_cluster(environment, scenario, paused=True)
-    scenario.wait_condition("Paused", "True")
-    scenario.edit(killSwitch=True)
-    scenario.until(lambda: "deletionTimestamp" in scenario.machine()["metadata"], what="the Machine is being deleted")
-    assert len(scenario.present()) == 3, "Cluster API holds still"
-    pause_cluster(environment, scenario, paused=False)
-    scenario.wait_phase("Terminated", "KillSwitchActivated")
-    scenario.wait_gone()
+    rig = Rig.on(environment, environment.namespace("killed"))
+    rig.bring_up()
+    pause_cluster(environment, rig, paused=True)
+    rig.wait_condition("Paused", "True")
+    rig.edit(killSwitch=True)
+    rig.until(lambda: "deletionTimestamp" in rig.machine()["metadata"], what="the Machine is being deleted")
+    assert len(rig.present()) == 3, "Cluster API holds still"
+    pause_cluster(environment, rig, paused=False)
+    rig.wait_phase("Terminated", "KillSwitchActivated")
+    rig.wait_gone()

@@ -13,8 +13,8 @@ from controlplane.audit import STARTED, select
 from harness import MANAGER_USER, SERVICE_ACCOUNT, SYSTEM_NAMESPACE
 from support.environment import Environment
 from support.gate import Gate
-from support.live_scenario import LiveScenario
 from support.machines import schedule
+from support.rig import Rig
 
 _RBAC = "rbac.authorization.k8s.io/v1"
 
@@ -97,70 +97,71 @@ def test_every_verb_of_every_shipped_rule_is_used_and_none_is_missing(environmen
         done = used(environment)
         return sorted(right for right in asked if not any(_covers(right, one) for one in done))
 
-    scenario = LiveScenario(environment, namespace)
-    scenario.until(lambda: unused() == [] or _raise(unused()), what="every right was used")
+    rig = Rig.on(environment, namespace)
+    rig.until(lambda: unused() == [] or _raise(unused()), what="every right was used")
     assert environment.forbidden() == []
 
 
 def _live_and_die(environment: Environment) -> None:
-    scenario = LiveScenario(environment, environment.namespace("rights"))
-    scenario.run()
-    scenario.edit(killSwitch=True)
-    scenario.wait_phase("Terminated")
-    scenario.wait_gone()
-    scenario.delete()
-    scenario.until(lambda: scenario.find() is None, what="it is gone")
+    rig = Rig.on(environment, environment.namespace("rights"))
+    rig.bring_up()
+    rig.edit(killSwitch=True)
+    rig.wait_phase("Terminated")
+    rig.wait_gone()
+    rig.delete()
+    rig.until(lambda: rig.find() is None, what="it is gone")
 
 
 def _lose_a_machine(environment: Environment) -> None:
     """Remove a Machine while the manager is stopped, so that it misses the deletion."""
-    scenario = LiveScenario(environment, environment.namespace("lost"))
-    scenario.run()
+    rig = Rig.on(environment, environment.namespace("lost"))
+    rig.bring_up()
     environment.manager.stop()
-    scenario.api.delete(*scenario.machines, scenario.name, scenario.namespace)
-    scenario.until(lambda: scenario.find_machine() is None, what="it is gone")
+    rig.api.delete(*rig.machines, rig.name, rig.namespace)
+    rig.until(lambda: rig.find_machine() is None, what="it is gone")
     environment.manager.start()
-    scenario.until(lambda: scenario.events("MachineLost"), what="the loss is told")
-    scenario.delete()
+    rig.until(lambda: rig.events("MachineLost"), what="the loss is told")
+    rig.delete()
 
 
 def _meet_foreign_objects(environment: Environment) -> None:
     """Create objects of the same name during a creation."""
     for position in (0, 1):
-        _meet_a_foreign_object(LiveScenario(environment, environment.namespace("foreign")), position)
+        _meet_a_foreign_object(environment, position)
 
 
-def _meet_a_foreign_object(scenario: LiveScenario, position: int) -> None:
-    kind = (scenario.bootstraps, scenario.infrastructure)[position]
-    resource = (scenario.family.bootstrap, scenario.family.machine)[position]
+def _meet_a_foreign_object(environment: Environment, position: int) -> None:
+    rig = Rig.on(environment, environment.namespace("foreign"))
+    kind = (rig.bootstraps, rig.infrastructure)[position]
+    resource = (rig.family.bootstrap, rig.family.machine)[position]
     resources = [(resource.group, resource.plural)]
     # The first request for the infrastructure object is its dry run; later Cluster API adopts what has the name.
-    with Gate(scenario.environment.plane, scenario.namespace, resources, ["CREATE"], rehearsals=True) as gate:
-        scenario.create()
+    with Gate(environment.plane, rig.namespace, resources, ["CREATE"], rehearsals=True) as gate:
+        rig.create()
         gate.held()
-        metadata = {"name": scenario.name, "namespace": scenario.namespace}
-        scenario.api.create({"apiVersion": kind[0], "kind": kind[1], "metadata": metadata, "spec": {}})
+        metadata = {"name": rig.name, "namespace": rig.namespace}
+        rig.api.create({"apiVersion": kind[0], "kind": kind[1], "metadata": metadata, "spec": {}})
         gate.release()
-        scenario.wait_phase("Error", "MachineCreationFailed")
-    scenario.active(False)
-    scenario.wait_phase("Inactive")
-    assert len(scenario.present()) == 1, "our leftover goes, the foreign object stays"
+        rig.wait_phase("Error", "MachineCreationFailed")
+    rig.active(False)
+    rig.wait_phase("Inactive")
+    assert len(rig.present()) == 1, "our leftover goes, the foreign object stays"
     if position == 0:
         # A creation that arrives late leaves an infrastructure object of ours.
-        marks = {"annotations": {"5spot.finos.org/scheduled-machine-uid": scenario.get()["metadata"]["uid"]}}
-        late = scenario.infrastructure
-        scenario.api.create({"apiVersion": late[0], "kind": late[1], "metadata": metadata | marks, "spec": {}})
-        scenario.until(lambda: len(scenario.present()) == 1, what="the late object goes")
+        marks = {"annotations": {"5spot.finos.org/scheduled-machine-uid": rig.get()["metadata"]["uid"]}}
+        late = rig.infrastructure
+        rig.api.create({"apiVersion": late[0], "kind": late[1], "metadata": metadata | marks, "spec": {}})
+        rig.until(lambda: len(rig.present()) == 1, what="the late object goes")
 
 
 def _flap(environment: Environment) -> None:
     """Repeat a change, so that the existing Event is counted up."""
-    scenario = LiveScenario(environment, environment.namespace("flap", cluster=None))
-    scenario.create(active=False)
-    scenario.wait_phase("Inactive")
+    rig = Rig.on(environment, environment.namespace("flap", cluster=None))
+    rig.create(active=False)
+    rig.wait_phase("Inactive")
     for ready in ("False", "True", "False"):
-        scenario.provider.ready(scenario.namespace, scenario.name, ready=ready)
-        scenario.wait_condition("SpotScheduleResolved", "True" if ready == "True" else "False")
+        rig.provider.ready(rig.namespace, rig.name, ready=ready)
+        rig.wait_condition("SpotScheduleResolved", "True" if ready == "True" else "False")
 
 
 def _is_ours(subject: dict[str, Any]) -> bool:

@@ -17,7 +17,7 @@ from harness.alerting import alerting
 from harness.manager import REPOSITORY
 from harness.workload import allow_access
 from support.machines import MACHINE
-from support.scenario import Scenario
+from support.rig import Rig
 from testhosts import IMAGE, NAMESPACE, HostCluster
 from testhosts.owner import PROGRAM, Owner
 from testhosts.programs import node_js
@@ -151,7 +151,7 @@ def test_an_agent_that_hangs_is_restarted_and_one_that_stays_away_raises_the_ale
 
             api.delete("apps/v1", "DaemonSet", AGENT, AGENT_NAMESPACE)
             until(lambda: api.list("v1", "Pod", AGENT_NAMESPACE) == [], what="the agent is gone")
-            lent = Scenario(api, NAMESPACE, None, host.name)
+            lent = Rig(api, NAMESPACE, host.name)
             lent.wait_condition("ReclaimArmed", "False", timeout=120)
             assert lent.condition("ReclaimArmed")["reason"] == "AgentStopped"
             metrics = "".join(f"{name} {value}\n" for name, value in manager.metrics().items()).encode()

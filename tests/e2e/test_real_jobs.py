@@ -8,7 +8,7 @@ from controlplane import select
 from e2e.test_real_node import SWITCH, history, logs_kept, processes, until
 from fivespot.runtime.objects import parse_rfc3339, rfc3339
 from harness import MANAGER_USER
-from support.scenario import Scenario
+from support.rig import Rig
 from testhosts import NAMESPACE, HostCluster
 
 pytestmark = [
@@ -26,7 +26,7 @@ NOTICE = timedelta(seconds=85)
 def test_a_job_that_ends_in_time_finishes_another_is_cut_off_and_both_hosts_are_back_by_the_deadline():
     with HostCluster(2) as cluster, cluster.manager() as manager, logs_kept(cluster, manager):
         api, (first, second) = cluster.plane.api, cluster.hosts
-        lent = [Scenario(api, NAMESPACE, None, host.name) for host in cluster.hosts]
+        lent = [Rig(api, NAMESPACE, host.name) for host in cluster.hosts]
         start = api.request("GET", "/api/v1/nodes")["metadata"]["resourceVersion"]
         api.create({**SWITCH, "metadata": {"name": "switch", "namespace": NAMESPACE}, "spec": {"enabled": True}})
         for host in cluster.hosts:

@@ -14,7 +14,7 @@ from harness import MANAGER_USER
 from harness.manager import REPOSITORY
 from harness.wait import eventually
 from support.log_folder import log_folder
-from support.scenario import Scenario
+from support.rig import Rig
 from testhosts import KUBELET, NAMESPACE, HostCluster
 
 pytestmark = [
@@ -42,7 +42,7 @@ def test_a_host_joins_works_is_handed_back_and_joins_again():
     before = machine_state()
     with HostCluster() as cluster, cluster.manager() as manager, logs_kept(cluster, manager):
         api, kubectl, [host] = cluster.plane.api, cluster.plane.kubectl, cluster.hosts
-        lent = Scenario(api, NAMESPACE, None, host.name)
+        lent = Rig(api, NAMESPACE, host.name)
         start = api.request("GET", "/api/v1/nodes")["metadata"]["resourceVersion"]
 
         def switch(enabled):

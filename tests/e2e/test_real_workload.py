@@ -9,7 +9,7 @@ from harness import MANAGER_USER, SYSTEM_NAMESPACE
 from harness.wait import eventually
 from harness.workload import allow_access
 from support.machines import MACHINE
-from support.scenario import Scenario
+from support.rig import Rig
 from testhosts import NAMESPACE, HostCluster
 
 pytestmark = [
@@ -43,7 +43,7 @@ def test_the_kata_file_is_there_before_the_join_and_edits_of_taints_reach_the_no
             host, {**SWITCH, "name": "on"}, nodeTaints=[NIGHTS], kata={"kind": "Secret", "name": "kata"}
         )
         body["spec"]["bootstrapSpec"]["spec"]["preKubeadmCommands"] = [f"cp {FILE} /run/before-the-join"]
-        lent = Scenario(api, NAMESPACE, None, host.name)
+        lent = Rig(api, NAMESPACE, host.name)
 
         def taints():
             found = api.get("v1", "Node", host.name)["spec"].get("taints", [])

@@ -16,9 +16,9 @@ from harness.providers import ProviderKind
 from support import eventually
 from support.capacities import CAPACITY, VM_POOLS, owning, pool_crd
 from support.environment import POLL, at_once
-from support.live_scenario import LiveScenario
 from support.machines import MACHINE
 from support.moves import CRD, MOVABLE, as_clusterctl_installs, back_up, move, written
+from support.rig import Rig
 
 SET = ("5spot.finos.org/v1alpha1", names.SET_KIND)
 POOL = (VM_POOLS.api_version, VM_POOLS.kind)
@@ -57,7 +57,7 @@ class Tenant:
         api.create({"apiVersion": "v1", "kind": "Secret", "metadata": key, "stringData": {"value": "key"}})
         self.slow.create(self.namespace, active=False)
         terms = {"schedule": self.slow.reference(), "nodeDrainTimeout": "0s", "handback": {"deadline": "10m"}}
-        template = LiveScenario(self.environment, self.namespace).body(**terms)["spec"]
+        template = Rig.on(self.environment, self.namespace).body(**terms)["spec"]
         hosts = [{"name": name, "infrastructure": {"address": address}} for name, address in HOSTS.items()]
         spec = {"template": {"spec": template}, "hosts": hosts}
         api.create({"apiVersion": SET[0], "kind": SET[1], "metadata": metadata, "spec": spec})

@@ -19,8 +19,8 @@ from support import eventually, five_spot
 from support.cluster import make_namespace
 from support.doc_pages import read_page
 from support.machines import MACHINE, SCHEDULE, machine, market, reference, schedule
+from support.rig import MACHINES
 from support.sandbox import shell_in
-from support.scenario import MACHINES
 from support.transcript import shell
 
 PAGE = MANIFESTS.parent / "docs" / "guides" / "migrating-from-5-spot.md"

@@ -14,8 +14,8 @@ from support import eventually
 from support.cluster import make_namespace
 from support.doc_pages import read_page
 from support.machines import machine
+from support.rig import BOOTSTRAP, INFRASTRUCTURE, MACHINES, Rig
 from support.sandbox import shell_in
-from support.scenario import BOOTSTRAP, INFRASTRUCTURE, MACHINES, Scenario
 
 PAGE = MANIFESTS.parent / "docs" / "guides" / "migrating-from-5-spot.md"
 OLD = {"apiVersion": "5spot.finos.org/v1alpha1", "kind": "ScheduledMachine"}
@@ -56,11 +56,11 @@ def test_a_running_machine_survives_the_conversion(
 
     read_page(PAGE, section="From v1alpha1").run(tmp_path, shell_in(tmp_path, plane, namespace), 200)
 
-    scenario = Scenario(api, namespace, ProviderKind(api, "TimeBasedSpotSchedule"))
+    rig = Rig(api, namespace, provider=ProviderKind(api, "TimeBasedSpotSchedule"))
     with ManagerProcess(plane):
-        status = scenario.wait_phase("Active", "MachineCreated", 60)
+        status = rig.wait_phase("Active", "MachineCreated", 60)
         assert status["machineRef"]["uid"] == running["metadata"]["uid"]
-        assert scenario.machine()["metadata"]["ownerReferences"][0]["apiVersion"] == "5spot.finos.org/v1beta1"
+        assert rig.machine()["metadata"]["ownerReferences"][0]["apiVersion"] == "5spot.finos.org/v1beta1"
         plane.kubectl("apply", "--server-side", "-f", str(tmp_path / "new.yaml"))
         plane.kubectl("patch", "-n", namespace, "tbss/web", "--type=merge", "-p", '{"spec":{"enabled":false}}')
-        eventually(lambda: scenario.machine_is_deleting, 60, what="the machine follows its new schedule")
+        eventually(lambda: not rig.is_up, 60, what="the machine follows its new schedule")

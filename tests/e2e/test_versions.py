@@ -7,7 +7,7 @@ import pytest
 from controlplane import select
 from harness import MANAGER_USER
 from support.environment import Environment
-from support.live_scenario import LiveScenario
+from support.rig import Rig
 
 
 @pytest.mark.contract("B2.1")
@@ -18,25 +18,25 @@ def test_the_older_api_version_works_throughout_with_its_own_form_of_references(
     """
     version = "v1beta1"
     namespace = environment.namespace("version")
-    scenario = LiveScenario(environment, namespace)
+    rig = Rig.on(environment, namespace)
     with environment.other_manager(environment={"CAPI_MACHINE_API_VERSION": version}):
         mark = environment.plane.audit_log.mark()
-        machine = scenario.run(nodeDrainTimeout="90s")
-        assert scenario.status["machineRef"]["apiVersion"] == f"cluster.x-k8s.io/{version}"
-        assert scenario.condition("MachineReady")["status"] == "True"
-        scenario.rescript(node={"ready": False})
+        machine = rig.bring_up(nodeDrainTimeout="90s")
+        assert rig.status["machineRef"]["apiVersion"] == f"cluster.x-k8s.io/{version}"
+        assert rig.condition("MachineReady")["status"] == "True"
+        rig.of(rig.infrastructure).edit(node={"ready": False})
         # At v1beta1, the v1beta2 Ready condition is in another field.
-        scenario.wait_condition("MachineReady", "False")
-        scenario.active(False)
-        scenario.wait_phase("Inactive")
-        scenario.wait_gone()
+        rig.wait_condition("MachineReady", "False")
+        rig.active(False)
+        rig.wait_phase("Inactive")
+        rig.wait_gone()
         events = environment.plane.audit(since=mark)
     sent = select(events, user=MANAGER_USER, resource="machines", namespace=namespace)
     assert {event["objectRef"]["apiVersion"] for event in sent} == {version}
     # A read of the Machine is sent only where a cache is behind.
     assert {event["verb"] for event in sent} - {"get"} == {"create", "delete"}
     if environment.core_version == "v1beta2":
-        group = scenario.family.machine.group
-        reference = {"apiGroup": group, "kind": scenario.family.machine.kind, "name": scenario.name}
+        group = rig.family.machine.group
+        reference = {"apiGroup": group, "kind": rig.family.machine.kind, "name": rig.name}
         assert machine["spec"]["infrastructureRef"] == reference
         assert machine["spec"]["deletion"]["nodeDrainTimeoutSeconds"] == 90

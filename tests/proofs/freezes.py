@@ -27,7 +27,7 @@ from harness.wait import eventually
 from support import make_namespace
 from support.machines import MACHINE, machine
 from support.measurements import said
-from support.scenario import CHILDREN, MACHINES
+from support.rig import CHILDREN, MACHINES
 
 from .proof import REPOSITORY, Budget, Result
 

@@ -18,7 +18,7 @@ from controlplane.process import Child, Watchdog, await_ready
 from harness import SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, install
 from harness.providers import ProviderKind
 from support import make_namespace
-from support.scenario import Scenario
+from support.rig import Rig
 
 from .proof import REPOSITORY, Budget, Result
 
@@ -50,17 +50,17 @@ def load_balancer(budget: Budget) -> Result:
         install(plane)
         provider = ProviderKind(plane.api, "Played")
         provider.install()
-        scenario = Scenario(plane.api, make_namespace(plane.api, "balanced"), provider)
-        provider.create(scenario.namespace, active=False)
-        scenario.create(gracefulShutdownTimeout="0s")
+        rig = Rig(plane.api, make_namespace(plane.api, "balanced"), provider=provider)
+        provider.create(rig.namespace, active=False)
+        rig.create(gracefulShutdownTimeout="0s")
         with (
             _haproxy(plane) as (kubeconfig, log),
             ManagerProcess(plane, "--enable-leader-election", kubeconfig=kubeconfig) as manager,
         ):
             # The informers of the children start with the first machine.
-            _flip(scenario, active=True)
+            _flip(rig, active=True)
             before, logged, began = _lists(manager), len(manager.logs()), time.monotonic()
-            delays, failures = _flip_until(scenario, began + budget.seconds, Random(budget.seed))
+            delays, failures = _flip_until(rig, began + budget.seconds, Random(budget.seed))
             seconds, after = time.monotonic() - began, _lists(manager)
             watches = sum(each["watches"] for each in manager.debug("informers"))
             warnings = [each for each in manager.logs()[logged:] if each.get("level", "").lower() != "info"]
@@ -82,7 +82,7 @@ def load_balancer(budget: Budget) -> Result:
     return Result(facts, failures)
 
 
-def _flip_until(scenario: Scenario, end: float, rng: Random) -> tuple[list[float], list[str]]:
+def _flip_until(rig: Rig, end: float, rng: Random) -> tuple[list[float], list[str]]:
     delays: list[float] = []
     silences: list[float] = []
     active = True
@@ -91,17 +91,17 @@ def _flip_until(scenario: Scenario, end: float, rng: Random) -> tuple[list[float
         time.sleep(min(left, silences.pop()))
         active = not active
         try:
-            delays.append(_flip(scenario, active=active))
+            delays.append(_flip(rig, active=active))
         except AssertionError as error:
             return delays, [f"change {len(delays) + 1} was missed: {error}"]
     return delays, []
 
 
-def _flip(scenario: Scenario, *, active: bool) -> float:
+def _flip(rig: Rig, *, active: bool) -> float:
     """Change the verdict, and return the seconds until the Machine follows it."""
     began = time.monotonic()
-    scenario.active(active)
-    (scenario.wait_made if active else scenario.wait_gone)(_TIMEOUT / 2)
+    rig.active(active)
+    (rig.wait_made if active else rig.wait_gone)(_TIMEOUT / 2)
     return time.monotonic() - began
 
 

@@ -34,13 +34,13 @@ from harness.providers import provider_crd
 from release.programs import HELM, ReleaseError, run
 from simulation.fleet import SCHEDULED_MACHINES
 from simulation.lab import hosts, manifest, running_lab, template
-from simulation.pools import TIDES, World
+from simulation.pools import capacity_rig
 from support import eventually, flux, make_namespace
 from support.capacities import POOLS, TIDE, pool, pool_crd, scaling
 from support.doc_pages import manifests_of
 from support.kind_pages import page_of
 from support.machines import MACHINE, SCHEDULE, machine, schedule
-from support.scenario import BOOTSTRAP, MACHINES
+from support.rig import BOOTSTRAP, MACHINES, Rig
 from support.schedule_kinds import body
 
 Json = dict[str, Any]
@@ -183,17 +183,20 @@ def test_health_follows_a_machine_and_its_schedule(api: Api, namespace: str, che
 @pytest.mark.programs
 async def test_health_follows_a_set(fivespot_cluster, checks: HealthChecks) -> None:
     def health() -> tuple[str, str]:
-        obj = {"apiVersion": SETS.api_version, "kind": SETS.kind, **lab.checker.objects(SETS)[0]}
+        obj = {"apiVersion": SETS.api_version, "kind": SETS.kind, **rig.probe.checker.objects(SETS)[0]}
         return checks.argo(obj), checks.flux(obj)
 
-    async with running_lab(fivespot_cluster) as lab:
-        await lab.create(hosts("ab"), wait=5)
+    async with running_lab(fivespot_cluster) as rig:
+        rig.create(hosts=hosts("ab"))
+        await asyncio.sleep(5)
         assert health() == ("Progressing", "in progress")
         await asyncio.sleep(120)
         assert health() == ("Healthy", "current")
-        await lab.edit(hosts=hosts("a"))
-        assert (health(), lab.status["removing"]) == (("Healthy", "current"), 1)
-        await lab.edit(hosts=[{"name": "c", "infrastructure": {"create": "Invalid"}}], wait=300)
+        rig.edit(hosts=hosts("a"))
+        await asyncio.sleep(10)
+        assert (health(), rig.status["removing"]) == (("Healthy", "current"), 1)
+        rig.edit(hosts=[{"name": "c", "infrastructure": {"create": "Invalid"}}])
+        await asyncio.sleep(300)
         assert health() == ("Degraded", "failed")
 
 
@@ -201,7 +204,7 @@ async def test_health_follows_a_set(fivespot_cluster, checks: HealthChecks) -> N
 class Trio:
     """A machine, a set with one such machine, and a capacity, on one schedule that the test plays."""
 
-    world: World
+    rig: Rig
     checks: HealthChecks
     holds: Restrictions
 
@@ -209,7 +212,7 @@ class Trio:
         """Return the one health of these kinds: in Argo CD, in Flux, and for kstatus without our checks."""
         found = {}
         for kind in kinds or (SCHEDULED_MACHINES, SETS, SCHEDULED_CAPACITIES):
-            obj = await self.world.get(kind)
+            obj = self.rig.of(kind).get()
             found[kind.kind] = self.checks.argo(obj), self.checks.flux(obj), flux.health(obj)
         assert len(set(found.values())) == 1, found
         return next(iter(found.values()))
@@ -217,31 +220,36 @@ class Trio:
     async def change_machines(self, **change: Any) -> tuple[str, str, str]:
         """Change the machine and the set's member alike; return their health a minute later."""
         for name in ("pool", "a"):
-            await self.world.change(SCHEDULED_MACHINES, name, **change)
-        await asyncio.sleep(60)
+            self.rig.of(SCHEDULED_MACHINES, name).patch(**change)
+        await asyncio.sleep(62)
         return await self.health(SCHEDULED_MACHINES, SETS)
 
 
 @pytest.fixture
 async def trio(fivespot_cluster, checks: HealthChecks) -> AsyncIterator[Trio]:
-    cluster, holds, w = fivespot_cluster, Restrictions(), World(fivespot_cluster)
+    cluster, holds, rig = fivespot_cluster, Restrictions(), capacity_rig(fivespot_cluster)
     shared = template(schedule=TIDE, readyTimeout="10m", nodeDrainTimeout="1m", gracefulShutdownTimeout="5m")
     shared["spec"]["infrastructureSpec"]["spec"] = {"createAfterSeconds": 900, "deleteAfterSeconds": 1500}
     async with EmbeddedSystem(cluster) as system:
         kinds = scheduledmachineset.definition(), scheduledcapacity.definition(), pool_crd(POOLS), provider_crd("Tide")
         await cluster.install(*kinds)
         await system.add_cluster("default")
-        await w.create(POOLS, pool())
-        await w.change(POOLS, status={"replicas": 0, "readyReplicas": 0})
-        await w.create(SCHEDULED_CAPACITIES, scaling(readyTimeout="10m"))
-        await w.create(SETS, manifest(hosts("a"), name="pool", template=shared))
-        await w.create(SCHEDULED_MACHINES, {**machine("pool", "default"), **shared})
+        rig.api.create(pool())
+        await asyncio.sleep(1)
+        rig.of(POOLS).patch(status={"replicas": 0, "readyReplicas": 0})
+        await asyncio.sleep(1)
+        rig.api.create(scaling(readyTimeout="10m"))
+        await asyncio.sleep(1)
+        rig.api.create(manifest(hosts("a"), name="pool", template=shared))
+        await asyncio.sleep(1)
+        rig.api.create({**machine("pool", "default"), **shared})
+        await asyncio.sleep(1)
         fleet = cluster.manager(
             partial(build_sets, restrictions=holds), partial(build_capacities, restrictions=holds), name="fleet"
         )
         async with system.manager(holds=holds), fleet:
             await asyncio.sleep(60)
-            yield Trio(w, checks, holds)
+            yield Trio(rig, checks, holds)
 
 
 HEALTHY, PROGRESSING = ("Healthy", "current", "current"), ("Progressing", "in progress", "in progress")
@@ -251,35 +259,42 @@ LATE = ("Degraded", "failed", "in progress")
 @pytest.mark.contract("B4.9")
 @pytest.mark.programs
 async def test_machines_sets_and_capacities_have_one_health_for_one_state(trio: Trio) -> None:
-    w = trio.world
+    rig = trio.rig
     assert await trio.health() == PROGRESSING, "there is no schedule"
-    await w.create(TIDES, body("Tide", "tide", {}))
-    await w.says(active=False)
+    rig.api.create(body("Tide", "tide", {}))
+    await asyncio.sleep(1)
+    rig.active(False)
+    await asyncio.sleep(1)
     assert await trio.health() == HEALTHY
-    await w.says(active=True)
-    await asyncio.sleep(60)
+    rig.active(True)
+    await asyncio.sleep(61)
     assert await trio.health() == PROGRESSING
     await asyncio.sleep(660)
     assert await trio.health() == LATE
-    await w.change(POOLS, status={"replicas": 5, "readyReplicas": 5})
-    await asyncio.sleep(400)
+    rig.of(POOLS).patch(status={"replicas": 5, "readyReplicas": 5})
+    await asyncio.sleep(401)
     assert await trio.health() == HEALTHY
 
-    await w.says(conditions=[{"type": "Ready", "status": "False", "reason": "Ebb", "message": "no water"}])
+    rig.provider.status(
+        "default", "tide", conditions=[{"type": "Ready", "status": "False", "reason": "Ebb", "message": "no water"}]
+    )
+    await asyncio.sleep(1)
     assert await trio.health() == ("Degraded", "in progress", "in progress")
-    await w.says(conditions=None, active=False)
+    rig.provider.status("default", "tide", conditions=None, active=False)
+    await asyncio.sleep(1)
     assert await trio.health(SCHEDULED_MACHINES, SETS) == ("Healthy", "current", "in progress"), "in grace"
     await asyncio.sleep(360)
     assert await trio.health() == PROGRESSING
     await asyncio.sleep(1000)
     assert await trio.health() == ("Degraded", "failed", "failed"), "not back, and the provider says nothing"
-    await w.change(POOLS, status={"replicas": 0, "readyReplicas": 0})
-    await asyncio.sleep(600)
+    rig.of(POOLS).patch(status={"replicas": 0, "readyReplicas": 0})
+    await asyncio.sleep(601)
     assert await trio.health() == HEALTHY
 
     stop = {"name": "lease", "uid": "1", "resourceVersion": "1", "annotations": {names.ANNOTATION_STOP: "storage"}}
     trio.holds.lease_observed(Object.parse(json.dumps({"metadata": stop}).encode()))
-    await w.says(active=True)
+    rig.active(True)
+    await asyncio.sleep(1)
     assert await trio.health() == ("Suspended", "current", "in progress")
 
 
@@ -289,16 +304,19 @@ async def test_a_set_has_the_health_of_its_member(trio: Trio) -> None:
     def pause(value: str | None) -> Json:
         return {"annotations": {names.ANNOTATION_PAUSED: value}}
 
-    w = trio.world
-    await w.create(TIDES, body("Tide", "tide", {}))
-    await w.says(active=False)
+    rig = trio.rig
+    rig.api.create(body("Tide", "tide", {}))
+    await asyncio.sleep(1)
+    rig.active(False)
+    await asyncio.sleep(1)
     assert await trio.change_machines(metadata=pause("")) == ("Suspended", "current", "current")
-    await w.says(active=True)
+    rig.active(True)
+    await asyncio.sleep(1)
     assert await trio.change_machines(spec={}) == ("Suspended", "current", "in progress")
     unknown = {"bootstrapSpec": {"kind": "NotInstalled"}}
     assert await trio.change_machines(metadata=pause(None), spec=unknown) == ("Degraded", "failed", "failed")
-    await w.says(active=False)
-    await asyncio.sleep(60)
+    rig.active(False)
+    await asyncio.sleep(61)
     for kind in (SCHEDULED_MACHINES, SETS):
         assert (await trio.health(kind))[:2] == ("Degraded", "failed"), "the next opening would fail"
 

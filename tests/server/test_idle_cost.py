@@ -16,7 +16,7 @@ from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.machines import machine
 from support.measurements import total, written
-from support.scenario import Scenario
+from support.rig import Rig
 
 SPACES = 8
 MINUTE = 60.0
@@ -79,7 +79,7 @@ def test_steady_machines_cause_no_write_in_a_minute_and_none_after_a_restart(
         with ThreadPoolExecutor(8) as pool:
             list(
                 pool.map(
-                    Scenario.node_ready, (Scenario(api, busy, provider, f"m{number}") for number in range(fleet.up))
+                    Rig.node_ready, (Rig(api, busy, f"m{number}", provider=provider) for number in range(fleet.up))
                 )
             )
         eventually(
@@ -103,7 +103,7 @@ def test_steady_machines_cause_no_write_in_a_minute_and_none_after_a_restart(
         )
         # Once the sentinel is up, all startup work is done, including events.
         api.create(machine("sentinel", busy, schedule=reference))
-        sentinel = Scenario(api, busy, provider, "sentinel")
+        sentinel = Rig(api, busy, "sentinel", provider=provider)
         sentinel.wait_made(30)
         eventually(lambda: sentinel.events("MachineCreated"), 30, what="its event")
         others = [e for e in written(plane, mark) if not about_sentinel(e)]

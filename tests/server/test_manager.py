@@ -24,7 +24,7 @@ from harness.wait import eventually
 from support import make_namespace
 from support.machines import MACHINE, machine, schedule
 from support.measurements import said
-from support.scenario import MACHINES
+from support.rig import MACHINES
 
 LEASE = ("coordination.k8s.io/v1", "Lease", "5spot-leader", SYSTEM_NAMESPACE)
 LEASE_SECONDS = 8

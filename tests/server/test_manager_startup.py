@@ -20,7 +20,7 @@ from harness.providers import ProviderKind
 from support import cluster_objects, eventually
 from support.machines import machine, schedule
 from support.manager import Ended, PodProcess, begun, mount_service_account, run_manager
-from support.scenario import Scenario
+from support.rig import Rig
 
 pytestmark = pytest.mark.first
 
@@ -175,13 +175,13 @@ def works(plane: ControlPlane, namespace: str = "default") -> None:
     for body in cluster_objects(namespace):
         api.create(body)
     api.create(schedule("hours", namespace, ALWAYS))
-    scenario = Scenario(api, namespace, ProviderKind(api, "TimeBasedSpotSchedule"))
-    scenario.create()
-    scenario.wait_made(60)
-    scenario.wait_phase("Active", timeout=60)
+    rig = Rig(api, namespace, provider=ProviderKind(api, "TimeBasedSpotSchedule"))
+    rig.create()
+    rig.wait_made(60)
+    rig.wait_phase("Active", timeout=60)
     api.patch("spotschedules.5spot.finos.org/v1alpha1", "TimeBasedSpotSchedule", "hours", namespace, DISABLED)
-    scenario.wait_gone(60)
-    scenario.wait_phase("Inactive", timeout=60)
+    rig.wait_gone(60)
+    rig.wait_phase("Inactive", timeout=60)
 
 
 DISABLED = {"spec": {"enabled": False}}
@@ -235,7 +235,7 @@ def test_without_its_crds_the_manager_waits_and_says_so_and_works_once_they_are_
             {"spec": {"enabled": True}},
         )
         plane.api.create(machine("again", "default"))
-        again = Scenario(plane.api, "default", ProviderKind(plane.api, "TimeBasedSpotSchedule"), "again")
+        again = Rig(plane.api, "default", "again", provider=ProviderKind(plane.api, "TimeBasedSpotSchedule"))
         again.wait_made(60)
         assert manager.exit_code is None
         assert not [r for r in manager.logs() if "exception" in r or re.search("Traceback", json.dumps(r))]

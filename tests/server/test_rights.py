@@ -23,7 +23,7 @@ from harness import MANAGER_USER, ManagerProcess, install
 from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.machines import infrastructure
-from support.scenario import BOOTSTRAP, MACHINES, Scenario
+from support.rig import BOOTSTRAP, MACHINES, Rig
 
 pytestmark = [pytest.mark.server, pytest.mark.first]
 
@@ -58,16 +58,16 @@ def activate_and_shut_down(plane: ControlPlane, provider: ProviderKind, *, infra
     """Have a machine made and removed, with its bootstrap and infrastructure objects left for the manager to delete."""
     namespace = make_namespace(plane.api, "rights")
     provider.create(namespace, active=True)
-    scenario = Scenario(plane.api, namespace, provider)
-    scenario.create(infrastructureSpec=infrastructure(infrastructure_of[0], kind=infrastructure_of[1]))
+    rig = Rig(plane.api, namespace, provider=provider)
+    rig.create(infrastructureSpec=infrastructure(infrastructure_of[0], kind=infrastructure_of[1]))
     kinds = (MACHINES, BOOTSTRAP, infrastructure_of)
-    eventually(lambda: all(scenario.child(kind) is not None for kind in kinds), what="all children exist")
-    scenario.wait_phase("Active")
-    scenario.active(False)
-    scenario.wait_phase("Inactive")
-    eventually(lambda: all(scenario.child(kind) is None for kind in kinds), what="all children are gone")
-    scenario.delete()
-    eventually(lambda: scenario.find() is None, what="the ScheduledMachine is gone")
+    eventually(lambda: all(rig.child(kind) is not None for kind in kinds), what="all children exist")
+    rig.wait_phase("Active")
+    rig.active(False)
+    rig.wait_phase("Inactive")
+    eventually(lambda: all(rig.child(kind) is None for kind in kinds), what="all children are gone")
+    rig.delete()
+    eventually(lambda: rig.find() is None, what="the ScheduledMachine is gone")
 
 
 def requests(plane: ControlPlane) -> list[Json]:
@@ -150,15 +150,15 @@ def test_the_right_on_finalizers_is_needed_where_owner_references_are_enforced(o
         plane.api.patch(*ROLE, MACHINE_ROLE, None, {"rules": kept})
         namespace = make_namespace(plane.api, "refused")
         provider.create(namespace, active=True)
-        scenario = Scenario(plane.api, namespace, provider)
+        rig = Rig(plane.api, namespace, provider=provider)
 
         def refused() -> bool:
-            if scenario.find() is None:
-                scenario.create()
-            found: str = scenario.status.get("message", "")
+            if rig.find() is None:
+                rig.create()
+            found: str = rig.status.get("message", "")
             assert "blockOwnerDeletion" in found, found
             return True
 
         eventually(refused, 30, what="the creation is refused")
         with pytest.raises(ApiError):
-            plane.api.get(*MACHINES, scenario.name, namespace)
+            plane.api.get(*MACHINES, rig.name, namespace)

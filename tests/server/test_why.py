@@ -29,7 +29,7 @@ from support import eventually
 from support.machines import MACHINE
 from support.measurements import caught_up
 from support.refusals import foreign, machine_quota
-from support.scenario import BOOTSTRAP, MACHINES, Scenario
+from support.rig import BOOTSTRAP, MACHINES, Rig
 
 Json = dict[str, Any]
 Why = Callable[..., Explanation]
@@ -50,20 +50,20 @@ def administrator(control_plane: ControlPlane, tmp_path_factory: pytest.TempPath
 
 
 @pytest.fixture
-def scenario(api: Api, namespace: str, provider: ProviderKind, manager: ManagerProcess) -> Scenario:
+def rig(api: Api, namespace: str, provider: ProviderKind, manager: ManagerProcess) -> Rig:
     """A namespace with a Cluster, an inactive schedule ``hours``, and the manager running."""
     provider.create(namespace, active=False)
     # Otherwise the manager may see the first machine before the verdict, and report that.
     caught_up(manager, api.get(provider.api_version, provider.kind, "hours", namespace))
-    return Scenario(api, namespace, provider)
+    return Rig(api, namespace, provider=provider)
 
 
 @pytest.fixture
-def why(scenario: Scenario, administrator: Path) -> Why:
-    """Run `fivespot why` for the scenario's machine, by default as the administrator."""
+def why(rig: Rig, administrator: Path) -> Why:
+    """Run `fivespot why` for the rig's machine, by default as the administrator."""
 
     def look(kubeconfig: Path | None = None) -> Explanation:
-        found = asyncio.run(ask(f"{scenario.namespace}/{scenario.name}", str(kubeconfig or administrator)))
+        found = asyncio.run(ask(f"{rig.namespace}/{rig.name}", str(kubeconfig or administrator)))
         text = click.unstyle(render(found))
         assert text.splitlines()[0]
         assert SECRET not in text
@@ -92,101 +92,101 @@ def commands(found: Explanation) -> str:
     return "\n".join(remedy.command for remedy in found.remedies)
 
 
-def agrees(scenario: Scenario, found: Explanation) -> None:
+def agrees(rig: Rig, found: Explanation) -> None:
     """Check that its answer equals the controller's report: the same code evaluates the same state."""
-    status = scenario.status
+    status = rig.status
     [ready] = [condition for condition in status["conditions"] if condition["type"] == "Ready"]
     assert (found.phase, found.reason, found.message) == (status["phase"], ready["reason"], status["message"])
     assert (found.settled is Settled.AS_WANTED) is (ready["status"] == "True")
     assert found.reported is None
 
 
-def test_a_machine_from_down_over_up_to_the_end_of_its_grace(scenario: Scenario, why: Why) -> None:
+def test_a_machine_from_down_over_up_to_the_end_of_its_grace(rig: Rig, why: Why) -> None:
     ends = in_hours(2)
-    scenario.provider.status(scenario.namespace, nextTransitionTime=ends)
-    scenario.create(gracefulShutdownTimeout="1h")
-    scenario.wait_phase("Inactive", "ScheduleInactive")
+    rig.provider.status(rig.namespace, nextTransitionTime=ends)
+    rig.create(gracefulShutdownTimeout="1h")
+    rig.wait_phase("Inactive", "ScheduleInactive")
     found = why()
-    agrees(scenario, found)
-    assert found.headline == f"{scenario.namespace}/web is as wanted: down, outside the schedule"
+    agrees(rig, found)
+    assert found.headline == f"{rig.namespace}/web is as wanted: down, outside the schedule"
     assert (found.up, found.decided_by, decider(found)) == (False, "ScheduleInactive", "WhyPlayed/hours")
     [begins] = found.next
     assert begins.at == datetime.fromisoformat(ends)
     assert begins.what == "WhyPlayed/hours begins: the machine is created"
 
-    scenario.active(True)
-    scenario.wait_phase("Active", "MachineCreated")
+    rig.active(True)
+    rig.wait_phase("Active", "MachineCreated")
     found = why()
-    agrees(scenario, found)
-    assert found.headline == f"{scenario.namespace}/web is on the way up: waiting for the machine's node to be ready"
-    assert f"kubectl -n {scenario.namespace} describe machines.cluster.x-k8s.io web" in commands(found)
+    agrees(rig, found)
+    assert found.headline == f"{rig.namespace}/web is on the way up: waiting for the machine's node to be ready"
+    assert f"kubectl -n {rig.namespace} describe machines.cluster.x-k8s.io web" in commands(found)
 
-    scenario.node_ready()
-    scenario.wait_phase("Active", "MachineReady")
+    rig.node_ready()
+    rig.wait_phase("Active", "MachineReady")
     found = why()
-    agrees(scenario, found)
-    assert found.headline == f"{scenario.namespace}/web is as wanted: up, and its node node-1 is ready"
+    agrees(rig, found)
+    assert found.headline == f"{rig.namespace}/web is as wanted: up, and its node node-1 is ready"
     assert (found.up, found.due, found.remedies) == (True, (), ())
     assert [entry.what for entry in found.next] == [
         "WhyPlayed/hours ends: the machine is kept for 3600 s (gracefulShutdownTimeout), then drained and deleted"
     ]
 
-    scenario.active(False)
-    status = scenario.wait_phase("ShuttingDown", "GracePeriodActive")
+    rig.active(False)
+    status = rig.wait_phase("ShuttingDown", "GracePeriodActive")
     found = why()
-    agrees(scenario, found)
+    agrees(rig, found)
     assert f"is kept until {status['nextCleanup']}" in found.headline
     assert found.next[0].at == datetime.fromisoformat(status["nextCleanup"])
-    scenario.provider.status(scenario.namespace, nextTransitionTime=in_hours(0.5))
+    rig.provider.status(rig.namespace, nextTransitionTime=in_hours(0.5))
     assert "begins again before the grace period ends: the machine then stays as it is" in why().next[1].what
 
 
-def test_a_schedule_without_a_verdict_in_each_of_its_four_ways(scenario: Scenario, why: Why) -> None:
-    scenario.create(gracefulShutdownTimeout="1h")
-    scenario.active(True)
-    scenario.wait_phase("Active", "MachineCreated")
-    scenario.node_ready()
-    scenario.wait_phase("Active", "MachineReady")
+def test_a_schedule_without_a_verdict_in_each_of_its_four_ways(rig: Rig, why: Why) -> None:
+    rig.create(gracefulShutdownTimeout="1h")
+    rig.active(True)
+    rig.wait_phase("Active", "MachineCreated")
+    rig.node_ready()
+    rig.wait_phase("Active", "MachineReady")
 
-    scenario.provider.ready(scenario.namespace, ready="False", reason="Odd", message="the source is away")
-    scenario.wait_condition("Ready", "False", "ProviderNotReady")
+    rig.provider.ready(rig.namespace, ready="False", reason="Odd", message="the source is away")
+    rig.wait_condition("Ready", "False", "ProviderNotReady")
     found = why()
-    agrees(scenario, found)
+    agrees(rig, found)
     assert "is up, and its schedule gives no verdict; the last verdict is held (up)" in found.headline
     assert "Odd: the source is away" in found.headline
     assert (found.schedule.resolved, found.up) == (False, True)
-    assert f"kubectl -n {scenario.namespace} describe whyplayeds.{PROVIDER_GROUP} hours" in commands(found)
+    assert f"kubectl -n {rig.namespace} describe whyplayeds.{PROVIDER_GROUP} hours" in commands(found)
 
-    scenario.provider.status(scenario.namespace, active=None, conditions=None)
-    scenario.wait_condition("Ready", "False", "StatusActiveMissing")
+    rig.provider.status(rig.namespace, active=None, conditions=None)
+    rig.wait_condition("Ready", "False", "StatusActiveMissing")
     found = why()
-    agrees(scenario, found)
+    agrees(rig, found)
     assert "has no verdict: its controller does not run, or fails" in found.remedies[0].problem
 
-    scenario.edit(schedule={"name": "gone"})
-    scenario.wait_condition("Ready", "False", "ProviderNotFound")
+    rig.edit(schedule={"name": "gone"})
+    rig.wait_condition("Ready", "False", "ProviderNotFound")
     found = why()
-    agrees(scenario, found)
+    agrees(rig, found)
     assert "there has never been a verdict" in found.headline
     assert [entry.state for entry in found.precedence][-1] == "no verdict, and never was one: not active"
-    assert f"kubectl -n {scenario.namespace} get whyplayeds.{PROVIDER_GROUP}" in commands(found)
+    assert f"kubectl -n {rig.namespace} get whyplayeds.{PROVIDER_GROUP}" in commands(found)
 
-    scenario.edit(schedule={"kind": "NotInstalled"})
-    scenario.wait_condition("Ready", "False", "ProviderCRDNotInstalled")
+    rig.edit(schedule={"kind": "NotInstalled"})
+    rig.wait_condition("Ready", "False", "ProviderCRDNotInstalled")
     found = why()
-    agrees(scenario, found)
+    agrees(rig, found)
     assert "install the provider, or correct spec.schedule.kind" in found.headline
     assert f"kubectl api-resources --api-group={PROVIDER_GROUP}" in commands(found)
 
 
-def test_who_decides_before_the_schedule(scenario: Scenario, why: Why) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_phase("Active", "MachineCreated")
-    scenario.edit(enabled=False)
-    scenario.wait_phase("Disabled", "ScheduleDisabled")
+def test_who_decides_before_the_schedule(rig: Rig, why: Why) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_phase("Active", "MachineCreated")
+    rig.edit(enabled=False)
+    rig.wait_phase("Disabled", "ScheduleDisabled")
     found = why()
-    agrees(scenario, found)
+    agrees(rig, found)
     assert (decider(found), found.settled, found.because) == (
         "spec.enabled",
         Settled.AS_WANTED,
@@ -194,102 +194,100 @@ def test_who_decides_before_the_schedule(scenario: Scenario, why: Why) -> None:
     )
     [remedy] = found.remedies
     assert remedy.command == (
-        f'kubectl -n {scenario.namespace} patch scheduledmachines web --type=merge -p \'{{"spec":{{"enabled":true}}}}\''
+        f'kubectl -n {rig.namespace} patch scheduledmachines web --type=merge -p \'{{"spec":{{"enabled":true}}}}\''
     )
-    scenario.edit(enabled=True, killSwitch=True)
-    scenario.wait_phase("Terminated", "KillSwitchActivated")
+    rig.edit(enabled=True, killSwitch=True)
+    rig.wait_phase("Terminated", "KillSwitchActivated")
     found = why()
-    agrees(scenario, found)
+    agrees(rig, found)
     assert decider(found) == "spec.killSwitch"
     assert found.headline == (
-        f"{scenario.namespace}/web is as wanted: down, the kill switch is on; clear it to let the schedule decide again"
+        f"{rig.namespace}/web is as wanted: down, the kill switch is on; clear it to let the schedule decide again"
     )
     assert '{"spec":{"killSwitch":false}}' in commands(found)
     # The schedule's next change would change nothing.
-    scenario.provider.status(scenario.namespace, nextTransitionTime=in_hours(1))
+    rig.provider.status(rig.namespace, nextTransitionTime=in_hours(1))
     assert why().next == ()
 
 
-def test_what_is_in_the_way_of_a_machine(scenario: Scenario, why: Why) -> None:
-    theirs = scenario.api.create(foreign(BOOTSTRAP, scenario.namespace))
-    scenario.create(clusterName="nowhere")
-    scenario.active(True)
-    scenario.wait_phase("Pending", "ClusterNotFound")
+def test_what_is_in_the_way_of_a_machine(rig: Rig, why: Why) -> None:
+    theirs = rig.api.create(foreign(BOOTSTRAP, rig.namespace))
+    rig.create(clusterName="nowhere")
+    rig.active(True)
+    rig.wait_phase("Pending", "ClusterNotFound")
     found = why()
-    agrees(scenario, found)
-    assert f"Cluster {scenario.namespace}/nowhere does not exist" in found.headline
-    assert f"kubectl -n {scenario.namespace} get clusters.cluster.x-k8s.io" in commands(found)
-    scenario.delete()
-    eventually(lambda: scenario.find() is None, what="it is gone")
+    agrees(rig, found)
+    assert f"Cluster {rig.namespace}/nowhere does not exist" in found.headline
+    assert f"kubectl -n {rig.namespace} get clusters.cluster.x-k8s.io" in commands(found)
+    rig.delete()
+    eventually(lambda: rig.find() is None, what="it is gone")
 
-    scenario.create()
-    scenario.wait_phase("Error", "MachineCreationFailed")
+    rig.create()
+    rig.wait_phase("Error", "MachineCreationFailed")
     found = why()
-    agrees(scenario, found)
+    agrees(rig, found)
     assert "is stuck on the way up: StandInBootstrap" in found.headline
-    assert f"kubectl -n {scenario.namespace} get standinbootstraps.bootstrap.cluster.x-k8s.io web -o yaml" in commands(
-        found
-    )
+    assert f"kubectl -n {rig.namespace} get standinbootstraps.bootstrap.cluster.x-k8s.io web -o yaml" in commands(found)
     assert theirs["metadata"]["name"] == "web"
 
-    machine_quota(scenario.api, scenario.namespace, 0)
-    scenario.api.delete(*BOOTSTRAP, "web", scenario.namespace)
-    eventually(lambda: "exceeded quota" in scenario.status["message"], what="the quota is in the way now")
+    machine_quota(rig.api, rig.namespace, 0)
+    rig.api.delete(*BOOTSTRAP, "web", rig.namespace)
+    eventually(lambda: "exceeded quota" in rig.status["message"], what="the quota is in the way now")
     found = why()
-    agrees(scenario, found)
+    agrees(rig, found)
     assert "exceeded quota: machines" in found.headline
-    assert f"kubectl -n {scenario.namespace} describe resourcequota" in commands(found)
+    assert f"kubectl -n {rig.namespace} describe resourcequota" in commands(found)
     assert found.next[0].what.startswith("will be retried within 5 min")
 
 
-def test_a_pause_holds_what_is_due(scenario: Scenario, why: Why) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    scenario.api.patch("cluster.x-k8s.io/v1beta2", "Cluster", "prod", scenario.namespace, {"spec": {"paused": True}})
+def test_a_pause_holds_what_is_due(rig: Rig, why: Why) -> None:
+    rig.create()
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    rig.api.patch("cluster.x-k8s.io/v1beta2", "Cluster", "prod", rig.namespace, {"spec": {"paused": True}})
     # Should the manager hear of the schedule first, there would be a machine.
-    scenario.wait_condition("Paused", "True")
-    scenario.active(True)
-    scenario.wait_phase("Pending", "Paused")
+    rig.wait_condition("Paused", "True")
+    rig.active(True)
+    rig.wait_phase("Pending", "Paused")
     found = why()
-    agrees(scenario, found)
+    agrees(rig, found)
     assert "paused: the next step waits until the pause ends" in found.headline
     assert ("Paused", "Cluster prod is paused") in [(said.type, said.message) for said in found.also]
-    assert f"kubectl -n {scenario.namespace} patch clusters.cluster.x-k8s.io prod" in commands(found)
+    assert f"kubectl -n {rig.namespace} patch clusters.cluster.x-k8s.io prod" in commands(found)
     assert [rung.state for rung in found.precedence if rung.name == "Cluster prod"] == ["is paused"]
 
 
-def test_a_lost_machine_waits_for_its_replacement(scenario: Scenario, why: Why) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_phase("Active", "MachineCreated")
+def test_a_lost_machine_waits_for_its_replacement(rig: Rig, why: Why) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_phase("Active", "MachineCreated")
     # As if others had been lost: the wait then is 80 s, long enough to be looked at on a busy machine.
     earlier = {"count": 3, "lastTime": in_hours(0), "uid": "of-an-earlier-machine"}
-    scenario.api.patch_status(*MACHINE, "web", scenario.namespace, {"replacements": earlier})
-    scenario.api.delete(*MACHINES, "web", scenario.namespace)
-    scenario.wait_phase("Pending", "ReplacementDelayed")
+    rig.api.patch_status(*MACHINE, "web", rig.namespace, {"replacements": earlier})
+    rig.api.delete(*MACHINES, "web", rig.namespace)
+    rig.wait_phase("Pending", "ReplacementDelayed")
     found = why()
-    agrees(scenario, found)
+    agrees(rig, found)
     assert "replacement 4 is created at" in found.headline
     [due] = [entry.at for entry in found.next if entry.what == "replacement 4 is created"]
     assert due is not None
     assert timedelta(0) < due - found.at <= timedelta(seconds=81)
-    assert f"kubectl -n {scenario.namespace} events --for ScheduledMachine/web" in commands(found)
+    assert f"kubectl -n {rig.namespace} events --for ScheduledMachine/web" in commands(found)
 
 
-def test_a_deletion_tells_what_it_waits_for(scenario: Scenario, why: Why) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_phase("Active", "MachineCreated")
-    scenario.hold_machine()
-    scenario.delete()
-    scenario.wait_phase("ShuttingDown", "NodeDraining")
+def test_a_deletion_tells_what_it_waits_for(rig: Rig, why: Why) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_phase("Active", "MachineCreated")
+    rig.hold_machine()
+    rig.delete()
+    rig.wait_phase("ShuttingDown", "NodeDraining")
     found = why()
-    assert found.headline.startswith(f"{scenario.namespace}/web is being deleted: the machine is drained and deleted")
+    assert found.headline.startswith(f"{rig.namespace}/web is being deleted: the machine is drained and deleted")
     assert (found.decided_by, decider(found)) == ("Deletion", "deletion of the ScheduledMachine")
     assert found.settled is Settled.NOT_AS_WANTED
-    scenario.let_machine_go()
-    eventually(lambda: scenario.find() is None, what="it is gone")
-    with pytest.raises(ConfigError, match=f"there is no ScheduledMachine web in namespace {scenario.namespace}"):
+    rig.let_machine_go()
+    eventually(lambda: rig.find() is None, what="it is gone")
+    with pytest.raises(ConfigError, match=f"there is no ScheduledMachine web in namespace {rig.namespace}"):
         why()
 
 
@@ -327,17 +325,17 @@ CHILDREN = (("bootstrap.cluster.x-k8s.io", "*"), ("infrastructure.cluster.x-k8s.
 
 
 def test_the_rights_of_a_person_in_one_namespace_are_enough(
-    scenario: Scenario, why: Why, control_plane: ControlPlane, tmp_path: Path
+    rig: Rig, why: Why, control_plane: ControlPlane, tmp_path: Path
 ) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_phase("Active", "MachineCreated")
-    scenario.node_ready()
-    scenario.wait_phase("Active", "MachineReady")
+    rig.create()
+    rig.active(True)
+    rig.wait_phase("Active", "MachineCreated")
+    rig.node_ready()
+    rig.wait_phase("Active", "MachineReady")
     mark = control_plane.audit_log.mark()
-    reader = person(control_plane, scenario.namespace, tmp_path, "whole", OWN, CAPI, *CHILDREN, SCHEDULES)
+    reader = person(control_plane, rig.namespace, tmp_path, "whole", OWN, CAPI, *CHILDREN, SCHEDULES)
     found = why(reader)
-    agrees(scenario, found)
+    agrees(rig, found)
     assert found.settled is Settled.AS_WANTED
     # CRDs are cluster-scoped, so this user learns what is served from discovery.
     assert {unread.resource for unread in found.unread} == {"customresourcedefinitions.apiextensions.k8s.io"}
@@ -345,22 +343,22 @@ def test_the_rights_of_a_person_in_one_namespace_are_enough(
     verbs = {
         event["verb"]
         for event in control_plane.audit(since=mark)
-        if event["user"]["username"] == user_of(scenario.namespace, "whole")
+        if event["user"]["username"] == user_of(rig.namespace, "whole")
     }
     assert verbs == {"get"}, "it reads, and nothing else"
 
-    reader = person(control_plane, scenario.namespace, tmp_path, "blind", OWN, CAPI)
+    reader = person(control_plane, rig.namespace, tmp_path, "blind", OWN, CAPI)
     found = why(reader)
     assert found.settled is Settled.CANNOT_TELL
-    assert found.headline.startswith(f"cannot tell whether {scenario.namespace}/web is as wanted: ")
+    assert found.headline.startswith(f"cannot tell whether {rig.namespace}/web is as wanted: ")
     assert (found.up, found.schedule.resolved) == (None, None)
-    assert f"kubectl auth can-i get whyplayeds.{PROVIDER_GROUP} -n {scenario.namespace}" in commands(found)
+    assert f"kubectl auth can-i get whyplayeds.{PROVIDER_GROUP} -n {rig.namespace}" in commands(found)
     assert found.reported is not None
     assert "the machine is up and its node is ready" in found.reported.message, "what the controller last said helps"
 
-    reader = person(control_plane, scenario.namespace, tmp_path, "narrow", OWN, SCHEDULES)
+    reader = person(control_plane, rig.namespace, tmp_path, "narrow", OWN, SCHEDULES)
     assert why(reader).settled is Settled.CANNOT_TELL
-    reader = person(control_plane, scenario.namespace, tmp_path, "stranger", SCHEDULES)
+    reader = person(control_plane, rig.namespace, tmp_path, "stranger", SCHEDULES)
     with pytest.raises(
         ConfigError, match=r"you may not read ScheduledMachine .*kubectl auth can-i get scheduledmachines"
     ):
@@ -368,9 +366,9 @@ def test_the_rights_of_a_person_in_one_namespace_are_enough(
 
 
 @pytest.mark.contract("B4.8")
-def test_nothing_of_an_embedded_spec_is_reported(scenario: Scenario, why: Why) -> None:
+def test_nothing_of_an_embedded_spec_is_reported(rig: Rig, why: Why) -> None:
     secret = {"token": f"{SECRET}-token", "files": [{"content": f"password={SECRET}"}]}
-    scenario.create(
+    rig.create(
         bootstrapSpec={
             "apiVersion": "bootstrap.cluster.x-k8s.io/v1beta1",
             "kind": "StandInBootstrap",
@@ -382,10 +380,10 @@ def test_nothing_of_an_embedded_spec_is_reported(scenario: Scenario, why: Why) -
             "spec": {"userData": SECRET},
         },
     )
-    scenario.active(True)
-    scenario.wait_phase("Error", "MachineCreationFailed")
+    rig.active(True)
+    rig.wait_phase("Error", "MachineCreationFailed")
     found = why()
-    agrees(scenario, found)
+    agrees(rig, found)
     assert "kubectl api-resources --api-group=infrastructure.cluster.x-k8s.io" in commands(found)
     assert SECRET not in json.dumps(to_json(found))
 
@@ -394,11 +392,11 @@ def test_nothing_of_an_embedded_spec_is_reported(scenario: Scenario, why: Why) -
 
 
 def test_the_command_connects_by_the_context_and_tells_by_its_exit_code(
-    scenario: Scenario, control_plane: ControlPlane, tmp_path: Path
+    rig: Rig, control_plane: ControlPlane, tmp_path: Path
 ) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    kubeconfig = control_plane.kubeconfig(tmp_path / "local", namespace=scenario.namespace)
+    rig.create()
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    kubeconfig = control_plane.kubeconfig(tmp_path / "local", namespace=rig.namespace)
     done = subprocess.run(
         [sys.executable, "-m", "fivespot.cli", "why", "web"],
         capture_output=True,
@@ -409,7 +407,7 @@ def test_the_command_connects_by_the_context_and_tells_by_its_exit_code(
     )
     assert (done.returncode, done.stderr) == (0, "")
     lines = done.stdout.splitlines()
-    assert lines[:2] == [f"{scenario.namespace}/web is as wanted: down, outside the schedule", ""]
+    assert lines[:2] == [f"{rig.namespace}/web is as wanted: down, outside the schedule", ""]
     labels = [line.split("  ")[0] for line in lines[2:] if line[0] != " "]
     assert labels == ["Wanted", "Decided by", "Schedule", "State"]
     assert "\x1b" not in done.stdout

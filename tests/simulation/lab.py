@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-import asyncio
 from contextlib import asynccontextmanager
 from functools import partial
 
 from fivespot.api import names, scheduledmachineset
 from fivespot.controllers.scheduledmachine import MachineSettings
 from fivespot.controllers.scheduledmachineset import SETS, build
-from fivespot.runtime import Key, Resource, find_condition, merge_patch
+from fivespot.runtime import Key, find_condition
 from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.system import EmbeddedSystem
+from support.rig import in_memory
 
 from .checker import Checker
-from .fleet import SCHEDULED_MACHINES, SWITCHES, add_switch, turn
+from .fleet import SCHEDULED_MACHINES, SWITCHES, add_switch
 from .managers import Managers
 
 KEY = Key("default", "lab")
@@ -44,15 +44,17 @@ def manifest(listed, namespace="default", name="lab", **spec):
     }
 
 
-class Lab:
-    """:ivar created: the names of Machines in the order of their creation.
+class Witness:
+    """Follows the stored Machines and members.
+
+    :ivar created: the names of Machines in the order of their creation.
     :ivar deleted: the time at which the deletion of each Machine began, by name.
     :ivar most_starting: the most Machines that were waiting for their first ready node, those in ``failing`` apart.
     :ivar cut_short: members that were deleted while they had a Machine.
     """
 
     def __init__(self, system):
-        self.system, self.cluster, self.client = system, system.cluster, system.cluster.client
+        self.cluster = system.cluster
         self.checker, self.managers = Checker(system), Managers()
         self.created, self.deleted, self.cut_short, self.spec_writes = [], {}, [], []
         self.machines, self.failing, self.most_starting, self._starting = {}, set(), 0, set()
@@ -80,64 +82,49 @@ class Lab:
         if event.deleted:
             del self.machines[name]
 
-    async def create(self, listed, *, wait=120, **spec):
-        await self.client.create(SETS, manifest(listed, **spec))
-        await asyncio.sleep(wait)
 
-    async def edit(self, *, wait=10, **spec):
-        await self.client.patch(SETS, KEY, merge_patch({"spec": spec}))
-        await asyncio.sleep(wait)
+def members(rig):
+    return {each["metadata"]["name"]: each for each in rig.probe.checker.objects(SCHEDULED_MACHINES)}
 
-    async def delete(self, **options):
-        await self.client.delete(SETS, KEY, uid=(await self.client.get(SETS, KEY)).head.uid, **options)
 
-    async def turn(self, *, on, wait=300):
-        await turn(self.system, "nights", on=on)
-        await asyncio.sleep(wait)
+def trouble(rig):
+    return {note["name"]: note["reason"] for note in rig.status.get("trouble", ())}
 
-    async def change(self, host, *, annotations=None, labels=None, **spec):
-        change = {"metadata": {"annotations": annotations or {}, "labels": labels or {}}, "spec": spec}
-        await self.client.patch(SCHEDULED_MACHINES, Key("default", host), merge_patch(change))
 
-    async def warnings(self, reason):
-        """The message of each time that a Warning was sent."""
-        events = [each.decode() for each in await self.client.list(Resource("events.k8s.io", "v1", "events", "Event"))]
-        found = (each for each in events if (each["type"], each["reason"]) == ("Warning", reason))
-        return [each["note"] for each in found for _ in range(each.get("series", {}).get("count", 1))]
+def set_of(rig, host):
+    return members(rig)[host]["metadata"].get("labels", {}).get(names.LABEL_SET)
 
-    @property
-    def members(self):
-        return {each["metadata"]["name"]: each for each in self.checker.objects(SCHEDULED_MACHINES)}
 
-    @property
-    def status(self):
-        return self.checker.objects(SETS)[0]["status"]
+def change(rig, host, *, annotations=None, labels=None, **spec):
+    metadata = {"annotations": annotations or {}, "labels": labels or {}}
+    rig.of(SCHEDULED_MACHINES, host).patch(metadata=metadata, spec=spec)
 
-    @property
-    def trouble(self):
-        return {note["name"]: note["reason"] for note in self.status.get("trouble", ())}
 
-    def condition(self, type_):
-        return (find_condition(self.status["conditions"], type_) or {}).get("status")
-
-    def set_of(self, host):
-        return self.members[host]["metadata"].get("labels", {}).get(names.LABEL_SET)
+def warnings(rig, reason):
+    """The message of each time that a Warning was sent."""
+    found = (each for each in rig.events(reason) if each["type"] == "Warning")
+    return [each["note"] for each in found for _ in range(each.get("series", {}).get("count", 1))]
 
 
 @asynccontextmanager
 async def running_lab(cluster, *, on=True, holds=None, **settings):
-    """The system with a switch ``nights``, the machines' manager, and the sets' manager, ``fleet``."""
+    """A rig for the set, with a switch ``nights``, the machines' manager and the sets' manager, ``fleet``.
+
+    Its probe is a ``Witness``.
+    """
     async with EmbeddedSystem(cluster) as system:
         await cluster.install(scheduledmachineset.definition())
-        lab = Lab(system)
+        witness = Witness(system)
         await system.add_cluster("default")
         await add_switch(system, "nights", enabled=on)
         machines = MachineSettings(**settings)
         sets = partial(build, restrictions=holds, ready_timeout=machines.ready_timeout)
-        await lab.managers.add("5spot-controller", partial(system.manager, machine_settings=machines))
-        await lab.managers.add("fleet", partial(cluster.manager, sets, name="fleet"))
+        await witness.managers.add("5spot-controller", partial(system.manager, machine_settings=machines))
+        await witness.managers.add("fleet", partial(cluster.manager, sets, name="fleet"))
         try:
-            yield lab
+            yield in_memory(
+                system, KEY.name, kind=SETS, schedule="nights", defaults={"template": template()}, probe=witness
+            )
         finally:
-            await lab.managers.stop_all()
-        assert lab.checker.violations == []
+            await witness.managers.stop_all()
+        assert witness.checker.violations == []

@@ -9,7 +9,7 @@ import pytest
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Fault, Reset
-from unit.controllers.one_machine import KEY, one_machine
+from support.rig import KEY, one_machine, uid
 
 
 @pytest.mark.contract("B1.7")
@@ -17,29 +17,29 @@ from unit.controllers.one_machine import KEY, one_machine
 async def test_children_that_are_deleted_at_once_do_not_cause_a_hot_loop_while_no_machine_can_be_created(
     fivespot_cluster: EmbeddedCluster, fault: Fault
 ) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        bootstrap = one.system.family.bootstrap
-        one.fail(fault, "create", MACHINES.plural)
-        creations = one.watch("create", bootstrap.plural)
-        await one.turn(on=True)
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        bootstrap = rig.system.family.bootstrap
+        rig.fail(fault, "create", MACHINES.plural)
+        creations = rig.watch("create", bootstrap.plural)
+        rig.active(True)
         for _ in range(100):
             await asyncio.sleep(0.2)
-            if (found := await one.find(bootstrap)) is not None:
-                await one.cluster.client.delete(bootstrap, KEY, uid=found.head.uid)
+            if (found := rig.child(bootstrap)) is not None:
+                await rig.client.delete(bootstrap, KEY, uid=uid(found))
         assert len(creations.sent) <= 10
-        assert "keeps changing or deleting" in (await one.status())["message"]
+        assert "keeps changing or deleting" in rig.status["message"]
         fivespot_cluster.faults.clear()
         await asyncio.sleep(30)
-        assert (await one.status())["phase"] == "Active"
+        assert rig.status["phase"] == "Active"
 
 
 async def test_ordinary_retries_of_a_creation_keep_its_error_in_status(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        tries = one.fail(Fail(500), "create", MACHINES.plural)
-        await one.turn(on=True)
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        tries = rig.fail(Fail(500), "create", MACHINES.plural)
+        rig.active(True)
         for _ in range(30):
             await asyncio.sleep(10)
-            assert "500" in (await one.status())["message"]
+            assert "500" in rig.status["message"]
         assert tries.count > 10
 
 
@@ -47,20 +47,20 @@ async def test_ordinary_retries_of_a_creation_keep_its_error_in_status(fivespot_
 async def test_the_shutdown_of_an_earlier_machine_does_not_excuse_the_loss_of_the_next(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="30s") as (one, _):
-        await one.turn(on=False)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="30s") as rig:
+        rig.active(False)
         await asyncio.sleep(5)
         # The Machine goes while status cannot be written, so the next one is created under the old status.
-        one.fail(Fail(403), "patch", "scheduledmachines/status")
+        rig.fail(Fail(403), "patch", "scheduledmachines/status")
         await asyncio.sleep(60)
-        assert await one.machine() is None
-        await one.turn(on=True)
+        assert rig.find_machine() is None
+        rig.active(True)
         await asyncio.sleep(1)
         fivespot_cluster.faults.clear()
         await asyncio.sleep(40)
-        machine = await one.machine()
+        machine = rig.find_machine()
         assert machine is not None
-        await one.cluster.client.delete(MACHINES, KEY, uid=machine.head.uid)
+        await rig.client.delete(MACHINES, KEY, uid=uid(machine))
         await asyncio.sleep(5)
-        assert await one.machine() is None
-        assert (await one.status())["replacements"]["count"] == 1
+        assert rig.find_machine() is None
+        assert rig.status["replacements"]["count"] == 1

@@ -10,25 +10,25 @@ from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.runtime import Resource, merge_patch, owner_reference
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Latency
-from unit.controllers.one_machine import KEY, one_machine
+from support.rig import KEY, one_machine, uid
 
 from .disaster_day import Backup, DisasterDay
 from .fleet import SWITCHES
 
 
 async def test_an_edit_that_the_restore_undoes_has_no_effect_any_more(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
-        backup, before = Backup(fivespot_cluster.server.cluster.store), await one.machine()
-        await one.turn(on=False)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
+        backup, before = Backup(fivespot_cluster.server.cluster.store), rig.find_machine()
+        rig.active(False)
         await asyncio.sleep(120)
         backup.restore()
         await asyncio.sleep(120)
-        await one.edit(priority=1)
+        rig.edit(priority=1)
         await asyncio.sleep(120)
-        after = await one.machine()
+        after = rig.find_machine()
         assert before is not None
         assert after is not None
-        assert (after.head.uid, (await one.status())["phase"]) == (before.head.uid, "Active")
+        assert (uid(after), rig.status["phase"]) == (uid(before), "Active")
 
 
 async def test_the_garbage_collector_keeps_what_a_restored_owner_owns(fivespot_cluster: EmbeddedCluster) -> None:
@@ -51,42 +51,42 @@ async def test_the_garbage_collector_keeps_what_a_restored_owner_owns(fivespot_c
 
 
 async def test_a_kill_switch_acts_although_its_generation_was_seen_before(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster) as (one, _):
+    async with one_machine(fivespot_cluster) as rig:
         backup = Backup(fivespot_cluster.server.cluster.store)
-        await one.edit(priority=1)
+        rig.edit(priority=1)
         await asyncio.sleep(60)
         backup.restore()
-        await one.edit(killSwitch=True)
+        rig.edit(killSwitch=True)
         await asyncio.sleep(120)
-        assert await one.machine() is None
+        assert rig.find_machine() is None
 
 
 async def test_a_schedule_is_read_although_its_generation_was_seen_before(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
+    async with one_machine(fivespot_cluster, on=False) as rig:
         backup = Backup(fivespot_cluster.server.cluster.store)
         change = {"spec": {"enabled": None, "base": {"kind": SWITCHES.kind, "name": "missing"}}}
         await fivespot_cluster.client.patch(SWITCHES, KEY, merge_patch(change))
         await asyncio.sleep(60)
         backup.restore()
-        await one.turn(on=True)
+        rig.active(True)
         await asyncio.sleep(120)
-        assert await one.machine() is not None
+        assert rig.find_machine() is not None
 
 
 async def test_a_response_from_before_the_restore_does_not_replace_what_was_listed_since(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
         backup = Backup(fivespot_cluster.server.cluster.store)
-        one.fail(Latency(10.0, answer=True), "patch", "scheduledmachines/status")
-        await one.edit(priority=1)
+        rig.fail(Latency(10.0, answer=True), "patch", "scheduledmachines/status")
+        rig.edit(priority=1)
         await asyncio.sleep(1)
         fivespot_cluster.faults.clear()
         backup.restore()
         await asyncio.sleep(60)
-        await one.turn(on=False)
+        rig.active(False)
         await asyncio.sleep(120)
-        assert await one.machine() is None
+        assert rig.find_machine() is None
 
 
 @pytest.mark.parametrize("seed", [2, 9])
@@ -106,12 +106,12 @@ class SlowList:
 async def test_no_restored_machine_is_deleted_while_its_schedule_is_still_being_listed(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
         backup = Backup(fivespot_cluster.server.cluster.store)
-        await one.turn(on=False)
+        rig.active(False)
         await asyncio.sleep(60)
-        one.fail(SlowList(), "watch", SWITCHES.plural)
-        deletions = one.watch("delete", "machines")
+        rig.fail(SlowList(), "watch", SWITCHES.plural)
+        deletions = rig.watch("delete", "machines")
         backup.restore()
         await asyncio.sleep(30)
         assert not deletions.sent

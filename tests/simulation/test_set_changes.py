@@ -19,7 +19,7 @@ from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.faults import Fail, Latency, Reset, Rule
 
 from .fleet import SCHEDULED_MACHINES
-from .lab import GRACE, hosts, manifest, running_lab, template
+from .lab import GRACE, change, hosts, manifest, members, running_lab, set_of, template, trouble, warnings
 
 BLOCKS = {
     "kill switch": ({"killSwitch": True}, {"killSwitch": False}),
@@ -29,7 +29,7 @@ BLOCKS = {
 
 
 @pytest.fixture
-async def lab(fivespot_cluster):
+async def rig(fivespot_cluster):
     async with running_lab(fivespot_cluster) as running:
         yield running
 
@@ -38,246 +38,297 @@ def at(name, number, **more):
     return {"name": name, "infrastructure": {"address": f"198.51.100.{number}", **more}}
 
 
-def lent(lab):
+def lent(rig):
     """The last number of each lent server's address, by the name of its machine."""
-    found = lab.checker.objects(SIMULATED.machine)
+    found = rig.probe.checker.objects(SIMULATED.machine)
     return {each["metadata"]["name"]: int(each["spec"]["address"].rpartition(".")[2]) for each in found}
 
 
-def status_of(lab, name):
-    return next(each["status"] for each in lab.checker.objects(SETS) if each["metadata"]["name"] == name)
+def status_of(rig, name):
+    return next(each["status"] for each in rig.probe.checker.objects(SETS) if each["metadata"]["name"] == name)
 
 
-async def edit(lab, name, **spec):
-    await lab.client.patch(SETS, Key("default", name), merge_patch({"spec": spec}))
+async def edit(rig, name, **spec):
+    await rig.client.patch(SETS, Key("default", name), merge_patch({"spec": spec}))
 
 
-async def totals(lab):
+async def totals(rig):
     """The rows of ``fivespot report --by set``."""
-    records = await read_records(Session(lab.cluster.connect("report")), "default", Selector())
-    return {row.name: row.totals for row in build_report(records, None, "set", lab.cluster.clock.now()).rows}
+    records = await read_records(Session(rig.cluster.connect("report")), "default", Selector())
+    return {row.name: row.totals for row in build_report(records, None, "set", rig.cluster.clock.now()).rows}
 
 
 @pytest.mark.contract("D1")
-async def test_the_id_of_a_host_reaches_its_member(lab):
-    await lab.create([{"name": "a", "hostID": "SN-1"}, {"name": "b"}], wait=5)
-    assert [each["spec"].get("hostID") for each in lab.members.values()] == ["SN-1", None]
-    await lab.edit(hosts=[{"name": "a"}, {"name": "b", "hostID": "SN-2"}])
-    assert [each["spec"].get("hostID") for each in lab.members.values()] == [None, "SN-2"]
+async def test_the_id_of_a_host_reaches_its_member(rig):
+    rig.create(hosts=[{"name": "a", "hostID": "SN-1"}, {"name": "b"}])
+    await asyncio.sleep(5)
+    assert [each["spec"].get("hostID") for each in members(rig).values()] == ["SN-1", None]
+    rig.edit(hosts=[{"name": "a"}, {"name": "b", "hostID": "SN-2"}])
+    await asyncio.sleep(10)
+    assert [each["spec"].get("hostID") for each in members(rig).values()] == [None, "SN-2"]
 
 
 @pytest.mark.contract("D9")
 @pytest.mark.parametrize("block", BLOCKS)
-async def test_a_server_that_is_taken_back_stays_so_when_its_set_is_replaced(lab, block):
+async def test_a_server_that_is_taken_back_stays_so_when_its_set_is_replaced(rig, block):
     begin, end = BLOCKS[block]
-    await lab.create([at("a", 1), at("b", 2), at("c", 3)])
-    await lab.turn(on=False)
+    rig.create(hosts=[at("a", 1), at("b", 2), at("c", 3)])
+    await asyncio.sleep(120)
+    rig.active(False)
+    await asyncio.sleep(300)
     for name in "ab":
-        await lab.change(name, **begin)
-    await lab.turn(on=True)
-    await lab.client.create(SETS, manifest([at("a", 1), at("renamed", 2), at("c", 3)], name="next"))
-    await lab.delete()
+        change(rig, name, **begin)
+    rig.active(True)
+    await asyncio.sleep(300)
+    await rig.client.create(SETS, manifest([at("a", 1), at("renamed", 2), at("c", 3)], name="next"))
+    rig.delete()
     await asyncio.sleep(400)
-    assert [each["metadata"]["name"] for each in lab.checker.objects(SETS)] == ["next"]
-    assert (lent(lab), lab.trouble) == ({"c": 3}, dict.fromkeys(("a", "renamed"), "ServerTakenBack"))
-    assert (lab.status["blocked"], lab.condition("Stalled")) == (2, None)
-    assert lab.status["message"] == "1 of 1 ready, 2 blocked"
-    await lab.managers.kill("fleet")
+    assert [each["metadata"]["name"] for each in rig.probe.checker.objects(SETS)] == ["next"]
+    assert (lent(rig), trouble(rig)) == ({"c": 3}, dict.fromkeys(("a", "renamed"), "ServerTakenBack"))
+    assert (rig.status["blocked"], rig.condition("Stalled").get("status")) == (2, None)
+    assert rig.status["message"] == "1 of 1 ready, 2 blocked"
+    await rig.probe.managers.kill("fleet")
     for name in "ab":
-        await lab.change(name, **end)
-    await lab.managers.start("fleet")
+        change(rig, name, **end)
+    await rig.probe.managers.start("fleet")
     await asyncio.sleep(60)
-    assert lent(lab) == {"a": 1, "renamed": 2, "c": 3}
-    assert {lab.set_of(name) for name in lab.members} == {"next"}
+    assert lent(rig) == {"a": 1, "renamed": 2, "c": 3}
+    assert {set_of(rig, name) for name in members(rig)} == {"next"}
 
 
 @pytest.mark.contract("D9")
-async def test_what_a_deleted_set_leaves_goes_when_its_reclaim_expires_or_returns_with_the_set(lab):
-    await lab.create(hosts("ab"))
+async def test_what_a_deleted_set_leaves_goes_when_its_reclaim_expires_or_returns_with_the_set(rig):
+    rig.create(hosts=hosts("ab"))
+    await asyncio.sleep(120)
     for name, hours in (("a", 1), ("b", 2)):
-        reclaim = Reclaim(until=lab.cluster.clock.now() + timedelta(hours=hours))
-        await lab.change(name, annotations={ANNOTATION_RECLAIM: reclaim.encode()})
-    await lab.delete()
+        reclaim = Reclaim(until=rig.cluster.clock.now() + timedelta(hours=hours))
+        change(rig, name, annotations={ANNOTATION_RECLAIM: reclaim.encode()})
+    rig.delete()
     await asyncio.sleep(3500)
-    assert (lab.checker.objects(SETS), list(lab.members)) == ([], ["a", "b"])
+    assert (rig.probe.checker.objects(SETS), list(members(rig))) == ([], ["a", "b"])
     await asyncio.sleep(200)
-    assert list(lab.members) == ["b"]
-    await lab.create(hosts("b"))
-    assert lab.machines == {}
+    assert list(members(rig)) == ["b"]
+    rig.create(hosts=hosts("b"))
+    await asyncio.sleep(120)
+    assert rig.probe.machines == {}
     await asyncio.sleep(3600)
-    assert list(lab.machines) == ["b"]
+    assert list(rig.probe.machines) == ["b"]
 
 
 @pytest.mark.contract("D4", "D9")
-async def test_the_kill_switch_of_the_template_does_not_linger_on_a_name_that_is_kept(lab):
-    await lab.create([at("old", 1)])
-    await lab.change("old", enabled=False)
-    await lab.edit(template={"spec": {"killSwitch": True}})
-    await lab.edit(hosts=[at("new", 1)], wait=120)
-    assert lent(lab) == {}
-    await lab.edit(template={"spec": {"killSwitch": False}}, wait=120)
-    assert (lent(lab), lab.trouble) == ({"new": 1}, {"old": "MemberKept"})
+async def test_the_kill_switch_of_the_template_does_not_linger_on_a_name_that_is_kept(rig):
+    rig.create(hosts=[at("old", 1)])
+    await asyncio.sleep(120)
+    change(rig, "old", enabled=False)
+    rig.edit(template={"spec": {"killSwitch": True}})
+    await asyncio.sleep(10)
+    rig.edit(hosts=[at("new", 1)])
+    await asyncio.sleep(120)
+    assert lent(rig) == {}
+    rig.edit(template={"spec": {"killSwitch": False}})
+    await asyncio.sleep(120)
+    assert (lent(rig), trouble(rig)) == ({"new": 1}, {"old": "MemberKept"})
 
 
 @pytest.mark.contract("D9")
-async def test_a_stop_stays_with_its_server_when_the_names_are_swapped(lab):
-    await lab.create([at("a", 1), at("b", 2)])
-    await lab.change("a", killSwitch=True)
-    await lab.turn(on=False)
-    await lab.edit(hosts=[at("a", 2), at("b", 1)])
-    await lab.turn(on=True)
-    assert (lent(lab), lab.trouble) == ({}, {"a": "MemberKept", "b": "ServerTakenBack"})
-    await lab.change("a", killSwitch=False)
+async def test_a_stop_stays_with_its_server_when_the_names_are_swapped(rig):
+    rig.create(hosts=[at("a", 1), at("b", 2)])
     await asyncio.sleep(120)
-    assert (lent(lab), lab.trouble) == ({"a": 2, "b": 1}, {})
+    change(rig, "a", killSwitch=True)
+    rig.active(False)
+    await asyncio.sleep(300)
+    rig.edit(hosts=[at("a", 2), at("b", 1)])
+    await asyncio.sleep(10)
+    rig.active(True)
+    await asyncio.sleep(300)
+    assert (lent(rig), trouble(rig)) == ({}, {"a": "MemberKept", "b": "ServerTakenBack"})
+    change(rig, "a", killSwitch=False)
+    await asyncio.sleep(120)
+    assert (lent(rig), trouble(rig)) == ({"a": 2, "b": 1}, {})
 
 
 @pytest.mark.contract("D5", "D6")
-async def test_a_host_that_waits_for_its_server_holds_no_turn(lab):
-    await lab.create([at("old", 1)], maxStarting=1, template=template(gracefulShutdownTimeout="10m"))
-    await lab.edit(hosts=[at("new", 1), at("b", 2), at("c", 3)], wait=200)
-    assert (lent(lab), lab.trouble) == ({"old": 1, "b": 2, "c": 3}, {"new": "WaitingForServer"})
-    waiting = lab.members["new"]
+async def test_a_host_that_waits_for_its_server_holds_no_turn(rig):
+    rig.create(hosts=[at("old", 1)], maxStarting=1, template=template(gracefulShutdownTimeout="10m"))
+    await asyncio.sleep(120)
+    rig.edit(hosts=[at("new", 1), at("b", 2), at("c", 3)])
     await asyncio.sleep(200)
-    assert (lab.members["new"], lab.status["blocked"]) == (waiting, 1)
+    assert (lent(rig), trouble(rig)) == ({"old": 1, "b": 2, "c": 3}, {"new": "WaitingForServer"})
+    waiting = members(rig)["new"]
+    await asyncio.sleep(200)
+    assert (members(rig)["new"], rig.status["blocked"]) == (waiting, 1)
     await asyncio.sleep(400)
-    assert (lent(lab), lab.most_starting, lab.condition("Ready")) == ({"new": 1, "b": 2, "c": 3}, 1, "True")
+    assert (lent(rig), rig.probe.most_starting, rig.condition("Ready").get("status")) == (
+        {"new": 1, "b": 2, "c": 3},
+        1,
+        "True",
+    )
 
 
 @pytest.mark.contract("D5")
-async def test_hosts_that_never_became_ready_go_last_and_take_turns(lab):
+async def test_hosts_that_never_became_ready_go_last_and_take_turns(rig):
     hanging = [{"name": name, "priority": 200, "infrastructure": {"create": "Never"}} for name in "xy"]
-    await lab.create([*hanging, *hosts("ab")], maxStarting=1)
+    rig.create(hosts=[*hanging, *hosts("ab")], maxStarting=1)
+    await asyncio.sleep(120)
     for _ in range(3):
-        await lab.turn(on=False, wait=200)
-        await lab.turn(on=True, wait=200)
-    assert "".join(lab.created) == "x" + "y" + "abx" + "aby"
+        rig.active(False)
+        await asyncio.sleep(200)
+        rig.active(True)
+        await asyncio.sleep(200)
+    assert "".join(rig.probe.created) == "x" + "y" + "abx" + "aby"
 
 
 @pytest.mark.contract("D3")
-async def test_keep_during_grace_takes_back_the_sets_stop_and_no_other(lab):
-    await lab.create(hosts("abc"))
-    running = dict(lab.machines)
-    await lab.change("b", enabled=False)
-    await lab.edit(hosts=hosts("c"))
-    await lab.edit(whenRemoved="Keep", wait=300)
-    assert (lab.machines, lab.set_of("a")) == ({name: running[name] for name in "ac"}, None)
+async def test_keep_during_grace_takes_back_the_sets_stop_and_no_other(rig):
+    rig.create(hosts=hosts("abc"))
+    await asyncio.sleep(120)
+    running = dict(rig.probe.machines)
+    change(rig, "b", enabled=False)
+    rig.edit(hosts=hosts("c"))
+    await asyncio.sleep(10)
+    rig.edit(whenRemoved="Keep")
+    await asyncio.sleep(300)
+    assert (rig.probe.machines, set_of(rig, "a")) == ({name: running[name] for name in "ac"}, None)
 
 
 @pytest.mark.contract("D7", "D11")
 @pytest.mark.parametrize("first", ["lab", "other"])
-async def test_a_host_that_moves_waits_for_its_old_member_and_leaves_its_hours_there(lab, first):
-    await lab.client.create(SETS, manifest([], name="other", maxStarting=1))
-    await lab.create(hosts("a"), wait=3600)
+async def test_a_host_that_moves_waits_for_its_old_member_and_leaves_its_hours_there(rig, first):
+    await rig.client.create(SETS, manifest([], name="other", maxStarting=1))
+    rig.create(hosts=hosts("a"))
+    await asyncio.sleep(3600)
     for name, listed in sorted({"lab": [], "other": hosts("ab")}.items(), reverse=first == "other"):
-        await edit(lab, name, hosts=listed)
+        await edit(rig, name, hosts=listed)
         await asyncio.sleep(5)
-    status = status_of(lab, "other")
+    status = status_of(rig, "other")
     assert [(note["name"], note["reason"]) for note in status["trouble"]] == [("a", "WaitingForServer")]
-    assert (find_condition(status["conditions"], "Stalled"), "b" in lab.machines) == (None, True)
+    assert (find_condition(status["conditions"], "Stalled"), "b" in rig.probe.machines) == (None, True)
     await asyncio.sleep(GRACE + 60)
-    assert (status_of(lab, "other")["ready"], lab.cut_short) == (2, [])
-    assert (await totals(lab))["lab"].ready_seconds == pytest.approx(3600, abs=GRACE)
+    assert (status_of(rig, "other")["ready"], rig.probe.cut_short) == (2, [])
+    assert (await totals(rig))["lab"].ready_seconds == pytest.approx(3600, abs=GRACE)
 
 
 @pytest.mark.contract("D10")
-async def test_an_edit_that_removes_more_than_a_quarter_is_warned_of_once_and_at_once(lab):
-    await lab.create(hosts("abcdefgh"))
-    await lab.edit(hosts=hosts("abcdef"))
-    assert await lab.warnings("ManyHostsRemoved") == []
-    await lab.edit(hosts=hosts("abcd"), wait=2)
-    [message] = await lab.warnings("ManyHostsRemoved")
+async def test_an_edit_that_removes_more_than_a_quarter_is_warned_of_once_and_at_once(rig):
+    rig.create(hosts=hosts("abcdefgh"))
+    await asyncio.sleep(120)
+    rig.edit(hosts=hosts("abcdef"))
+    await asyncio.sleep(10)
+    assert warnings(rig, "ManyHostsRemoved") == []
+    rig.edit(hosts=hosts("abcd"))
+    await asyncio.sleep(2)
+    [message] = warnings(rig, "ManyHostsRemoved")
     assert "2 of 6" in message
-    await lab.edit(template={"spec": {"priority": 3}}, wait=300)
-    assert await lab.warnings("ManyHostsRemoved") == [message]
+    rig.edit(template={"spec": {"priority": 3}})
+    await asyncio.sleep(300)
+    assert warnings(rig, "ManyHostsRemoved") == [message]
 
 
 @pytest.mark.contract("D6", "D12")
 async def test_a_wrong_cluster_shows_while_the_hosts_are_down_and_can_be_corrected(fivespot_cluster):
-    async with running_lab(fivespot_cluster, on=False) as lab:
-        await lab.create(hosts("ab"), template=template(clusterName="prdo"))
-        assert (lab.condition("Ready"), lab.status["notLaunchable"]) == ("False", 2)
-        await lab.edit(template={"spec": {"clusterName": "prod"}}, wait=60)
-        assert (lab.condition("Ready"), lab.trouble) == ("True", {})
-        await lab.turn(on=True)
-        assert lab.status["ready"] == 2
+    async with running_lab(fivespot_cluster, on=False) as rig:
+        rig.create(hosts=hosts("ab"), template=template(clusterName="prdo"))
+        await asyncio.sleep(120)
+        assert (rig.condition("Ready").get("status"), rig.status["notLaunchable"]) == ("False", 2)
+        rig.edit(template={"spec": {"clusterName": "prod"}})
+        await asyncio.sleep(60)
+        assert (rig.condition("Ready").get("status"), trouble(rig)) == ("True", {})
+        rig.active(True)
+        await asyncio.sleep(300)
+        assert rig.status["ready"] == 2
 
 
 @pytest.mark.contract("D12")
-async def test_another_cluster_replaces_running_members_with_grace_and_keeps_their_stops(lab):
-    await lab.system.add_cluster("default", "batch")
-    await lab.create(hosts("ab"), whenRemoved="Keep")
-    await lab.change("b", annotations={ANNOTATION_RECLAIM: "{}"})
-    running = lab.machines["a"]
-    await lab.edit(template={"spec": {"clusterName": "typo"}}, wait=GRACE / 2)
-    await lab.edit(template={"spec": {"clusterName": "prod"}}, wait=300)
-    assert lab.machines == {"a": running}
-    await lab.edit(template={"spec": {"clusterName": "batch"}}, wait=300)
-    assert {name: each["spec"]["clusterName"] for name, each in lab.members.items()} == {"a": "batch", "b": "prod"}
-    assert (list(lab.machines), lab.cut_short, lab.trouble) == (["a"], [], {"b": "MemberKept"})
+async def test_another_cluster_replaces_running_members_with_grace_and_keeps_their_stops(rig):
+    await rig.system.add_cluster("default", "batch")
+    rig.create(hosts=hosts("ab"), whenRemoved="Keep")
+    await asyncio.sleep(120)
+    change(rig, "b", annotations={ANNOTATION_RECLAIM: "{}"})
+    running = rig.probe.machines["a"]
+    rig.edit(template={"spec": {"clusterName": "typo"}})
+    await asyncio.sleep(GRACE / 2)
+    rig.edit(template={"spec": {"clusterName": "prod"}})
+    await asyncio.sleep(300)
+    assert rig.probe.machines == {"a": running}
+    rig.edit(template={"spec": {"clusterName": "batch"}})
+    await asyncio.sleep(300)
+    assert {name: each["spec"]["clusterName"] for name, each in members(rig).items()} == {"a": "batch", "b": "prod"}
+    assert (list(rig.probe.machines), rig.probe.cut_short, trouble(rig)) == (["a"], [], {"b": "MemberKept"})
 
 
 @pytest.mark.contract("D11")
-async def test_a_dead_host_is_replaced_by_editing_its_entry_and_deleting_its_member(lab):
-    await lab.create([at("a", 1, create="Never"), at("b", 2)], template=template(readyTimeout="5m"), wait=400)
-    running = lab.machines["b"]
-    await lab.edit(hosts=[at("a", 9), at("b", 2)])
-    await lab.client.delete(SCHEDULED_MACHINES, Key("default", "a"), uid=lab.members["a"]["metadata"]["uid"])
+async def test_a_dead_host_is_replaced_by_editing_its_entry_and_deleting_its_member(rig):
+    rig.create(hosts=[at("a", 1, create="Never"), at("b", 2)], template=template(readyTimeout="5m"))
+    await asyncio.sleep(400)
+    running = rig.probe.machines["b"]
+    rig.edit(hosts=[at("a", 9), at("b", 2)])
+    await asyncio.sleep(10)
+    await rig.client.delete(SCHEDULED_MACHINES, Key("default", "a"), uid=members(rig)["a"]["metadata"]["uid"])
     await asyncio.sleep(120)
-    assert (lent(lab), lab.status["ready"], lab.machines["b"]) == ({"a": 9, "b": 2}, 2, running)
-    assert (await totals(lab))["lab"].late_starts == 1
+    assert (lent(rig), rig.status["ready"], rig.probe.machines["b"]) == ({"a": 9, "b": 2}, 2, running)
+    assert (await totals(rig))["lab"].late_starts == 1
 
 
 @pytest.mark.contract("D11")
 @pytest.mark.parametrize("fault", [Fail(), Reset(after=True), Latency(3.0), Latency(3.0, answer=True)], ids=repr)
-async def test_the_totals_of_removed_hosts_count_once_at_every_instant_across_faults_and_restarts(lab, fault):
-    await lab.create(hosts("abc"), wait=3600)
-    await lab.turn(on=False)
-    before = await totals(lab)
+async def test_the_totals_of_removed_hosts_count_once_at_every_instant_across_faults_and_restarts(rig, fault):
+    rig.create(hosts=hosts("abc"))
+    await asyncio.sleep(3600)
+    rig.active(False)
+    await asyncio.sleep(300)
+    before = await totals(rig)
     assert before["lab"].handbacks == 3
-    lab.cluster.faults.add(Rule(fault, verb="patch", resource=f"{SETS.plural}/status", probability=0.5))
-    lab.cluster.faults.add(Rule(fault, verb="delete", resource=SCHEDULED_MACHINES.plural, times=1))
-    await lab.edit(hosts=hosts("az"), wait=0)
+    rig.cluster.faults.add(Rule(fault, verb="patch", resource=f"{SETS.plural}/status", probability=0.5))
+    rig.cluster.faults.add(Rule(fault, verb="delete", resource=SCHEDULED_MACHINES.plural, times=1))
+    rig.edit(hosts=hosts("az"))
     for step in range(24):
         await asyncio.sleep(0.1 * step)
-        assert await totals(lab) == before
+        assert await totals(rig) == before
         if step % 4 == 3:
-            await lab.managers.kill("fleet")
-            await lab.managers.start("fleet")
-    lab.cluster.faults.clear()
+            await rig.probe.managers.kill("fleet")
+            await rig.probe.managers.start("fleet")
+    rig.cluster.faults.clear()
     await asyncio.sleep(120)
-    assert (list(lab.members), await totals(lab), list(lab.status["formerHosts"])) == (["a", "z"], before, ["total"])
+    assert (list(members(rig)), await totals(rig), list(rig.status["formerHosts"])) == (["a", "z"], before, ["total"])
 
 
 @pytest.mark.contract("D11")
 @pytest.mark.parametrize("spec", [{"hosts": hosts("a")}, {"whenRemoved": "Keep"}], ids=["listed again", "let go"])
-async def test_a_member_that_stays_after_all_is_not_counted_as_a_former_host(lab, spec):
-    await lab.create(hosts("a"), wait=600)
-    await lab.turn(on=False)
-    before = (await totals(lab))["lab"]
-    lab.cluster.faults.add(Rule(Fail(), verb="delete", resource=SCHEDULED_MACHINES.plural))
-    await lab.edit(hosts=[], wait=5)
-    await lab.edit(**spec, wait=60)
-    assert (reduce(Totals.plus, (await totals(lab)).values()), lab.status.get("formerHosts")) == (before, None)
+async def test_a_member_that_stays_after_all_is_not_counted_as_a_former_host(rig, spec):
+    rig.create(hosts=hosts("a"))
+    await asyncio.sleep(600)
+    rig.active(False)
+    await asyncio.sleep(300)
+    before = (await totals(rig))["lab"]
+    rig.cluster.faults.add(Rule(Fail(), verb="delete", resource=SCHEDULED_MACHINES.plural))
+    rig.edit(hosts=[])
+    await asyncio.sleep(5)
+    rig.edit(**spec)
+    await asyncio.sleep(60)
+    assert (reduce(Totals.plus, (await totals(rig)).values()), rig.status.get("formerHosts")) == (before, None)
 
 
 @pytest.mark.contract("D11")
-async def test_the_totals_of_a_deleted_sets_hosts_go_to_the_set_that_lists_them(lab):
-    await lab.create(hosts("ab"), wait=600)
-    await lab.turn(on=False)
-    before = (await totals(lab))["lab"]
-    await lab.client.create(SETS, manifest(hosts("ab"), name="next"))
-    await lab.delete()
+async def test_the_totals_of_a_deleted_sets_hosts_go_to_the_set_that_lists_them(rig):
+    rig.create(hosts=hosts("ab"))
+    await asyncio.sleep(600)
+    rig.active(False)
+    await asyncio.sleep(300)
+    before = (await totals(rig))["lab"]
+    await rig.client.create(SETS, manifest(hosts("ab"), name="next"))
+    rig.delete()
     await asyncio.sleep(60)
-    assert (await totals(lab), lab.members["a"]["metadata"]["labels"][names.LABEL_SET]) == ({"next": before}, "next")
+    assert (await totals(rig), members(rig)["a"]["metadata"]["labels"][names.LABEL_SET]) == ({"next": before}, "next")
 
 
 @pytest.mark.contract("D11")
-async def test_the_totals_of_a_deleted_sets_hosts_follow_their_servers_to_other_names(lab):
-    await lab.create([at("a", 1), at("b", 2) | {"hostID": "SN-2"}, at("c", 3)], wait=600)
-    await lab.turn(on=False)
-    await lab.client.create(SETS, manifest([at("x", 1), at("y", 9) | {"hostID": "SN-2"}], name="next"))
-    await lab.client.create(SETS, manifest([at("z", 3, port=2222)], name="apart"))
-    await lab.delete()
+async def test_the_totals_of_a_deleted_sets_hosts_follow_their_servers_to_other_names(rig):
+    rig.create(hosts=[at("a", 1), at("b", 2) | {"hostID": "SN-2"}, at("c", 3)])
+    await asyncio.sleep(600)
+    rig.active(False)
+    await asyncio.sleep(300)
+    await rig.client.create(SETS, manifest([at("x", 1), at("y", 9) | {"hostID": "SN-2"}], name="next"))
+    await rig.client.create(SETS, manifest([at("z", 3, port=2222)], name="apart"))
+    rig.delete()
     await asyncio.sleep(60)
-    assert {name: each.handbacks for name, each in (await totals(lab)).items()} == {"next": 2, "apart": 0}
+    assert {name: each.handbacks for name, each in (await totals(rig)).items()} == {"next": 2, "apart": 0}

@@ -11,7 +11,7 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, LoseEvents, Reset, Rule
 from fivespot.testing.system import EmbeddedSystem
-from unit.controllers.one_machine import one_machine
+from support.rig import is_deleting, one_machine
 
 from .answers import ANSWERS, OfManagers
 from .checker import Checker
@@ -149,14 +149,14 @@ async def test_leftovers_of_a_shutdown_are_kept_for_a_machine_that_was_created_u
 async def test_the_echo_of_a_status_without_a_response_does_not_end_the_back_off(
     fivespot_cluster: EmbeddedCluster, answer: str
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
         fault = OfManagers(ANSWERS[answer], once=False)
         fivespot_cluster.faults.add(Rule(fault, verb="patch", resource="scheduledmachines/status", times=200))
-        await one.turn(on=False)
+        rig.active(False)
         await asyncio.sleep(120)
         assert fault.counts["web"] < 50
         # An edit of the spec does end it.
-        await one.edit(killSwitch=True)
+        rig.edit(killSwitch=True)
         await asyncio.sleep(0.1)
-        machine = await one.machine()
-        assert machine is None or machine.head.deleting
+        machine = rig.find_machine()
+        assert machine is None or is_deleting(machine)

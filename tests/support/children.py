@@ -8,7 +8,7 @@ from controlplane import Api
 from harness.wait import eventually
 
 from .refusals import foreign
-from .scenario import BOOTSTRAP, INFRASTRUCTURE, MACHINES, Scenario
+from .rig import BOOTSTRAP, INFRASTRUCTURE, MACHINES, Rig
 
 Json = dict[str, Any]
 
@@ -73,11 +73,11 @@ def controller_reference(owner: Json) -> Json:
     }
 
 
-def adopt(scenario: Scenario) -> None:
+def adopt(rig: Rig) -> None:
     """Adopt the objects that a new Machine refers to, as Cluster API does."""
-    metadata = {"ownerReferences": [controller_reference(scenario.machine())]}
+    metadata = {"ownerReferences": [controller_reference(rig.machine())]}
     for kind in (BOOTSTRAP, INFRASTRUCTURE):
-        scenario.api.patch(*kind, scenario.name, scenario.namespace, {"metadata": metadata})
+        rig.api.patch(*kind, rig.name, rig.namespace, {"metadata": metadata})
 
 
 def let_deleting_machines_go(api: Api, namespace: str) -> None:
@@ -88,27 +88,27 @@ def let_deleting_machines_go(api: Api, namespace: str) -> None:
             api.patch(*MACHINES, metadata["name"], namespace, {"metadata": {"finalizers": None}})
 
 
-def wait_read(scenario: Scenario, kind: tuple[str, str]) -> None:
+def wait_read(rig: Rig, kind: tuple[str, str]) -> None:
     """Wait until the manager's cache of a child kind is up to date.
 
     A watch delivers in order: a leftover that is created last is deleted once everything before it has been read.
     """
-    probe = Scenario(scenario.api, scenario.namespace, scenario.provider, "probe")
+    probe = rig.named("probe")
     probe.create(enabled=False)
     probe.wait_phase("Disabled")
     owner = probe.get()
     ours: Json = {"annotations": {UID: owner["metadata"]["uid"]}}
     if kind == MACHINES:
         ours = {"ownerReferences": [controller_reference(owner)]}
-    scenario.api.create(foreign(kind, scenario.namespace, probe.name, **ours))
+    rig.api.create(foreign(kind, rig.namespace, probe.name, **ours))
     eventually(lambda: probe.child(kind) is None, what=f"all there is of {kind} is read")
 
 
-def wait_present(scenario: Scenario, *kinds: tuple[str, str]) -> None:
+def wait_present(rig: Rig, *kinds: tuple[str, str]) -> None:
     """Wait until an object of each of these kinds exists under the name."""
-    eventually(lambda: all(scenario.child(kind) is not None for kind in kinds), what=f"{kinds} exist")
+    eventually(lambda: all(rig.child(kind) is not None for kind in kinds), what=f"{kinds} exist")
 
 
-def wait_absent(scenario: Scenario, *kinds: tuple[str, str], timeout: float = 15) -> None:
+def wait_absent(rig: Rig, *kinds: tuple[str, str], timeout: float = 15) -> None:
     """Wait until none of these kinds has an object under the name."""
-    eventually(lambda: all(scenario.child(kind) is None for kind in kinds), timeout, what=f"{kinds} are gone")
+    eventually(lambda: all(rig.child(kind) is None for kind in kinds), timeout, what=f"{kinds} are gone")

@@ -19,7 +19,7 @@ from harness import MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess
 
 from .machines import MACHINE, SCHEDULE, without_rules
 from .rbac import as_account
-from .scenario import BOOTSTRAP, INFRASTRUCTURE, MACHINES
+from .rig import BOOTSTRAP, INFRASTRUCTURE, MACHINES
 
 Json = dict[str, Any]
 

@@ -15,22 +15,21 @@ import yaml
 
 from fivespot.api import names
 from fivespot.controllers import scheduledmachine, workload
-from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, SCHEDULED_MACHINES, MachineSettings
+from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, MachineSettings
 from fivespot.controllers.workload.contents import SECRETS
-from fivespot.controllers.workload.nodes import NODES
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import build_controller
-from fivespot.runtime import Client, Key, NotFoundError, find_condition, merge_patch
+from fivespot.runtime import Client, Key
 from fivespot.runtime.client import connect_untrusted
 from fivespot.runtime.clock import InlineOffload
 from fivespot.testing.cluster.transport import ServerTransport
 from fivespot.testing.clusterapi import KindFamily
-from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Faults, Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import judge
-from simulation.fleet import add_machine, add_switch, turn
+from simulation.fleet import add_switch
+from support.rig import in_memory
 
 KUBEADM = KindFamily(bootstrap_kind="KubeadmConfig")
 ENDPOINT = "https://127.0.0.1:6443"
@@ -62,72 +61,13 @@ class Requests:
 
 
 @dataclass
-class Rig:
-    """Namespace ``default`` with Cluster ``prod``, its kubeconfig, the admission rule and the open schedule ``web``."""
+class Links:
+    """The manager's connections to workload clusters."""
 
     system: EmbeddedSystem
     connected: list = field(default_factory=list)
     """The tokens of all connections that were made."""
     faults: dict = field(default_factory=partial(defaultdict, Faults))
-
-    @property
-    def client(self):
-        return self.system.cluster.client
-
-    async def add(self, name="web", **spec):
-        spec = {"machineTemplate": {"version": "v1.34.4"}, **spec}
-        await add_machine(self.system, name, "web", kind="ManualSchedule", **spec)
-
-    async def edit(self, name="web", **spec):
-        await self.client.patch(SCHEDULED_MACHINES, Key("default", name), merge_patch({"spec": spec}))
-
-    async def annotate(self, annotations, name="web"):
-        change = merge_patch({"metadata": {"annotations": annotations}})
-        await self.client.patch(SCHEDULED_MACHINES, Key("default", name), change)
-
-    async def turn(self, *, on):
-        await turn(self.system, "web", on=on)
-
-    async def find(self, resource, name="web", namespace="default"):
-        try:
-            return (await self.client.get(resource, Key(namespace, name))).decode()
-        except NotFoundError:
-            return None
-
-    async def status(self, name="web"):
-        return (await self.find(SCHEDULED_MACHINES, name))["status"]
-
-    async def condition(self, type_, name="web"):
-        """Status and reason; None if it is absent."""
-        found = find_condition((await self.status(name)).get("conditions"), type_)
-        return found and (found["status"], found["reason"])
-
-    async def message(self, type_, name="web"):
-        return find_condition((await self.status(name))["conditions"], type_)["message"]
-
-    async def why(self, name="web"):
-        return explain(await judge(self.client, self.system.cluster.clock, Key("default", name)))
-
-    async def node(self, name="web"):
-        return await self.find(NODES, (await self.find(MACHINES, name))["status"]["nodeRef"]["name"], "")
-
-    async def patch_node(self, change, name="web"):
-        await self.client.patch(NODES, Key("", (await self.node(name))["metadata"]["name"]), merge_patch(change))
-
-    async def put_secret(self, name, text, key="value", namespace="default"):
-        body = {"metadata": {"name": name, "namespace": namespace}, "stringData": {key: text}}
-        if await self.find(SECRETS, name, namespace):
-            await self.client.patch(SECRETS, Key(namespace, name), merge_patch(body))
-        else:
-            await self.client.create(SECRETS, body)
-
-    async def install_rule(self, namespace="default"):
-        """Store the policy and its binding, which the embedded server does not enforce, and wait until they count."""
-        name = names.ACCESS_POLICY_PREFIX + namespace
-        specs = {POLICIES: {"validations": [{}]}, BINDINGS: {"policyName": name, "validationActions": ["Deny"]}}
-        for resource, spec in specs.items():
-            await self.client.create(resource, {"metadata": {"name": name}, "spec": spec})
-        await asyncio.sleep(6)
 
     def requests(self, token="prod", fault=None, **rule):
         """The requests by the kubeconfig with a token that match a rule; of several rules the first applies."""
@@ -163,16 +103,41 @@ class Rig:
 
 @asynccontextmanager
 async def workload_rig(cluster, *, family=KUBEADM, rule=True):
+    """A rig with Cluster ``prod``, its kubeconfig, the admission rule and an open schedule; its probe is ``Links``."""
     async with EmbeddedSystem(cluster, family=family) as system:
-        rig = Rig(system)
+        links = Links(system)
+        rig = in_memory(
+            system, defaults={"machineTemplate": {"version": "v1.34.4"}}, manager=links.manager, probe=links
+        )
         await cluster.install(*map(_definition, (POLICIES, BINDINGS)))
         await cluster.namespace(names.SYSTEM_NAMESPACE)
         await system.add_cluster("default")
-        await rig.put_secret("prod-kubeconfig", kubeconfig())
+        put_secret(rig, "prod-kubeconfig", kubeconfig())
         await add_switch(system, "web", enabled=True)
         if rule:
-            await rig.install_rule()
+            await install_rule(rig)
         yield rig
+
+
+def put_secret(rig, name, text, key="value", namespace="default"):
+    secret = rig.of(SECRETS, name, namespace)
+    if secret.find():
+        secret.patch(stringData={key: text})
+    else:
+        metadata = {"name": name, "namespace": namespace}
+        rig.api.create({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {key: text}})
+
+
+async def install_rule(rig, namespace="default"):
+    """Store the policy and its binding, which the embedded server does not enforce, and wait until they count."""
+    name = names.ACCESS_POLICY_PREFIX + namespace
+    rig.of(POLICIES, name).add({"validations": [{}]})
+    rig.of(BINDINGS, name).add({"policyName": name, "validationActions": ["Deny"]})
+    await asyncio.sleep(6)
+
+
+async def why(rig):
+    return explain(await judge(rig.client, rig.cluster.clock, Key(rig.namespace, rig.name)))
 
 
 def _definition(resource):

@@ -53,7 +53,7 @@ class Api:
         address = urlsplit(url)
         assert address.hostname is not None
         self._host, self._port = address.hostname, address.port
-        self._ssl = ssl.create_default_context(cafile=str(ca_file) if ca_file else None)
+        self._ssl = ssl.create_default_context(cafile=str(ca_file)) if ca_file else None
         self._headers = {"Authorization": f"Bearer {token}", "User-Agent": user_agent, "Accept": "application/json"}
         self._idle: list[tuple[float, http.client.HTTPSConnection]] = []
         self._paths: dict[tuple[str, str], tuple[str, bool]] = {}

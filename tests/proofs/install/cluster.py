@@ -22,7 +22,7 @@ from proofs.proof import Budget, Result
 from release.chart import CHART
 from release.programs import HELM, ReleaseError, require, run, say
 from support.environment import Environment, ProvidersProcess
-from support.live_scenario import LiveScenario
+from support.rig import Rig
 
 from .pod import Pod, Unpacked
 
@@ -116,16 +116,13 @@ class BareCluster(Environment):
         ]
 
 
-class SwitchedMachine(LiveScenario):
+class SwitchedMachine(Rig):
     """A ScheduledMachine that follows a ManualSchedule, so that both kinds of controller are needed. It starts on."""
 
     def __init__(self, cluster: BareCluster, namespace: str, name: str = "web", **spec: Any) -> None:
-        super().__init__(cluster, namespace, name)
+        super().__init__(**vars(Rig.on(cluster, namespace, name)) | {"provider": None})
         reference = cluster.schedule("ManualSchedule", namespace, name, {"enabled": True})
         self.create(active=None, schedule=reference, **spec)
-
-    def active(self, value: Any) -> None:
-        self.api.patch(SCHEDULES, "ManualSchedule", self.name, self.namespace, {"spec": {"enabled": value}})
 
     def up(self) -> None:
         self.active(True)

@@ -16,7 +16,7 @@ from proofs.proof import REPOSITORY, Proof
 from release.chart import CHART, layout_values
 from release.image import Image, build, buildah, native_architecture
 from release.programs import run
-from support.live_scenario import LiveScenario
+from support.rig import Rig
 
 from .cluster import DEFAULT_IMAGE, SCHEDULES, BareCluster, Facts, Json, SwitchedMachine, https_status, steps
 from .pod import Pod, Unpacked
@@ -83,8 +83,8 @@ def _split(cluster: BareCluster, project: Path) -> Facts:
     cluster.apply("-f", project / "manifests" / "crd.yaml", "-f", MANIFESTS / "provider" / "namespace.yaml")
     cluster.install(layout_values("provider"), namespace="night-shift")
     pods.append(cluster.pod("night-shift-provider", "night-shift"))
-    shift = LiveScenario(cluster, "team-a", "shift")
-    shift.run(active=None, schedule=cluster.schedule("NightShift", "team-a", "shift", {"opens": 0, "closes": 24}))
+    shift = Rig.on(cluster, "team-a", "shift")
+    shift.bring_up(active=None, schedule=cluster.schedule("NightShift", "team-a", "shift", {"opens": 0, "closes": 24}))
     shift.delete()
     shift.wait_gone()
     assert [pod.stop() for pod in pods] == [0, 0, 0]
@@ -141,7 +141,7 @@ def _customized(cluster: BareCluster, values: Json) -> Facts:
     assert "marks of a ScheduledMachine" in _unmarked(cluster, "team-a", f"{SYSTEM_NAMESPACE}:machines")
     for group, admitted in (("metal.example.com", True), ("other.example.com", False)):
         rack = {"apiVersion": f"{group}/v1", "kind": "Rack", "spec": {}}
-        refusal = _refusal(cluster, LiveScenario(cluster, "team-a", "rack").body(infrastructureSpec=rack))
+        refusal = _refusal(cluster, Rig.on(cluster, "team-a", "rack").body(infrastructureSpec=rack))
         assert not refusal if admitted else "metal.example.com or k0smotron.io" in refusal, refusal
     yield "Policies", "the renamed account is restricted; an extra group is admitted and another is not"
 

@@ -14,8 +14,8 @@ import yaml
 from harness import SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess
 from harness.wait import eventually
 from support.environment import Environment
-from support.live_scenario import LiveScenario
 from support.machines import MACHINE, SCHEDULE, reference
+from support.rig import Rig
 
 __all__ = ["FOREIGN", "SCHEDULES", "SoakFleet"]
 
@@ -40,7 +40,7 @@ class SoakFleet:
         self._schedule_of = {f"machine-{number}": SCHEDULES[number % len(SCHEDULES)] for number in range(size)}
         self._changes: dict[str, list[tuple[float, bool]]] = {name: [] for name in SCHEDULES}
         self.wants = {machine: self._changes[schedule] for machine, schedule in self._schedule_of.items()}
-        self._parts = LiveScenario(environment, self.namespace).children
+        self._parts = Rig.on(environment, self.namespace).children
         self._secret = ""
         environment.manager.stop()
         self.managers = {name: self._manager(name) for name in ("a", "b")}
@@ -117,4 +117,4 @@ class SoakFleet:
             self._api.create({"apiVersion": _MANUAL[0], "kind": _MANUAL[1], **body})
             references[name] = reference(kind=_MANUAL[1], name=name)
         for machine, schedule in self._schedule_of.items():
-            self._api.create(LiveScenario(environment, self.namespace, machine).body(schedule=references[schedule]))
+            self._api.create(Rig.on(environment, self.namespace, machine).body(schedule=references[schedule]))

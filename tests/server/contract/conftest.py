@@ -16,7 +16,7 @@ from harness import ManagerProcess
 from harness.providers import ProviderKind
 from support.embedded import EmbeddedControlPlane, EmbeddedManager, on_virtual_time
 from support.measurements import caught_up
-from support.scenario import Scenario
+from support.rig import Rig
 from support.selection import on_embedded
 
 Start = Callable[..., ControlPlane]
@@ -109,9 +109,9 @@ def own_provider(api: Api) -> Iterator[Callable[..., ProviderKind]]:
 
 
 @pytest.fixture
-def scenario(api: Api, namespace: str, provider: ProviderKind, manager: ManagerProcess) -> Scenario:
+def rig(api: Api, namespace: str, provider: ProviderKind, manager: ManagerProcess) -> Rig:
     """A namespace with a Cluster, an object ``hours`` of the played provider (inactive), and the manager running."""
     provider.create(namespace, active=False)
     # Otherwise the manager may see the first machine before the verdict, and report that.
     caught_up(manager, api.get(provider.api_version, provider.kind, "hours", namespace))
-    return Scenario(api, namespace, provider)
+    return Rig(api, namespace, provider=provider)

@@ -14,7 +14,7 @@ from harness import ManagerProcess
 from support import eventually
 from support.machines import MARKET, market, reference
 from support.measurements import assert_writes
-from support.scenario import Scenario
+from support.rig import Rig
 
 GROUP = "spotschedules.5spot.finos.org"
 REPORT = f"patch {GROUP}/capitalmarketsschedules/status"
@@ -114,10 +114,8 @@ VERDICTS: dict[str, tuple[Json, bool, str | None]] = {
 
 
 @pytest.mark.contract("C2")
-def test_every_kind_of_entry_gives_its_verdict_and_the_exact_next_change(
-    scenario: Scenario, manager: ManagerProcess
-) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_every_kind_of_entry_gives_its_verdict_and_the_exact_next_change(rig: Rig, manager: ManagerProcess) -> None:
+    api, namespace = rig.api, rig.namespace
     api.create_many(market(name, namespace, spec) for name, (spec, _, _) in VERDICTS.items())
     found = {name: judged(api, namespace, name) for name in VERDICTS}
     given = {name: (status["active"], status.get("nextTransitionTime")) for name, status in found.items()}
@@ -139,19 +137,19 @@ def test_every_kind_of_entry_gives_its_verdict_and_the_exact_next_change(
 
 @pytest.mark.contract("C2")
 def test_a_closure_that_nobody_planned_takes_the_machine_and_its_end_brings_it_back(
-    scenario: Scenario, control_plane: ControlPlane, manager: ManagerProcess
+    rig: Rig, control_plane: ControlPlane, manager: ManagerProcess
 ) -> None:
     """A storm day: the date is added to the holidays while the market is open, and nothing is restarted."""
-    api, namespace = scenario.api, scenario.namespace
+    api, namespace = rig.api, rig.namespace
     api.create(market("exchange", namespace, {"timezone": "Asia/Hong_Kong", "sessions": [ALWAYS]}))
-    scenario.create(schedule=reference(kind=MARKET[1], name="exchange"))
-    scenario.wait_made()
+    rig.create(schedule=reference(kind=MARKET[1], name="exchange"))
+    rig.wait_made()
     before = judged(api, namespace, "exchange")
     mark = control_plane.audit_log.mark()
     # Yesterday and tomorrow too: the test may run over midnight.
     days = [(datetime.now(UTC) + timedelta(hours=8, days=step)).date().isoformat() for step in (-1, 0, 1)]
     api.patch(*MARKET, "exchange", namespace, {"spec": {"holidays": days}})
-    scenario.wait_gone()
+    rig.wait_gone()
     closed = judged(api, namespace, "exchange")
     assert (closed["active"], ready(closed)["reason"]) == (False, "SessionClosed")
     assert closed["lastTransitionTime"] >= before["lastTransitionTime"]
@@ -160,7 +158,7 @@ def test_a_closure_that_nobody_planned_takes_the_machine_and_its_end_brings_it_b
     assert "after holidays" in ready(closed)["message"]
 
     api.patch(*MARKET, "exchange", namespace, {"spec": {"holidays": []}})
-    scenario.wait_made()
+    rig.wait_made()
     assert judged(api, namespace, "exchange")["active"] is True
     counter = f'fivespot_capital_markets_transitions_total{{name="exchange",namespace="{namespace}"}}'
     eventually(lambda: manager.metrics()[counter] == 2, what="the counter")
@@ -176,8 +174,8 @@ def test_a_closure_that_nobody_planned_takes_the_machine_and_its_end_brings_it_b
 
 
 @pytest.mark.contract("C2")
-def test_a_steady_market_is_written_once(scenario: Scenario, control_plane: ControlPlane) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_a_steady_market_is_written_once(rig: Rig, control_plane: ControlPlane) -> None:
+    api, namespace = rig.api, rig.namespace
     mark = control_plane.audit_log.mark()
     api.create(market("steady", namespace, {"sessions": [ALWAYS]}))
     judged(api, namespace, "steady")
@@ -189,8 +187,8 @@ def test_a_steady_market_is_written_once(scenario: Scenario, control_plane: Cont
 
 
 @pytest.mark.contract("C2")
-def test_a_zone_that_does_not_exist_is_reported_and_active_stays_as_it_was(scenario: Scenario) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_a_zone_that_does_not_exist_is_reported_and_active_stays_as_it_was(rig: Rig) -> None:
+    api, namespace = rig.api, rig.namespace
     api.create(market("exchange", namespace, {"sessions": [ALWAYS]}))
     good = judged(api, namespace, "exchange")
     assert good["active"] is True
@@ -204,14 +202,14 @@ def test_a_zone_that_does_not_exist_is_reported_and_active_stays_as_it_was(scena
 
 @pytest.mark.contract("C2")
 @pytest.mark.programs
-def test_people_see_the_columns_of_5_spot(scenario: Scenario, control_plane: ControlPlane) -> None:
+def test_people_see_the_columns_of_5_spot(rig: Rig, control_plane: ControlPlane) -> None:
     spec = {"timezone": "Asia/Tokyo", "sessions": [ALWAYS]}
-    scenario.api.create(market("exchange", scenario.namespace, spec))
-    judged(scenario.api, scenario.namespace, "exchange")
-    header, row = control_plane.kubectl("get", "cms", "-n", scenario.namespace).splitlines()
+    rig.api.create(market("exchange", rig.namespace, spec))
+    judged(rig.api, rig.namespace, "exchange")
+    header, row = control_plane.kubectl("get", "cms", "-n", rig.namespace).splitlines()
     assert header.split() == ["NAME", "ACTIVE", "TIMEZONE", "NEXTTRANSITION", "AGE"]
     assert row.split()[:3] == ["exchange", "true", "Asia/Tokyo"]
-    assert "open, and never closes" in control_plane.kubectl("get", "cms", "-n", scenario.namespace, "-o", "wide")
+    assert "open, and never closes" in control_plane.kubectl("get", "cms", "-n", rig.namespace, "-o", "wide")
 
 
 PAUSE = {"start": "12:00", "end": "13:00"}

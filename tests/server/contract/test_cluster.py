@@ -12,7 +12,7 @@ from harness import ManagerProcess
 from support import cluster_objects, eventually
 from support.machines import MACHINE
 from support.measurements import STATUS, assert_writes, caught_up, spent
-from support.scenario import BOOTSTRAP, CHILDREN, INFRASTRUCTURE, MACHINES, Scenario
+from support.rig import BOOTSTRAP, CHILDREN, INFRASTRUCTURE, MACHINES, Rig
 
 pytestmark = pytest.mark.long
 
@@ -25,116 +25,112 @@ NO_DRAIN = {
 }
 
 
-def delete_cluster(scenario: Scenario) -> None:
+def delete_cluster(rig: Rig) -> None:
     """Delete it; Cluster API's finalizer, played by the test, keeps it until :func:`let_cluster_go`."""
     finalizer = {"metadata": {"finalizers": ["cluster.cluster.x-k8s.io"]}}
-    scenario.api.patch(*CLUSTER, "prod", scenario.namespace, finalizer)
-    scenario.api.delete(*CLUSTER, "prod", scenario.namespace)
+    rig.api.patch(*CLUSTER, "prod", rig.namespace, finalizer)
+    rig.api.delete(*CLUSTER, "prod", rig.namespace)
 
 
-def let_cluster_go(scenario: Scenario) -> None:
-    scenario.api.patch(*CLUSTER, "prod", scenario.namespace, {"metadata": {"finalizers": None}})
-    eventually(lambda: scenario.api.find(*CLUSTER, "prod", scenario.namespace) is None, what="the Cluster is gone")
+def let_cluster_go(rig: Rig) -> None:
+    rig.api.patch(*CLUSTER, "prod", rig.namespace, {"metadata": {"finalizers": None}})
+    eventually(lambda: rig.api.find(*CLUSTER, "prod", rig.namespace) is None, what="the Cluster is gone")
 
 
-def make_cluster(scenario: Scenario, name: str) -> None:
-    for body in cluster_objects(scenario.namespace, name):
+def make_cluster(rig: Rig, name: str) -> None:
+    for body in cluster_objects(rig.namespace, name):
         if body["kind"] == "Cluster":
-            scenario.api.create(body)
+            rig.api.create(body)
 
 
 @pytest.mark.contract("B6.1")
-def test_without_its_cluster_nothing_is_created_and_with_it_at_once(
-    scenario: Scenario, control_plane: ControlPlane
-) -> None:
-    scenario.active(True)
+def test_without_its_cluster_nothing_is_created_and_with_it_at_once(rig: Rig, control_plane: ControlPlane) -> None:
+    rig.active(True)
     mark = control_plane.audit_log.mark()
-    scenario.create(clusterName="later")
-    status = scenario.wait_phase("Pending", "ClusterNotFound")
-    assert f"Cluster {scenario.namespace}/later does not exist" in status["message"]
+    rig.create(clusterName="later")
+    status = rig.wait_phase("Pending", "ClusterNotFound")
+    assert f"Cluster {rig.namespace}/later does not exist" in status["message"]
     assert status["inSchedule"] is True
-    assert scenario.condition("Scheduled")["status"] == "True"
-    assert {verb.split()[0] for verb in spent(control_plane, mark, scenario.namespace)} == {"patch"}, (
-        "nothing was tried"
-    )
-    make_cluster(scenario, "later")
-    scenario.wait_made()
-    scenario.wait_phase("Active", "MachineCreated")
+    assert rig.condition("Scheduled")["status"] == "True"
+    assert {verb.split()[0] for verb in spent(control_plane, mark, rig.namespace)} == {"patch"}, "nothing was tried"
+    make_cluster(rig, "later")
+    rig.wait_made()
+    rig.wait_phase("Active", "MachineCreated")
 
 
 @pytest.mark.contract("B6.1")
-def test_a_cluster_that_is_being_deleted_takes_its_machines_along_without_grace(scenario: Scenario) -> None:
-    scenario.create(gracefulShutdownTimeout="1h", nodeDrainTimeout="5m")
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.hold_machine()
-    delete_cluster(scenario)
-    scenario.wait_phase("ShuttingDown", "NodeDraining")
-    assert scenario.machine()["metadata"]["deletionTimestamp"]
-    assert not NO_DRAIN & set(scenario.machine()["metadata"].get("annotations", {})), "it is drained as ever"
-    assert "nextCleanup" not in scenario.status
-    found = scenario.condition("Scheduled")
+def test_a_cluster_that_is_being_deleted_takes_its_machines_along_without_grace(rig: Rig) -> None:
+    rig.create(gracefulShutdownTimeout="1h", nodeDrainTimeout="5m")
+    rig.active(True)
+    rig.wait_made()
+    rig.hold_machine()
+    delete_cluster(rig)
+    rig.wait_phase("ShuttingDown", "NodeDraining")
+    assert rig.machine()["metadata"]["deletionTimestamp"]
+    assert not NO_DRAIN & set(rig.machine()["metadata"].get("annotations", {})), "it is drained as ever"
+    assert "nextCleanup" not in rig.status
+    found = rig.condition("Scheduled")
     assert (found["status"], found["reason"]) == ("False", "ClusterDeleting")
-    assert scenario.condition("SpotScheduleResolved")["status"] == "True"
-    scenario.let_machine_go()
-    scenario.wait_gone()
-    status = scenario.wait_phase("Inactive", "ClusterDeleting")
+    assert rig.condition("SpotScheduleResolved")["status"] == "True"
+    rig.let_machine_go()
+    rig.wait_gone()
+    status = rig.wait_phase("Inactive", "ClusterDeleting")
     assert status["inSchedule"] is True, "the provider still says so"
-    assert scenario.condition("Ready")["status"] == "True"
-    let_cluster_go(scenario)
-    scenario.wait_phase("Pending", "ClusterNotFound")
-    make_cluster(scenario, "prod")
-    scenario.wait_made()
-    scenario.wait_phase("Active")
+    assert rig.condition("Ready")["status"] == "True"
+    let_cluster_go(rig)
+    rig.wait_phase("Pending", "ClusterNotFound")
+    make_cluster(rig, "prod")
+    rig.wait_made()
+    rig.wait_phase("Active")
 
 
 @pytest.mark.contract("B6.1")
 def test_a_deletion_that_is_under_way_ends_a_grace_period_and_is_stronger_than_an_unresolved_schedule(
-    scenario: Scenario,
+    rig: Rig,
 ) -> None:
-    scenario.create(gracefulShutdownTimeout="1h")
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.provider.delete(scenario.namespace)
-    scenario.wait_condition("SpotScheduleResolved", "False", "ProviderNotFound")
-    scenario.edit(enabled=False)
-    scenario.wait_phase("ShuttingDown", "ProviderNotFound")
-    assert "nextCleanup" in scenario.status
-    delete_cluster(scenario)
-    scenario.wait_gone()
-    eventually(lambda: scenario.condition("Scheduled")["reason"] == "ClusterDeleting", what="who decided")
-    scenario.wait_phase("Inactive", "ProviderNotFound")
-    let_cluster_go(scenario)
+    rig.create(gracefulShutdownTimeout="1h")
+    rig.active(True)
+    rig.wait_made()
+    rig.provider.delete(rig.namespace)
+    rig.wait_condition("SpotScheduleResolved", "False", "ProviderNotFound")
+    rig.edit(enabled=False)
+    rig.wait_phase("ShuttingDown", "ProviderNotFound")
+    assert "nextCleanup" in rig.status
+    delete_cluster(rig)
+    rig.wait_gone()
+    eventually(lambda: rig.condition("Scheduled")["reason"] == "ClusterDeleting", what="who decided")
+    rig.wait_phase("Inactive", "ProviderNotFound")
+    let_cluster_go(rig)
 
 
 @pytest.mark.contract("B6.1")
-def test_the_kill_switch_is_stronger_than_the_deletion_of_the_cluster(scenario: Scenario) -> None:
-    scenario.create(killSwitch=True)
-    scenario.wait_phase("Terminated")
-    delete_cluster(scenario)
+def test_the_kill_switch_is_stronger_than_the_deletion_of_the_cluster(rig: Rig) -> None:
+    rig.create(killSwitch=True)
+    rig.wait_phase("Terminated")
+    delete_cluster(rig)
     # The Cluster is watched, so any effect of its change would show in the status after this edit.
-    generation = scenario.edit(priority=3)["metadata"]["generation"]
-    eventually(lambda: scenario.status["observedGeneration"] == generation, what="the edit is seen")
-    assert scenario.condition("Scheduled")["reason"] == "KillSwitchActivated"
-    let_cluster_go(scenario)
+    generation = rig.edit(priority=3)["metadata"]["generation"]
+    eventually(lambda: rig.status["observedGeneration"] == generation, what="the edit is seen")
+    assert rig.condition("Scheduled")["reason"] == "KillSwitchActivated"
+    let_cluster_go(rig)
 
 
-def pause_cluster(scenario: Scenario, *, paused: bool) -> dict[str, Any]:
-    return scenario.api.patch(*CLUSTER, "prod", scenario.namespace, {"spec": {"paused": paused}})
+def pause_cluster(rig: Rig, *, paused: bool) -> dict[str, Any]:
+    return rig.api.patch(*CLUSTER, "prod", rig.namespace, {"spec": {"paused": paused}})
 
 
-def pause_object(scenario: Scenario, *, paused: bool) -> None:
-    _annotate(scenario, MACHINE, paused)
+def pause_object(rig: Rig, *, paused: bool) -> None:
+    _annotate(rig, MACHINE, paused)
 
 
-def pause_machine(scenario: Scenario, *, paused: bool) -> None:
-    _annotate(scenario, MACHINES, paused)
+def pause_machine(rig: Rig, *, paused: bool) -> None:
+    _annotate(rig, MACHINES, paused)
 
 
-def _annotate(scenario: Scenario, kind: tuple[str, str], paused: bool) -> None:
+def _annotate(rig: Rig, kind: tuple[str, str], paused: bool) -> None:
     # The presence of the annotation counts, not its value.
     annotations = {"metadata": {"annotations": {PAUSED: "false" if paused else None}}}
-    scenario.api.patch(*kind, scenario.name, scenario.namespace, annotations)
+    rig.api.patch(*kind, rig.name, rig.namespace, annotations)
 
 
 Pause = Callable[..., object]
@@ -146,139 +142,137 @@ WITHOUT_A_MACHINE = pytest.mark.parametrize("pause", [pause_cluster, pause_objec
 
 @pytest.mark.contract("B6.2")
 @WITHOUT_A_MACHINE
-def test_while_paused_nothing_is_created(scenario: Scenario, control_plane: ControlPlane, pause: Pause) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive")
-    pause(scenario, paused=True)
-    message = scenario.wait_condition("Paused", "True", "Paused")["message"]
+def test_while_paused_nothing_is_created(rig: Rig, control_plane: ControlPlane, pause: Pause) -> None:
+    rig.create()
+    rig.wait_phase("Inactive")
+    pause(rig, paused=True)
+    message = rig.wait_condition("Paused", "True", "Paused")["message"]
     assert "Cluster prod" in message if pause is pause_cluster else PAUSED in message
     mark = control_plane.audit_log.mark()
-    scenario.active(True)
-    status = scenario.wait_phase("Pending", "Paused")
+    rig.active(True)
+    status = rig.wait_phase("Pending", "Paused")
     assert status["inSchedule"] is True
-    assert scenario.condition("Scheduled")["status"] == "True", "it is resolved and reported"
-    assert scenario.condition("Ready")["status"] == "False"
-    scenario.active(False)
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    scenario.active(True)
-    scenario.wait_phase("Pending", "Paused")
-    assert set(spent(control_plane, mark, scenario.namespace)) == {STATUS}
-    pause(scenario, paused=False)
-    scenario.wait_made()
-    scenario.wait_phase("Active")
-    assert scenario.condition("Paused") == {}
+    assert rig.condition("Scheduled")["status"] == "True", "it is resolved and reported"
+    assert rig.condition("Ready")["status"] == "False"
+    rig.active(False)
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    rig.active(True)
+    rig.wait_phase("Pending", "Paused")
+    assert set(spent(control_plane, mark, rig.namespace)) == {STATUS}
+    pause(rig, paused=False)
+    rig.wait_made()
+    rig.wait_phase("Active")
+    assert rig.condition("Paused") == {}
 
 
 @pytest.mark.contract("B6.2")
 @EVERY_WAY
-def test_while_paused_nothing_is_deleted_or_changed(
-    scenario: Scenario, control_plane: ControlPlane, pause: Pause
-) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.wait_phase("Active", "MachineCreated")
-    pause(scenario, paused=True)
-    scenario.wait_condition("Paused", "True")
+def test_while_paused_nothing_is_deleted_or_changed(rig: Rig, control_plane: ControlPlane, pause: Pause) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_phase("Active", "MachineCreated")
+    pause(rig, paused=True)
+    rig.wait_condition("Paused", "True")
     mark = control_plane.audit_log.mark()
-    scenario.node_ready()
-    scenario.wait_condition("Ready", "True", "MachineReady")
-    scenario.active(False)
-    scenario.wait_phase("ShuttingDown", "Paused")
-    assert scenario.condition("Scheduled")["status"] == "False"
+    rig.node_ready()
+    rig.wait_condition("Ready", "True", "MachineReady")
+    rig.active(False)
+    rig.wait_phase("ShuttingDown", "Paused")
+    assert rig.condition("Scheduled")["status"] == "False"
     # A lost label would be put back, and leftovers deleted.
-    scenario.api.patch(
+    rig.api.patch(
         *MACHINES,
-        scenario.name,
-        scenario.namespace,
+        rig.name,
+        rig.namespace,
         {"metadata": {"labels": {"5spot.finos.org/scheduled-machine": None}}},
     )
-    scenario.delete()
-    eventually(lambda: "deletionTimestamp" in scenario.get()["metadata"], what="deletion is asked for")
-    generation = scenario.edit(priority=9)["metadata"]["generation"]
-    eventually(lambda: scenario.status["observedGeneration"] == generation, what="the edit is seen")
-    assert scenario.get()["metadata"]["finalizers"] == [FINALIZER]
-    assert all(scenario.child(kind) is not None for kind in CHILDREN)
-    assert set(spent(control_plane, mark, scenario.namespace)) == {STATUS}
-    pause(scenario, paused=False)
-    eventually(lambda: scenario.find() is None, what="it is gone")
-    scenario.wait_gone()
+    rig.delete()
+    eventually(lambda: "deletionTimestamp" in rig.get()["metadata"], what="deletion is asked for")
+    generation = rig.edit(priority=9)["metadata"]["generation"]
+    eventually(lambda: rig.status["observedGeneration"] == generation, what="the edit is seen")
+    assert rig.get()["metadata"]["finalizers"] == [FINALIZER]
+    assert all(rig.child(kind) is not None for kind in CHILDREN)
+    assert set(spent(control_plane, mark, rig.namespace)) == {STATUS}
+    pause(rig, paused=False)
+    eventually(lambda: rig.find() is None, what="it is gone")
+    rig.wait_gone()
 
 
 @pytest.mark.contract("B6.2")
 @EVERY_WAY
-def test_the_kill_switch_alone_acts_while_paused(scenario: Scenario, pause: Pause) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.hold_machine()
-    pause(scenario, paused=True)
-    scenario.wait_condition("Paused", "True")
-    scenario.edit(killSwitch=True)
-    scenario.wait_phase("ShuttingDown", "KillSwitchActivated")
-    eventually(lambda: scenario.machine()["metadata"].get("deletionTimestamp"), what="the Machine is being deleted")
-    annotations: dict[str, Any] = scenario.machine()["metadata"]["annotations"]
+def test_the_kill_switch_alone_acts_while_paused(rig: Rig, pause: Pause) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    rig.hold_machine()
+    pause(rig, paused=True)
+    rig.wait_condition("Paused", "True")
+    rig.edit(killSwitch=True)
+    rig.wait_phase("ShuttingDown", "KillSwitchActivated")
+    eventually(lambda: rig.machine()["metadata"].get("deletionTimestamp"), what="the Machine is being deleted")
+    annotations: dict[str, Any] = rig.machine()["metadata"]["annotations"]
     assert set(annotations) >= NO_DRAIN
-    scenario.let_machine_go()
-    scenario.wait_gone()
-    scenario.wait_phase("Terminated", "KillSwitchActivated")
+    rig.let_machine_go()
+    rig.wait_gone()
+    rig.wait_phase("Terminated", "KillSwitchActivated")
     if pause is not pause_machine:
-        scenario.edit(killSwitch=False)
-        scenario.wait_phase("Pending", "Paused")
+        rig.edit(killSwitch=False)
+        rig.wait_phase("Pending", "Paused")
 
 
 @pytest.mark.contract("B6.2")
 @WITHOUT_A_MACHINE
 def test_a_deletion_under_pause_keeps_the_finalizer_also_when_nothing_is_left(
-    scenario: Scenario, control_plane: ControlPlane, pause: Pause
+    rig: Rig, control_plane: ControlPlane, pause: Pause
 ) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive")
-    pause(scenario, paused=True)
-    scenario.wait_condition("Paused", "True")
+    rig.create()
+    rig.wait_phase("Inactive")
+    pause(rig, paused=True)
+    rig.wait_condition("Paused", "True")
     mark = control_plane.audit_log.mark()
-    scenario.delete()
-    scenario.wait_condition("Ready", "False", "Paused")
-    assert scenario.get()["metadata"]["finalizers"] == [FINALIZER]
-    assert set(spent(control_plane, mark, scenario.namespace)) == {STATUS}
-    pause(scenario, paused=False)
-    eventually(lambda: scenario.find() is None, what="it is gone")
+    rig.delete()
+    rig.wait_condition("Ready", "False", "Paused")
+    assert rig.get()["metadata"]["finalizers"] == [FINALIZER]
+    assert set(spent(control_plane, mark, rig.namespace)) == {STATUS}
+    pause(rig, paused=False)
+    eventually(lambda: rig.find() is None, what="it is gone")
 
 
 @pytest.mark.contract("B6.2")
-def test_leftovers_wait_for_the_end_of_a_pause(scenario: Scenario) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.hold_machine()
-    scenario.active(False)
-    scenario.wait_phase("ShuttingDown", "NodeDraining")
-    pause_cluster(scenario, paused=True)
-    scenario.wait_condition("Paused", "True")
-    scenario.let_machine_go()
-    scenario.wait_phase("ShuttingDown", "Paused")
-    assert scenario.child(MACHINES) is None
-    assert scenario.child(BOOTSTRAP) is not None
-    assert scenario.child(INFRASTRUCTURE) is not None
-    pause_cluster(scenario, paused=False)
-    scenario.wait_gone()
-    scenario.wait_phase("Inactive")
+def test_leftovers_wait_for_the_end_of_a_pause(rig: Rig) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    rig.hold_machine()
+    rig.active(False)
+    rig.wait_phase("ShuttingDown", "NodeDraining")
+    pause_cluster(rig, paused=True)
+    rig.wait_condition("Paused", "True")
+    rig.let_machine_go()
+    rig.wait_phase("ShuttingDown", "Paused")
+    assert rig.child(MACHINES) is None
+    assert rig.child(BOOTSTRAP) is not None
+    assert rig.child(INFRASTRUCTURE) is not None
+    pause_cluster(rig, paused=False)
+    rig.wait_gone()
+    rig.wait_phase("Inactive")
 
 
 @pytest.mark.contract("B6.2")
 def test_an_object_first_seen_under_pause_is_reported_and_not_marked(
-    scenario: Scenario, control_plane: ControlPlane, manager: ManagerProcess
+    rig: Rig, control_plane: ControlPlane, manager: ManagerProcess
 ) -> None:
-    paused = pause_cluster(scenario, paused=True)
-    scenario.active(True)
-    schedule = scenario.api.get(scenario.provider.api_version, scenario.provider.kind, "hours", scenario.namespace)
+    paused = pause_cluster(rig, paused=True)
+    rig.active(True)
+    schedule = rig.api.get(rig.provider.api_version, rig.provider.kind, "hours", rig.namespace)
     # First seen with what was before, it would be marked, or reported twice.
     caught_up(manager, paused, schedule)
     mark = control_plane.audit_log.mark()
-    scenario.create()
-    scenario.wait_phase("Pending", "Paused")
-    assert "finalizers" not in scenario.get()["metadata"], "it can be deleted or moved away as it is"
-    assert_writes(control_plane, mark, scenario.namespace, {STATUS: 1})
-    pause_cluster(scenario, paused=False)
-    scenario.wait_made()
-    assert scenario.get()["metadata"]["finalizers"] == [FINALIZER]
+    rig.create()
+    rig.wait_phase("Pending", "Paused")
+    assert "finalizers" not in rig.get()["metadata"], "it can be deleted or moved away as it is"
+    assert_writes(control_plane, mark, rig.namespace, {STATUS: 1})
+    pause_cluster(rig, paused=False)
+    rig.wait_made()
+    assert rig.get()["metadata"]["finalizers"] == [FINALIZER]

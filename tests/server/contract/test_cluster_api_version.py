@@ -15,7 +15,7 @@ from support import eventually, make_namespace
 from support.children import CRD
 from support.gate import Gate
 from support.refusals import conversion_dies
-from support.scenario import BOOTSTRAP, CHILDREN, INFRASTRUCTURE, MACHINES, Scenario
+from support.rig import BOOTSTRAP, CHILDREN, INFRASTRUCTURE, MACHINES, Rig
 
 MACHINE_CRD = "machines.cluster.x-k8s.io"
 OLD_FORM = {"apiVersion", "kind", "name", "namespace"}
@@ -23,26 +23,26 @@ NEW_FORM = {"apiGroup", "kind", "name"}
 
 
 @pytest.mark.contract("B2.1")
-def test_the_three_objects_have_our_name_and_marks_and_only_the_machine_an_owner(scenario: Scenario) -> None:
+def test_the_three_objects_have_our_name_and_marks_and_only_the_machine_an_owner(rig: Rig) -> None:
     template = {
         "labels": {"team": "batch"},
         "annotations": {"example.com/cost": "12"},
     }
     embedded = {"apiVersion": INFRASTRUCTURE[0], "kind": INFRASTRUCTURE[1], "spec": {"size": 3}, "metadata": template}
-    scenario.create(machineTemplate=template, infrastructureSpec=embedded)
-    scenario.active(True)
-    scenario.wait_made()
-    owner = scenario.get()
-    found = {kind: scenario.child(kind) for kind in CHILDREN}
+    rig.create(machineTemplate=template, infrastructureSpec=embedded)
+    rig.active(True)
+    rig.wait_made()
+    owner = rig.get()
+    found = {kind: rig.child(kind) for kind in CHILDREN}
     hashes = set()
     for kind, child in found.items():
         assert child is not None
         metadata = child["metadata"]
-        assert (metadata["name"], metadata["namespace"]) == ("web", scenario.namespace)
+        assert (metadata["name"], metadata["namespace"]) == ("web", rig.namespace)
         assert metadata["labels"]["5spot.finos.org/scheduled-machine"] == "web"
         assert metadata["labels"]["cluster.x-k8s.io/cluster-name"] == "prod"
         assert metadata["annotations"]["5spot.finos.org/scheduled-machine-uid"] == owner["metadata"]["uid"]
-        assert metadata["annotations"]["5spot.finos.org/schedule-ref"] == f"{scenario.provider.kind}/hours"
+        assert metadata["annotations"]["5spot.finos.org/schedule-ref"] == f"{rig.provider.kind}/hours"
         hashes.add(metadata["annotations"]["5spot.finos.org/template-hash"])
         assert (metadata["labels"].get("team") == "batch") is (kind != BOOTSTRAP)
         assert (metadata["annotations"].get("example.com/cost") == "12") is (kind != BOOTSTRAP)
@@ -88,25 +88,23 @@ class Round:
         self.plane = plane
         namespace = make_namespace(plane.api, "b2-1")
         provider.create(namespace, active=True)
-        self.scenario = Scenario(plane.api, namespace, provider)
+        self.rig = Rig(plane.api, namespace, provider=provider)
 
     def up(self, *, create: bool = True) -> dict[str, Any]:
         """The Machine as the manager sent it."""
-        with Gate(
-            self.plane, self.scenario.namespace, [("cluster.x-k8s.io", "machines")], ["CREATE"], is_open=True
-        ) as g:
+        with Gate(self.plane, self.rig.namespace, [("cluster.x-k8s.io", "machines")], ["CREATE"], is_open=True) as g:
             if create:
-                self.scenario.create()
-            self.scenario.active(True)
+                self.rig.create()
+            self.rig.active(True)
             sent: dict[str, Any] = g.held()["object"]
-            self.scenario.wait_made()
-            self.scenario.wait_phase("Active", "MachineCreated")
+            self.rig.wait_made()
+            self.rig.wait_phase("Active", "MachineCreated")
         return sent
 
     def down(self) -> None:
-        self.scenario.active(False)
-        self.scenario.wait_gone()
-        self.scenario.wait_phase("Inactive", "ScheduleInactive")
+        self.rig.active(False)
+        self.rig.wait_gone()
+        self.rig.wait_phase("Inactive", "ScheduleInactive")
 
 
 def assert_form(sent: dict[str, Any], version: str) -> None:
@@ -146,7 +144,7 @@ def test_the_version_is_the_one_asked_for_if_served_and_else_the_one_that_is_sto
         with ManagerProcess(plane, environment={"CAPI_MACHINE_API_VERSION": asked}):
             machine = Round(plane, provider)
             assert_form(machine.up(), expected)
-            assert machine.scenario.status["machineRef"]["apiVersion"] == f"cluster.x-k8s.io/{expected}"
+            assert machine.rig.status["machineRef"]["apiVersion"] == f"cluster.x-k8s.io/{expected}"
             machine.down()
         used = versions_used(plane, mark)
         assert {"watch", "create", "delete"} <= set(used)
@@ -168,24 +166,24 @@ def test_the_stored_version_changes_while_the_manager_runs_and_conversion_dies(
     with ManagerProcess(plane) as manager:
         machine, idle = Round(plane, provider), Round(plane, provider)
         assert_form(machine.up(), "v1beta1")
-        idle.scenario.create()
-        idle.scenario.active(False)
-        idle.scenario.wait_phase("Inactive", "ScheduleInactive")
-        uid = machine.scenario.machine()["metadata"]["uid"]
+        idle.rig.create()
+        idle.rig.active(False)
+        idle.rig.wait_phase("Inactive", "ScheduleInactive")
+        uid = machine.rig.machine()["metadata"]["uid"]
         before = plane.audit_log.mark()
         store_machines_at(plane, "v1beta2")
         # The server closes watches of the old version, which may be reopened once before the CRD change is seen.
         eventually(lambda: "v1beta2" in versions_used(plane, before).get("watch", ()), what="the new one is watched")
         # What is stored is migrated, as an upgrade does; then nothing needs the old version, and its conversion dies.
         migrated = {"metadata": {"annotations": {"example.com/migrated": "yes"}}}
-        machine.scenario.api.patch(*MACHINES, "web", machine.scenario.namespace, migrated)
+        machine.rig.api.patch(*MACHINES, "web", machine.rig.namespace, migrated)
         conversion_dies(plane.api, MACHINE_CRD, stored="v1beta2")
         mark = plane.audit_log.mark()
         assert_form(idle.up(create=False), "v1beta2")
-        found = machine.scenario.machine()["metadata"]
+        found = machine.rig.machine()["metadata"]
         assert found["uid"] == uid, "held through the change"
         assert "deletionTimestamp" not in found
-        assert machine.scenario.wait_phase("Active")["machineRef"]["uid"] == uid
+        assert machine.rig.wait_phase("Active")["machineRef"]["uid"] == uid
         machine.down()
         idle.down()
         assert_form(machine.up(create=False), "v1beta2")

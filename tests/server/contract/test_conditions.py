@@ -8,7 +8,7 @@ import pytest
 
 from support import eventually
 from support.machines import MACHINE, bootstrap, infrastructure
-from support.scenario import MACHINES, Scenario
+from support.rig import MACHINES, Rig
 
 pytestmark = pytest.mark.long
 
@@ -17,58 +17,56 @@ LONG_AGO = "2020-02-02T02:02:02Z"
 
 
 @pytest.mark.contract("B4.3")
-def test_scheduled_names_the_verdict_and_who_decided(scenario: Scenario) -> None:
-    scenario.create()
-    found = scenario.wait_condition("Scheduled", "False", "ScheduleInactive")
-    assert f"{scenario.provider.kind}/hours" in found["message"]
-    scenario.active(True)
-    found = scenario.wait_condition("Scheduled", "True", "ScheduleActive")
-    assert f"{scenario.provider.kind}/hours" in found["message"]
-    scenario.edit(enabled=False)
-    found = scenario.wait_condition("Scheduled", "False", "ScheduleDisabled")
+def test_scheduled_names_the_verdict_and_who_decided(rig: Rig) -> None:
+    rig.create()
+    found = rig.wait_condition("Scheduled", "False", "ScheduleInactive")
+    assert f"{rig.provider.kind}/hours" in found["message"]
+    rig.active(True)
+    found = rig.wait_condition("Scheduled", "True", "ScheduleActive")
+    assert f"{rig.provider.kind}/hours" in found["message"]
+    rig.edit(enabled=False)
+    found = rig.wait_condition("Scheduled", "False", "ScheduleDisabled")
     assert "spec.enabled" in found["message"]
-    scenario.edit(killSwitch=True)
-    found = scenario.wait_condition("Scheduled", "False", "KillSwitchActivated")
+    rig.edit(killSwitch=True)
+    found = rig.wait_condition("Scheduled", "False", "KillSwitchActivated")
     assert "spec.killSwitch" in found["message"]
-    assert scenario.status["inSchedule"] is True, "the verdict before precedence is shown beside it"
+    assert rig.status["inSchedule"] is True, "the verdict before precedence is shown beside it"
 
 
 @pytest.mark.contract("B4.3")
-def test_up_to_date_compares_the_machine_with_the_spec(scenario: Scenario) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive")
-    assert scenario.condition("UpToDate") == {}, "there is no machine to compare"
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.wait_condition("UpToDate", "True")
+def test_up_to_date_compares_the_machine_with_the_spec(rig: Rig) -> None:
+    rig.create()
+    rig.wait_phase("Inactive")
+    assert rig.condition("UpToDate") == {}, "there is no machine to compare"
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_condition("UpToDate", "True")
     for edit in (
         {"infrastructureSpec": infrastructure(spec={"size": "small"})},
         {"bootstrapSpec": bootstrap(spec={"version": "2"})},
         {"machineTemplate": {"labels": {"team": "a"}}},
         {"nodeDrainTimeout": "7m"},
     ):
-        before = {field: scenario.get()["spec"].get(field) for field in edit}
-        scenario.edit(**edit)
-        found = scenario.wait_condition("UpToDate", "False", "TemplateChanged")
+        before = {field: rig.get()["spec"].get(field) for field in edit}
+        rig.edit(**edit)
+        found = rig.wait_condition("UpToDate", "False", "TemplateChanged")
         assert "next activation" in found["message"]
-        scenario.api.patch(
+        rig.api.patch(
             *MACHINE,
-            scenario.name,
-            scenario.namespace,
+            rig.name,
+            rig.namespace,
             [_put_back(field, value) for field, value in before.items()],
             how="json",
         )
-        scenario.wait_condition("UpToDate", "True")
-    scenario.edit(priority=77, gracefulShutdownTimeout="1s")
-    eventually(
-        lambda: scenario.status["observedGeneration"] == scenario.get()["metadata"]["generation"], what="it is seen"
-    )
-    assert scenario.condition("UpToDate")["status"] == "True", "the machine is not made from these"
-    scenario.api.patch(*MACHINES, scenario.name, scenario.namespace, {"metadata": {"annotations": {HASH: None}}})
-    scenario.wait_condition("UpToDate", "Unknown", "NoTemplateHash")
-    scenario.active(False)
-    scenario.wait_phase("Inactive")
-    assert scenario.condition("UpToDate") == {}
+        rig.wait_condition("UpToDate", "True")
+    rig.edit(priority=77, gracefulShutdownTimeout="1s")
+    eventually(lambda: rig.status["observedGeneration"] == rig.get()["metadata"]["generation"], what="it is seen")
+    assert rig.condition("UpToDate")["status"] == "True", "the machine is not made from these"
+    rig.api.patch(*MACHINES, rig.name, rig.namespace, {"metadata": {"annotations": {HASH: None}}})
+    rig.wait_condition("UpToDate", "Unknown", "NoTemplateHash")
+    rig.active(False)
+    rig.wait_phase("Inactive")
+    assert rig.condition("UpToDate") == {}
 
 
 def _put_back(field: str, value: Any) -> dict[str, Any]:
@@ -77,81 +75,75 @@ def _put_back(field: str, value: Any) -> dict[str, Any]:
 
 
 @pytest.mark.contract("B4.3")
-def test_paused_is_there_while_it_applies(scenario: Scenario) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive")
-    assert scenario.condition("Paused") == {}
-    scenario.api.patch(
-        *MACHINE, scenario.name, scenario.namespace, {"metadata": {"annotations": {"cluster.x-k8s.io/paused": ""}}}
-    )
-    scenario.wait_condition("Paused", "True", "Paused")
-    scenario.api.patch(
-        *MACHINE, scenario.name, scenario.namespace, {"metadata": {"annotations": {"cluster.x-k8s.io/paused": None}}}
-    )
-    eventually(lambda: scenario.condition("Paused") == {}, what="it goes")
+def test_paused_is_there_while_it_applies(rig: Rig) -> None:
+    rig.create()
+    rig.wait_phase("Inactive")
+    assert rig.condition("Paused") == {}
+    rig.api.patch(*MACHINE, rig.name, rig.namespace, {"metadata": {"annotations": {"cluster.x-k8s.io/paused": ""}}})
+    rig.wait_condition("Paused", "True", "Paused")
+    rig.api.patch(*MACHINE, rig.name, rig.namespace, {"metadata": {"annotations": {"cluster.x-k8s.io/paused": None}}})
+    eventually(lambda: rig.condition("Paused") == {}, what="it goes")
 
 
 @pytest.mark.contract("B4.3")
-def test_fields_that_are_kept_but_not_acted_on_are_listed_and_reported_once(scenario: Scenario) -> None:
-    scenario.create(killIfCommands=["java"], kata={"kind": "ConfigMap", "name": "kata"})
-    found = scenario.wait_condition("UnsupportedFields", "True")
+def test_fields_that_are_kept_but_not_acted_on_are_listed_and_reported_once(rig: Rig) -> None:
+    rig.create(killIfCommands=["java"], kata={"kind": "ConfigMap", "name": "kata"})
+    found = rig.wait_condition("UnsupportedFields", "True")
     assert "killIfCommands" in found["message"]
     assert "kata" in found["message"]
     assert "kubeconfigSecretRef" not in found["message"]
-    assert scenario.get()["spec"]["killIfCommands"] == ["java"]
-    scenario.edit(kubeconfigSecretRef={"name": "kubeconfig"})
-    eventually(
-        lambda: "kubeconfigSecretRef" in scenario.condition("UnsupportedFields")["message"], what="it is listed too"
-    )
-    assert scenario.wait_phase("Inactive")["phase"] == "Inactive", "and all else goes on"
-    eventually(lambda: [e["type"] for e in scenario.events("UnsupportedFields")] == ["Warning"], what="one Warning")
-    scenario.edit(killIfCommands=None, kata=None, kubeconfigSecretRef=None)
-    eventually(lambda: scenario.condition("UnsupportedFields") == {}, what="it goes")
-    assert len(scenario.events("UnsupportedFields")) == 1
+    assert rig.get()["spec"]["killIfCommands"] == ["java"]
+    rig.edit(kubeconfigSecretRef={"name": "kubeconfig"})
+    eventually(lambda: "kubeconfigSecretRef" in rig.condition("UnsupportedFields")["message"], what="it is listed too")
+    assert rig.wait_phase("Inactive")["phase"] == "Inactive", "and all else goes on"
+    eventually(lambda: [e["type"] for e in rig.events("UnsupportedFields")] == ["Warning"], what="one Warning")
+    rig.edit(killIfCommands=None, kata=None, kubeconfigSecretRef=None)
+    eventually(lambda: rig.condition("UnsupportedFields") == {}, what="it goes")
+    assert len(rig.events("UnsupportedFields")) == 1
 
 
 @pytest.mark.contract("B4.4")
-def test_a_conditions_time_moves_only_with_its_status(scenario: Scenario) -> None:
-    scenario.create(gracefulShutdownTimeout="1h")
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.wait_phase("Active", "MachineCreated")
-    begun = scenario.get()["metadata"]["creationTimestamp"]
-    assert all(c["lastTransitionTime"] >= begun for c in scenario.status["conditions"])
+def test_a_conditions_time_moves_only_with_its_status(rig: Rig) -> None:
+    rig.create(gracefulShutdownTimeout="1h")
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_phase("Active", "MachineCreated")
+    begun = rig.get()["metadata"]["creationTimestamp"]
+    assert all(c["lastTransitionTime"] >= begun for c in rig.status["conditions"])
     # Backdate the transition times: only a change of a condition's status may update them.
-    _date_all(scenario, LONG_AGO)
-    scenario.active(False)
-    scenario.wait_phase("ShuttingDown", "GracePeriodActive")
-    times = _times(scenario)
+    _date_all(rig, LONG_AGO)
+    rig.active(False)
+    rig.wait_phase("ShuttingDown", "GracePeriodActive")
+    times = _times(rig)
     assert times.pop("Scheduled") >= begun, "True became False"
     assert set(times.values()) == {LONG_AGO}, "Ready and Reconciling changed their reason and message alone"
-    scenario.active(True)
-    scenario.wait_phase("Active", "MachineCreated")
-    scenario.node_ready()
-    scenario.wait_condition("Ready", "True")
-    times = _times(scenario)
+    rig.active(True)
+    rig.wait_phase("Active", "MachineCreated")
+    rig.node_ready()
+    rig.wait_condition("Ready", "True")
+    times = _times(rig)
     assert min(times.pop("Scheduled"), times.pop("Ready"), times.pop("MachineReady")) >= begun
     assert set(times.values()) == {LONG_AGO}
     assert "Reconciling" not in times
 
 
 @pytest.mark.contract("B4.4")
-def test_observed_generation_is_that_of_the_spec_that_was_looked_at(scenario: Scenario) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive")
+def test_observed_generation_is_that_of_the_spec_that_was_looked_at(rig: Rig) -> None:
+    rig.create()
+    rig.wait_phase("Inactive")
     for priority in (1, 2):
-        generation = scenario.edit(priority=priority)["metadata"]["generation"]
-        eventually(lambda generation=generation: scenario.status["observedGeneration"] == generation, what="it is seen")  # type: ignore[misc]
-        assert {c["observedGeneration"] for c in scenario.status["conditions"]} == {generation}
-    scenario.active(True)
-    scenario.wait_phase("Active")
-    assert scenario.status["observedGeneration"] == generation, "no edit of the spec, no new generation"
+        generation = rig.edit(priority=priority)["metadata"]["generation"]
+        eventually(lambda generation=generation: rig.status["observedGeneration"] == generation, what="it is seen")  # type: ignore[misc]
+        assert {c["observedGeneration"] for c in rig.status["conditions"]} == {generation}
+    rig.active(True)
+    rig.wait_phase("Active")
+    assert rig.status["observedGeneration"] == generation, "no edit of the spec, no new generation"
 
 
 @pytest.mark.contract("B4.4")
-def test_conditions_of_other_writers_survive(scenario: Scenario) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive")
+def test_conditions_of_other_writers_survive(rig: Rig) -> None:
+    rig.create()
+    rig.wait_phase("Inactive")
     theirs = {
         "type": "example.com/Audited",
         "status": "False",
@@ -160,20 +152,20 @@ def test_conditions_of_other_writers_survive(scenario: Scenario) -> None:
         "lastTransitionTime": LONG_AGO,
         "observedGeneration": 1,
     }
-    conditions = [theirs, *scenario.status["conditions"]]
-    scenario.api.patch_status(*MACHINE, scenario.name, scenario.namespace, {"conditions": conditions})
-    scenario.active(True)
-    scenario.wait_phase("Active", "MachineCreated")
-    assert scenario.condition("example.com/Audited") == theirs
-    scenario.active(False)
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    assert scenario.condition("example.com/Audited") == theirs
+    conditions = [theirs, *rig.status["conditions"]]
+    rig.api.patch_status(*MACHINE, rig.name, rig.namespace, {"conditions": conditions})
+    rig.active(True)
+    rig.wait_phase("Active", "MachineCreated")
+    assert rig.condition("example.com/Audited") == theirs
+    rig.active(False)
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    assert rig.condition("example.com/Audited") == theirs
 
 
-def _times(scenario: Scenario) -> dict[str, str]:
-    return {c["type"]: c["lastTransitionTime"] for c in scenario.status["conditions"]}
+def _times(rig: Rig) -> dict[str, str]:
+    return {c["type"]: c["lastTransitionTime"] for c in rig.status["conditions"]}
 
 
-def _date_all(scenario: Scenario, time: str) -> None:
-    dated = [{**c, "lastTransitionTime": time} for c in scenario.status["conditions"]]
-    scenario.api.patch_status(*MACHINE, scenario.name, scenario.namespace, {"conditions": dated})
+def _date_all(rig: Rig, time: str) -> None:
+    dated = [{**c, "lastTransitionTime": time} for c in rig.status["conditions"]]
+    rig.api.patch_status(*MACHINE, rig.name, rig.namespace, {"conditions": dated})

@@ -16,7 +16,7 @@ from support import cluster_objects, eventually, make_namespace
 from support.machines import MACHINE
 from support.manager import manager_in_process
 from support.measurements import scrape, total, writes
-from support.scenario import CHILDREN, MACHINES, Scenario
+from support.rig import CHILDREN, MACHINES, Rig
 
 TIMEOUTS = "fivespot_finalizer_cleanup_timeouts_total"
 OVERDUE = "FinalizerCleanupTimeout"
@@ -36,21 +36,21 @@ def test_a_deletion_that_takes_too_long_is_said_once_and_forced_only_when_asked(
     install(plane)
     provider = ProviderKind(plane.api, "Played")
     provider.install()
-    scenarios = []
+    rigs = []
     for name in ("patient", "forced"):
         namespace = make_namespace(plane.api, name)
         provider.create(namespace, active=True)
-        scenarios.append(Scenario(plane.api, namespace, provider))
-    patient, forced = scenarios
+        rigs.append(Rig(plane.api, namespace, provider=provider))
+    patient, forced = rigs
     [port] = free_ports(1)
     # The limit is six seconds and twice the time to drain: long enough to be seen waiting on a busy machine.
     limit = timedelta(seconds=10)
     timings = Timings(deletion_limit=6.0)
     with manager_in_process(plane, timings, metrics_port=port):
-        for scenario in scenarios:
-            scenario.create(nodeDrainTimeout="2s")
-            scenario.wait_made()
-            scenario.hold_machine()
+        for rig in rigs:
+            rig.create(nodeDrainTimeout="2s")
+            rig.wait_made()
+            rig.hold_machine()
         patient.delete()
         begun = instant(patient.get()["metadata"]["deletionTimestamp"])
         patient.wait_phase("ShuttingDown", "NodeDraining")
@@ -104,18 +104,18 @@ def test_without_cluster_api_nothing_is_waited_for_and_its_installation_is_notic
     provider.create(namespace, active=True)
     provider.create(namespace, "never", active=False)
     wanted, unwanted, deleted, killed = (
-        Scenario(api, namespace, provider, name) for name in ("wanted", "unwanted", "deleted", "killed")
+        Rig(api, namespace, name, provider=provider) for name in ("wanted", "unwanted", "deleted", "killed")
     )
     with ManagerProcess(plane) as manager:
         wanted.create(gracefulShutdownTimeout="1h")
         unwanted.create(schedule=provider.reference("never"))
         killed.create(killSwitch=True)
         deleted.create()
-        for scenario in (wanted, deleted):
-            status = scenario.wait_phase("Error", "MachineCreationFailed")
+        for rig in (wanted, deleted):
+            status = rig.wait_phase("Error", "MachineCreationFailed")
             assert "Cluster API is not installed" in status["message"]
             assert "install Cluster API" in status["message"], "the remedy"
-            assert scenario.condition("Stalled")["status"] == "True"
+            assert rig.condition("Stalled")["status"] == "True"
         unwanted.wait_phase("Inactive", "ScheduleInactive")
         killed.wait_phase("Terminated", "KillSwitchActivated")
         mark = plane.audit_log.mark()

@@ -10,31 +10,31 @@ from controlplane import Api, ApiError
 from support import make_namespace
 from support.kind_pages import mistakes
 from support.machines import reference
-from support.scenario import Scenario
+from support.rig import Rig
 from support.schedule_kinds import COMPOSITE, MANUAL, body, composite, grant, mirror, switch, wait_state
 
 
 @pytest.mark.contract("C6", "C11")
-def test_a_machine_follows_a_composite_of_a_granted_mirror_and_a_foreign_kind(scenario: Scenario) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_a_machine_follows_a_composite_of_a_granted_mirror_and_a_foreign_kind(rig: Rig) -> None:
+    api, namespace = rig.api, rig.namespace
     owner = make_namespace(api, "calendars", cluster=None)
     source = switch(f"{owner}/source", True)
     image, allowed = mirror(f"{namespace}/image", source), grant(source, namespace)
-    it = composite(f"{namespace}/it", all=[image], none=[body(scenario.provider.kind, "hours", {})])
+    it = composite(f"{namespace}/it", all=[image], none=[body(rig.provider.kind, "hours", {})])
     api.create_many([source, image, it])
-    scenario.create(schedule=reference(kind=COMPOSITE, name="it"))
+    rig.create(schedule=reference(kind=COMPOSITE, name="it"))
     wait_state(api, image, False, "False", "NotGranted")
     api.create(allowed)
-    scenario.wait_made()
+    rig.wait_made()
     api.delete(allowed["apiVersion"], allowed["kind"], "grant", owner)
     wait_state(api, it, True, "False", "MemberUnresolved", words="MirroredSchedule/image is not Ready")
     api.patch(source["apiVersion"], MANUAL, "source", owner, {"spec": {"enabled": False}})
     wait_state(api, source, False, "True", "Disabled")
-    scenario.wait_condition("SpotScheduleResolved", "False")
-    scenario.wait_phase("Active")
+    rig.wait_condition("SpotScheduleResolved", "False")
+    rig.wait_phase("Active")
     # The other member decides alone.
-    scenario.active(True)
-    scenario.wait_gone()
+    rig.active(True)
+    rig.wait_gone()
     wait_state(api, image, True, "False", "NotGranted")
     api.delete("v1", "Namespace", owner)
 

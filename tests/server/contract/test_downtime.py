@@ -24,7 +24,7 @@ from support.measurements import (
     spent,
     total,
 )
-from support.scenario import Scenario
+from support.rig import Rig
 
 LET_GO = "patch 5spot.finos.org/scheduledmachines"
 REPORT = "patch spotschedules.5spot.finos.org/timebasedspotschedules/status"
@@ -54,48 +54,48 @@ def test_missed_changes_are_made_up_for_once_and_missed_boundaries_not_replayed(
         "deleted": (True, []),
         "edited": (False, []),
     }
-    scenarios = {}
+    rigs = {}
     with ManagerProcess(plane) as manager:
         for name, (active, _) in stories.items():
             namespace = make_namespace(api, name)
             provider.create(namespace, active=active)
-            scenarios[name] = Scenario(api, namespace, provider)
-            scenarios[name].create()
+            rigs[name] = Rig(api, namespace, provider=provider)
+            rigs[name].create()
         steady = make_namespace(api, "steady")
         api.create(schedule("always", steady, ALWAYS))
         for name, (active, _) in stories.items():
             # With the reason: a machine whose schedule is not resolved yet is shown as inactive too.
-            scenarios[name].wait_phase(*(("Active", "MachineCreated") if active else ("Inactive", "ScheduleInactive")))
+            rigs[name].wait_phase(*(("Active", "MachineCreated") if active else ("Inactive", "ScheduleInactive")))
         eventually(lambda: verdict(api, steady)["active"], what="its verdict")
         before = verdict(api, steady)
         manager.stop()
 
         for name, (_, verdicts) in stories.items():
             for active in verdicts:
-                scenarios[name].active(active)
-        scenarios["deleted"].delete()
-        scenarios["edited"].edit(enabled=False)
+                rigs[name].active(active)
+        rigs["deleted"].delete()
+        rigs["edited"].edit(enabled=False)
         # A boundary that passed in the meantime, or so its status says.
         stale = {"nextTransitionTime": "2026-01-01T00:00:00Z"}
         api.patch_status(*SCHEDULE, "always", steady, stale)
-        kept = scenarios["flipped-and-back"].machine()["metadata"]["uid"]
-        made_before = scenarios["flipped-and-back"].get()
+        kept = rigs["flipped-and-back"].machine()["metadata"]["uid"]
+        made_before = rigs["flipped-and-back"].get()
         mark = plane.audit_log.mark()
 
         manager.start()
-        scenarios["opened"].wait_phase("Active", "MachineCreated")
-        scenarios["closed"].wait_phase("Inactive", "ScheduleInactive")
-        scenarios["edited"].wait_phase("Disabled")
-        eventually(lambda: scenarios["deleted"].find() is None, what="the deleted one is gone")
-        scenarios["deleted"].wait_gone()
+        rigs["opened"].wait_phase("Active", "MachineCreated")
+        rigs["closed"].wait_phase("Inactive", "ScheduleInactive")
+        rigs["edited"].wait_phase("Disabled")
+        eventually(lambda: rigs["deleted"].find() is None, what="the deleted one is gone")
+        rigs["deleted"].wait_gone()
         eventually(
             lambda: api.get(*SCHEDULE, "always", steady)["status"] == before, what="the next change is put right"
         )
         counted = 'controller="scheduledmachine"'
         eventually(lambda: total(manager.metrics(), RUNS, controller="scheduledmachine") >= len(stories), what=counted)
 
-        assert scenarios["flipped-and-back"].get() == made_before
-        assert scenarios["flipped-and-back"].machine()["metadata"]["uid"] == kept
+        assert rigs["flipped-and-back"].get() == made_before
+        assert rigs["flipped-and-back"].machine()["metadata"]["uid"] == kept
         bills: dict[str, dict[str, int]] = {
             "opened": {**MADE, STATUS: 1},
             "flipped-and-back": {},
@@ -103,12 +103,10 @@ def test_missed_changes_are_made_up_for_once_and_missed_boundaries_not_replayed(
             "edited": {STATUS: 1},
         }
         for name, expected in bills.items():
-            assert_writes(plane, mark, scenarios[name].namespace, expected)
-        eventually(
-            lambda: LET_GO in spent(plane, mark, scenarios["deleted"].namespace), what="the last of it is logged"
-        )
+            assert_writes(plane, mark, rigs[name].namespace, expected)
+        eventually(lambda: LET_GO in spent(plane, mark, rigs["deleted"].namespace), what="the last of it is logged")
         for name, expected in {"closed": TAKEN, "deleted": {**TAKEN, LET_GO: 1}}.items():
-            taken = spent(plane, mark, scenarios[name].namespace)
+            taken = spent(plane, mark, rigs[name].namespace)
             assert taken.pop(STATUS, 0) <= 2
             assert taken == expected
         assert_writes(plane, mark, steady, {REPORT: 1})

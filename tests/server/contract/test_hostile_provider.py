@@ -14,7 +14,7 @@ from harness import ManagerProcess
 from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.measurements import calm, resident_bytes, total, writes
-from support.scenario import Scenario
+from support.rig import Rig
 
 MEBIBYTE = 1 << 20
 MARK = "\u0416"
@@ -58,57 +58,55 @@ HARMLESS: dict[str, dict[str, Any]] = {
 
 @pytest.mark.contract("A13")
 @pytest.mark.long
-def test_garbage_in_active_or_ready_is_unresolved_and_elsewhere_ignored(
-    scenario: Scenario, manager: ManagerProcess
-) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    machine = scenario.machine()["metadata"]["uid"]
+def test_garbage_in_active_or_ready_is_unresolved_and_elsewhere_ignored(rig: Rig, manager: ManagerProcess) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    machine = rig.machine()["metadata"]["uid"]
 
     def recover() -> None:
         # A merge patch: each field is put back or taken away.
-        scenario.provider.status(scenario.namespace, active=True, conditions=None, observedGeneration=None)
-        scenario.wait_condition("SpotScheduleResolved", "True", "Resolved")
+        rig.provider.status(rig.namespace, active=True, conditions=None, observedGeneration=None)
+        rig.wait_condition("SpotScheduleResolved", "True", "Resolved")
 
     for garbage in NO_VERDICT.values():
-        scenario.provider.status(scenario.namespace, **garbage)
-        scenario.wait_condition("SpotScheduleResolved", "False", "StatusActiveMissing")
+        rig.provider.status(rig.namespace, **garbage)
+        rig.wait_condition("SpotScheduleResolved", "False", "StatusActiveMissing")
         recover()
     for conditions in NOT_READY.values():
-        scenario.provider.status(scenario.namespace, active=False, conditions=conditions)
-        told = scenario.wait_condition("SpotScheduleResolved", "False", "ProviderNotReady")
+        rig.provider.status(rig.namespace, active=False, conditions=conditions)
+        told = rig.wait_condition("SpotScheduleResolved", "False", "ProviderNotReady")
         assert told["message"].isprintable(), told
         recover()
     for name, status in HARMLESS.items():
-        scenario.provider.status(scenario.namespace, **status)
+        rig.provider.status(rig.namespace, **status)
         # Another verdict with it: that it is followed shows that the rest was ignored.
-        scenario.active(False)
-        eventually(lambda: scenario.status["inSchedule"] is False, what=f"inactive in spite of {name}")
-        assert scenario.condition("SpotScheduleResolved")["reason"] == "Resolved"
-        scenario.active(True)
-        eventually(lambda: scenario.status["inSchedule"] is True, what=f"active in spite of {name}")
-    scenario.wait_made()
-    assert scenario.machine()["metadata"]["uid"] != machine
+        rig.active(False)
+        eventually(lambda: rig.status["inSchedule"] is False, what=f"inactive in spite of {name}")
+        assert rig.condition("SpotScheduleResolved")["reason"] == "Resolved"
+        rig.active(True)
+        eventually(lambda: rig.status["inSchedule"] is True, what=f"active in spite of {name}")
+    rig.wait_made()
+    assert rig.machine()["metadata"]["uid"] != machine
     assert manager.exit_code is None
 
 
 @pytest.mark.contract("A13")
 @pytest.mark.parametrize("status", ["garbage", [1, 2], 7, {}], ids=["text", "list", "number", "empty"])
-def test_a_status_that_is_no_object_is_a_missing_verdict(scenario: Scenario, status: Any) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    provider = scenario.provider
+def test_a_status_that_is_no_object_is_a_missing_verdict(rig: Rig, status: Any) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    provider = rig.provider
     plural = provider.definition["spec"]["names"]["plural"]
-    path = f"/apis/{provider.api_version}/namespaces/{scenario.namespace}/{plural}/hours/status"
+    path = f"/apis/{provider.api_version}/namespaces/{rig.namespace}/{plural}/hours/status"
     operation = [{"op": "replace", "path": "/status", "value": status}]
-    scenario.api.request("PATCH", path, operation, content_type="application/json-patch+json")
-    scenario.wait_condition("SpotScheduleResolved", "False", "StatusActiveMissing")
-    assert "deletionTimestamp" not in scenario.machine()["metadata"]
+    rig.api.request("PATCH", path, operation, content_type="application/json-patch+json")
+    rig.wait_condition("SpotScheduleResolved", "False", "StatusActiveMissing")
+    assert "deletionTimestamp" not in rig.machine()["metadata"]
     operation = [{"op": "replace", "path": "/status", "value": {"active": False}}]
-    scenario.api.request("PATCH", path, operation, content_type="application/json-patch+json")
-    scenario.wait_gone()
+    rig.api.request("PATCH", path, operation, content_type="application/json-patch+json")
+    rig.wait_gone()
 
 
 def hostile_statuses() -> Iterator[dict[str, Any]]:
@@ -125,35 +123,35 @@ def hostile_statuses() -> Iterator[dict[str, Any]]:
 @pytest.mark.long
 @pytest.mark.contract("A13")
 def test_a_status_of_a_mebibyte_leaves_a_kibibyte_at_most_and_no_control_characters(
-    scenario: Scenario, manager: ManagerProcess, api: Api
+    rig: Rig, manager: ManagerProcess, api: Api
 ) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
     before = resident_bytes(manager.pid)
-    kind = {"namespace": scenario.namespace, "kind": scenario.provider.kind}
+    kind = {"namespace": rig.namespace, "kind": rig.provider.kind}
     for status in hostile_statuses():
         seen = total(manager.metrics(), "fivespot_spot_schedule_resolutions_total", **kind)
-        scenario.provider.status(scenario.namespace, **status)
+        rig.provider.status(rig.namespace, **status)
         eventually(
             lambda seen=seen: total(manager.metrics(), "fivespot_spot_schedule_resolutions_total", **kind) > seen,  # type: ignore[misc]
             what="an evaluation",
         )
-        texts = list(texts_of(scenario.status))
+        texts = list(texts_of(rig.status))
         assert sum(text.count(MARK) for text in texts) * len(MARK.encode()) <= 1024
         # The history is lines of our own.
-        assert all(text.isprintable() for text in texts_of(scenario.status | {"history": None}))
+        assert all(text.isprintable() for text in texts_of(rig.status | {"history": None}))
     for _ in range(10):
-        scenario.provider.status(scenario.namespace, message="z" * MEBIBYTE, active=True)
-        scenario.provider.status(scenario.namespace, message=None, active=False)
-    scenario.wait_gone()
-    scenario.active(True)
-    scenario.wait_made()
+        rig.provider.status(rig.namespace, message="z" * MEBIBYTE, active=True)
+        rig.provider.status(rig.namespace, message=None, active=False)
+    rig.wait_gone()
+    rig.active(True)
+    rig.wait_made()
     grown = resident_bytes(manager.pid) - before
     assert grown < 48 * MEBIBYTE, f"{grown / MEBIBYTE:.0f} MiB more after 40 MiB of hostile statuses"
-    notes = eventually(lambda: [event["note"] for event in scenario.events("ProviderNotReady")], what="an event")
+    notes = eventually(lambda: [event["note"] for event in rig.events("ProviderNotReady")], what="an event")
     assert any(MARK in note for note in notes), "its words are shown to people"
-    for event in scenario.events():
+    for event in rig.events():
         assert event["note"].isprintable()
         assert len(event["note"].encode()) <= 1024
 
@@ -175,17 +173,17 @@ TURNS = 6
 
 @pytest.mark.contract("A13")
 def test_eight_providers_that_flap_harm_only_their_own_machines(
-    scenario: Scenario, api: Api, manager: ManagerProcess, control_plane: ControlPlane, provider: ProviderKind
+    rig: Rig, api: Api, manager: ManagerProcess, control_plane: ControlPlane, provider: ProviderKind
 ) -> None:
     hostile = make_namespace(api, "flapping")
     names = [f"erratic{number}" for number in range(FLAPPING)]
-    scenarios = [Scenario(api, hostile, provider, name) for name in names]
-    for each in scenarios:
+    rigs = [Rig(api, hostile, name, provider=provider) for name in names]
+    for each in rigs:
         provider.create(hostile, each.name, active=False)
         each.create(schedule=provider.reference(each.name), gracefulShutdownTimeout="0s")
-    scenario.create()
-    scenario.wait_phase("Inactive")
-    for each in scenarios:
+    rig.create()
+    rig.wait_phase("Inactive")
+    for each in rigs:
         each.wait_phase("Inactive")
     mark, memory, stop = control_plane.audit_log.mark(), resident_bytes(manager.pid), threading.Event()
     flaps = dict.fromkeys(names, 0)
@@ -210,7 +208,7 @@ def test_eight_providers_that_flap_harm_only_their_own_machines(
         try:
             # A machine of another namespace comes and goes meanwhile, each time within the wait's own limit.
             for _ in range(TURNS):
-                turn_around(scenario)
+                turn_around(rig)
             # The rounds may end before the providers have flapped much.
             eventually(lambda: sum(flaps.values()) > 10 * FLAPPING or any(each.done() for each in running), 60)
         finally:
@@ -223,31 +221,31 @@ def test_eight_providers_that_flap_harm_only_their_own_machines(
     # What a change leads to at most: three creates or three deletes, and a status for each step.
     assert written <= 6 * changes, f"{written} writes for {changes} changes"
     assert written > FLAPPING, "and the manager did follow"
-    for each in scenarios:
+    for each in rigs:
         provider.status(hostile, each.name, active=True, conditions=None)
-    for each in scenarios:
+    for each in rigs:
         each.wait_made(30)
         each.wait_phase("Active")
-    scenario.active(True)
-    scenario.wait_made()
+    rig.active(True)
+    rig.wait_made()
     assert resident_bytes(manager.pid) - memory < 48 * MEBIBYTE
     # After the flapping, activity in another namespace causes no writes in this one.
     mark = calm(control_plane, hostile)
-    turn_around(scenario)
-    turn_around(scenario)
+    turn_around(rig)
+    turn_around(rig)
     assert writes(control_plane, mark, hostile) == []
     assert not [name for name in manager.metrics() if "erratic" in name], "series by object name"
     assert manager.exit_code is None
     api.delete("v1", "Namespace", hostile)
 
 
-def turn_around(scenario: Scenario) -> None:
+def turn_around(rig: Rig) -> None:
     """Let a well-behaved machine come or go."""
-    if scenario.status.get("inSchedule"):
-        scenario.active(False)
-        scenario.wait_gone()
-        scenario.wait_phase("Inactive")
+    if rig.status.get("inSchedule"):
+        rig.active(False)
+        rig.wait_gone()
+        rig.wait_phase("Inactive")
     else:
-        scenario.active(True)
-        scenario.wait_made()
-        scenario.wait_phase("Active")
+        rig.active(True)
+        rig.wait_made()
+        rig.wait_phase("Active")

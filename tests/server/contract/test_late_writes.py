@@ -20,157 +20,153 @@ from support import eventually
 from support.children import wait_absent
 from support.gate import Gate
 from support.refusals import foreign
-from support.scenario import BOOTSTRAP, INFRASTRUCTURE, MACHINES, Scenario
+from support.rig import BOOTSTRAP, INFRASTRUCTURE, MACHINES, Rig
 
 Json = dict[str, Any]
 
 PLURALS = {MACHINES: "machines", BOOTSTRAP: "standinbootstraps", INFRASTRUCTURE: "standinmachines"}
 
 
-def gate(plane: ControlPlane, scenario: Scenario, kind: tuple[str, str], operation: str) -> Gate:
-    return Gate(plane, scenario.namespace, [(kind[0].partition("/")[0], PLURALS[kind])], [operation])
+def gate(plane: ControlPlane, rig: Rig, kind: tuple[str, str], operation: str) -> Gate:
+    return Gate(plane, rig.namespace, [(kind[0].partition("/")[0], PLURALS[kind])], [operation])
 
 
-def codes(plane: ControlPlane, mark: int, scenario: Scenario, kind: tuple[str, str], verb: str) -> list[int]:
+def codes(plane: ControlPlane, mark: int, rig: Rig, kind: tuple[str, str], verb: str) -> list[int]:
     """Return the status codes of the manager's requests. While its cache lags, it may repeat one without effect."""
-    found = select(plane.audit(since=mark), user=MANAGER_USER, verbs=verb, namespace=scenario.namespace)
+    found = select(plane.audit(since=mark), user=MANAGER_USER, verbs=verb, namespace=rig.namespace)
     return [event["responseStatus"]["code"] for event in select(found, resource=PLURALS[kind])]
 
 
-def exchange(scenario: Scenario, kind: tuple[str, str]) -> Json:
+def exchange(rig: Rig, kind: tuple[str, str]) -> Json:
     """Replace our object with a foreign one of the same name."""
-    scenario.api.delete(*kind, scenario.name, scenario.namespace)
-    eventually(lambda: scenario.child(kind) is None, what="ours is gone")
-    return scenario.api.create(foreign(kind, scenario.namespace, labels={"whose": "another"}))
+    rig.api.delete(*kind, rig.name, rig.namespace)
+    eventually(lambda: rig.child(kind) is None, what="ours is gone")
+    return rig.api.create(foreign(kind, rig.namespace, labels={"whose": "another"}))
 
 
 @pytest.mark.contract("B2.8")
-def test_a_late_delete_of_the_machine_hits_no_other_of_that_name(
-    scenario: Scenario, control_plane: ControlPlane
-) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    with gate(control_plane, scenario, MACHINES, "DELETE") as held:
+def test_a_late_delete_of_the_machine_hits_no_other_of_that_name(rig: Rig, control_plane: ControlPlane) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    with gate(control_plane, rig, MACHINES, "DELETE") as held:
         mark = control_plane.audit_log.mark()
-        scenario.active(False)
+        rig.active(False)
         assert held.held()["oldObject"]["metadata"]["name"] == "web"
-        another = exchange(scenario, MACHINES)
+        another = exchange(rig, MACHINES)
         held.release()
-        scenario.wait_phase("Inactive", "ScheduleInactive")
-    assert set(codes(control_plane, mark, scenario, MACHINES, "delete")) == {409}
-    assert scenario.child(MACHINES) == another
-    wait_absent(scenario, BOOTSTRAP, INFRASTRUCTURE)
+        rig.wait_phase("Inactive", "ScheduleInactive")
+    assert set(codes(control_plane, mark, rig, MACHINES, "delete")) == {409}
+    assert rig.child(MACHINES) == another
+    wait_absent(rig, BOOTSTRAP, INFRASTRUCTURE)
 
 
 @pytest.mark.contract("B2.8")
 @pytest.mark.parametrize("kind", [BOOTSTRAP, INFRASTRUCTURE], ids=["bootstrap", "infrastructure"])
 def test_a_late_delete_of_a_leftover_hits_no_other_of_that_name(
-    scenario: Scenario, control_plane: ControlPlane, kind: tuple[str, str]
+    rig: Rig, control_plane: ControlPlane, kind: tuple[str, str]
 ) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    with gate(control_plane, scenario, kind, "DELETE") as held:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    with gate(control_plane, rig, kind, "DELETE") as held:
         mark = control_plane.audit_log.mark()
-        scenario.active(False)
+        rig.active(False)
         held.held()
-        another = exchange(scenario, kind)
+        another = exchange(rig, kind)
         held.release()
-        scenario.wait_phase("Inactive", "ScheduleInactive")
-    assert set(codes(control_plane, mark, scenario, kind, "delete")) == {409}
-    assert scenario.child(kind) == another
-    assert [scenario.child(other) for other in PLURALS if other != kind] == [None, None]
+        rig.wait_phase("Inactive", "ScheduleInactive")
+    assert set(codes(control_plane, mark, rig, kind, "delete")) == {409}
+    assert rig.child(kind) == another
+    assert [rig.child(other) for other in PLURALS if other != kind] == [None, None]
 
 
 @pytest.mark.contract("B2.8")
 @pytest.mark.parametrize("kind", list(PLURALS), ids=list(PLURALS.values()))
 def test_a_late_create_finds_the_name_taken_and_says_so(
-    scenario: Scenario, control_plane: ControlPlane, kind: tuple[str, str]
+    rig: Rig, control_plane: ControlPlane, kind: tuple[str, str]
 ) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    with gate(control_plane, scenario, kind, "CREATE") as held:
+    rig.create()
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    with gate(control_plane, rig, kind, "CREATE") as held:
         mark = control_plane.audit_log.mark()
-        scenario.active(True)
+        rig.active(True)
         assert held.held()["name"] == "web", "a name of the server's choice could come twice"
-        another = scenario.api.create(foreign(kind, scenario.namespace))
+        another = rig.api.create(foreign(kind, rig.namespace))
         held.release()
-        status = scenario.wait_phase("Error", "MachineCreationFailed")
+        status = rig.wait_phase("Error", "MachineCreationFailed")
     assert "not controlled by" in status["message"]
-    assert codes(control_plane, mark, scenario, kind, "create") == [409]
-    assert scenario.child(kind) == another
-    assert kind == MACHINES or scenario.child(MACHINES) is None, "it would adopt that object"
+    assert codes(control_plane, mark, rig, kind, "create") == [409]
+    assert rig.child(kind) == another
+    assert kind == MACHINES or rig.child(MACHINES) is None, "it would adopt that object"
 
 
 @pytest.mark.contract("B2.8")
-def test_a_create_that_was_overtaken_by_the_schedule_is_taken_back(
-    scenario: Scenario, control_plane: ControlPlane
-) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    with gate(control_plane, scenario, MACHINES, "CREATE") as held:
-        scenario.active(True)
+def test_a_create_that_was_overtaken_by_the_schedule_is_taken_back(rig: Rig, control_plane: ControlPlane) -> None:
+    rig.create()
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    with gate(control_plane, rig, MACHINES, "CREATE") as held:
+        rig.active(True)
         held.held()
-        scenario.active(False)
-        scenario.edit(killSwitch=True)
+        rig.active(False)
+        rig.edit(killSwitch=True)
         held.release()
-        scenario.wait_phase("Terminated", "KillSwitchActivated")
-    scenario.wait_gone()
+        rig.wait_phase("Terminated", "KillSwitchActivated")
+    rig.wait_gone()
 
 
 @pytest.mark.contract("B2.8")
 @pytest.mark.parametrize("change", ["exchanged", "edited"])
 def test_a_late_patch_changes_neither_another_object_nor_a_later_state(
-    scenario: Scenario, control_plane: ControlPlane, change: str
+    rig: Rig, control_plane: ControlPlane, change: str
 ) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.wait_phase("Active")
-    with gate(control_plane, scenario, MACHINES, "UPDATE") as held:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_phase("Active")
+    with gate(control_plane, rig, MACHINES, "UPDATE") as held:
         mark = control_plane.audit_log.mark()
-        scenario.edit(killSwitch=True)
+        rig.edit(killSwitch=True)
         held.held()
         if change == "exchanged":
-            another = exchange(scenario, MACHINES)
+            another = exchange(rig, MACHINES)
         else:
             metadata = {"annotations": {"example.com/theirs": "kept"}, "finalizers": ["machine.cluster.x-k8s.io"]}
-            scenario.api.patch(*MACHINES, "web", scenario.namespace, {"metadata": metadata})
+            rig.api.patch(*MACHINES, "web", rig.namespace, {"metadata": metadata})
         held.release()
         if change == "exchanged":
-            scenario.wait_phase("Terminated", "KillSwitchActivated")
-            assert scenario.child(MACHINES) == another
-            assert set(codes(control_plane, mark, scenario, MACHINES, "patch")) == {409}
+            rig.wait_phase("Terminated", "KillSwitchActivated")
+            assert rig.child(MACHINES) == another
+            assert set(codes(control_plane, mark, rig, MACHINES, "patch")) == {409}
         else:
-            eventually(lambda: "deletionTimestamp" in scenario.machine()["metadata"], what="it was tried again")
-            metadata = scenario.machine()["metadata"]
+            eventually(lambda: "deletionTimestamp" in rig.machine()["metadata"], what="it was tried again")
+            metadata = rig.machine()["metadata"]
             assert metadata["annotations"]["example.com/theirs"] == "kept"
             assert "machine.cluster.x-k8s.io/exclude-node-draining" in metadata["annotations"]
-            *late, last = codes(control_plane, mark, scenario, MACHINES, "patch")
+            *late, last = codes(control_plane, mark, rig, MACHINES, "patch")
             assert (set(late), last) == ({409}, 200)
-            scenario.let_machine_go()
-            scenario.wait_gone()
+            rig.let_machine_go()
+            rig.wait_gone()
 
 
 @pytest.mark.contract("B2.8")
-def test_a_late_report_is_not_written_over_a_later_one(scenario: Scenario, control_plane: ControlPlane) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    with Gate(control_plane, scenario.namespace, [("5spot.finos.org", "scheduledmachines/status")], ["UPDATE"]) as held:
+def test_a_late_report_is_not_written_over_a_later_one(rig: Rig, control_plane: ControlPlane) -> None:
+    rig.create()
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    with Gate(control_plane, rig.namespace, [("5spot.finos.org", "scheduledmachines/status")], ["UPDATE"]) as held:
         mark = control_plane.audit_log.mark()
-        scenario.edit(enabled=False)
+        rig.edit(enabled=False)
         held.held()
         theirs = [{"type": "Audited", "status": "True", "reason": "ByHand", "message": ""}]
         at = {"lastTransitionTime": "2026-11-01T00:00:00Z"}
-        conditions = scenario.status["conditions"] + [{**each, **at} for each in theirs]
-        scenario.api.patch_status(
-            "5spot.finos.org/v1beta1", "ScheduledMachine", "web", scenario.namespace, {"conditions": conditions}
+        conditions = rig.status["conditions"] + [{**each, **at} for each in theirs]
+        rig.api.patch_status(
+            "5spot.finos.org/v1beta1", "ScheduledMachine", "web", rig.namespace, {"conditions": conditions}
         )
         held.release()
-        scenario.wait_phase("Disabled", "ScheduleDisabled")
-        assert scenario.condition("Audited")["reason"] == "ByHand"
-    sent = select(control_plane.audit(since=mark), user=MANAGER_USER, verbs="patch", namespace=scenario.namespace)
+        rig.wait_phase("Disabled", "ScheduleDisabled")
+        assert rig.condition("Audited")["reason"] == "ByHand"
+    sent = select(control_plane.audit(since=mark), user=MANAGER_USER, verbs="patch", namespace=rig.namespace)
     *late, last = [event["responseStatus"]["code"] for event in select(sent, subresource="status")]
     assert (set(late), last) == ({409}, 200), "its cache may have been behind for more than one try"
 

@@ -25,7 +25,7 @@ from support.children import (
 from support.machines import MACHINE, bootstrap, infrastructure, machine
 from support.measurements import writes
 from support.refusals import foreign
-from support.scenario import BOOTSTRAP, CHILDREN, INFRASTRUCTURE, MACHINES, Scenario
+from support.rig import BOOTSTRAP, CHILDREN, INFRASTRUCTURE, MACHINES, Rig
 
 Json = dict[str, Any]
 
@@ -37,68 +37,68 @@ OLD_CHILDREN = (BOOTSTRAP, INFRASTRUCTURE)
 NEW_CHILDREN = (OTHER_BOOTSTRAP, OTHER_INFRASTRUCTURE)
 
 
-def lose_status(scenario: Scenario) -> None:
+def lose_status(rig: Rig) -> None:
     """Remove the status, as a restore from a backup does."""
-    nothing = dict.fromkeys(scenario.status)
-    scenario.api.patch_status(*MACHINE, scenario.name, scenario.namespace, nothing)
+    nothing = dict.fromkeys(rig.status)
+    rig.api.patch_status(*MACHINE, rig.name, rig.namespace, nothing)
 
 
 @pytest.mark.contract("B2.3")
 @pytest.mark.parametrize("when", ["while up", "while draining"])
-def test_a_kind_that_changes_leaks_nothing(scenario: Scenario, when: str) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.hold_machine()
-    old = {kind: scenario.child(kind) for kind in OLD_CHILDREN}
+def test_a_kind_that_changes_leaks_nothing(rig: Rig, when: str) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    rig.hold_machine()
+    old = {kind: rig.child(kind) for kind in OLD_CHILDREN}
     if when == "while draining":
-        scenario.active(False)
-        scenario.wait_phase("ShuttingDown", "NodeDraining")
-    scenario.edit(**OTHER_TEMPLATES)
+        rig.active(False)
+        rig.wait_phase("ShuttingDown", "NodeDraining")
+    rig.edit(**OTHER_TEMPLATES)
     if when == "while up":
-        scenario.wait_condition("UpToDate", "False", "TemplateChanged")
-        scenario.wait_phase("Active", "MachineCreated")
-        scenario.active(False)
-        scenario.wait_phase("ShuttingDown", "NodeDraining")
+        rig.wait_condition("UpToDate", "False", "TemplateChanged")
+        rig.wait_phase("Active", "MachineCreated")
+        rig.active(False)
+        rig.wait_phase("ShuttingDown", "NodeDraining")
     # Nothing is deleted or created until the Machine is gone.
-    assert {kind: scenario.child(kind) for kind in OLD_CHILDREN} == old
-    wait_absent(scenario, *NEW_CHILDREN)
-    status = scenario.status
+    assert {kind: rig.child(kind) for kind in OLD_CHILDREN} == old
+    wait_absent(rig, *NEW_CHILDREN)
+    status = rig.status
     assert status["bootstrapRef"]["kind"] == "StandInBootstrap"
     assert status["infrastructureRef"]["kind"] == "StandInMachine"
-    scenario.let_machine_go()
-    scenario.wait_gone()
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    scenario.active(True)
-    wait_present(scenario, MACHINES, *NEW_CHILDREN)
-    scenario.wait_phase("Active", "MachineCreated")
-    wait_absent(scenario, *OLD_CHILDREN)
-    scenario.active(False)
-    wait_absent(scenario, MACHINES, *NEW_CHILDREN)
-    status = scenario.wait_phase("Inactive", "ScheduleInactive")
+    rig.let_machine_go()
+    rig.wait_gone()
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    rig.active(True)
+    wait_present(rig, MACHINES, *NEW_CHILDREN)
+    rig.wait_phase("Active", "MachineCreated")
+    wait_absent(rig, *OLD_CHILDREN)
+    rig.active(False)
+    wait_absent(rig, MACHINES, *NEW_CHILDREN)
+    status = rig.wait_phase("Inactive", "ScheduleInactive")
     assert not {"machineRef", "bootstrapRef", "infrastructureRef"} & set(status)
 
 
 @pytest.mark.contract("B1.5", "B2.3")
 def test_wanted_again_after_a_change_of_kind_the_old_objects_go_before_new_ones_come(
-    scenario: Scenario, control_plane: ControlPlane
+    rig: Rig, control_plane: ControlPlane
 ) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.hold_machine()
-    scenario.active(False)
-    scenario.wait_phase("ShuttingDown", "NodeDraining")
-    scenario.edit(**OTHER_TEMPLATES)
-    scenario.active(True)
-    scenario.wait_phase("ShuttingDown", "MachineDeleting")
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    rig.hold_machine()
+    rig.active(False)
+    rig.wait_phase("ShuttingDown", "NodeDraining")
+    rig.edit(**OTHER_TEMPLATES)
+    rig.active(True)
+    rig.wait_phase("ShuttingDown", "MachineDeleting")
     mark = control_plane.audit_log.mark()
-    scenario.let_machine_go()
-    wait_present(scenario, MACHINES, *NEW_CHILDREN)
-    wait_absent(scenario, *OLD_CHILDREN)
+    rig.let_machine_go()
+    wait_present(rig, MACHINES, *NEW_CHILDREN)
+    wait_absent(rig, *OLD_CHILDREN)
     order = [
         (event["verb"], event["objectRef"]["resource"])
-        for event in writes(control_plane, mark, scenario.namespace)
+        for event in writes(control_plane, mark, rig.namespace)
         if event["objectRef"]["resource"] != "scheduledmachines"
     ]
     assert set(order[:2]) == {("delete", "standinbootstraps"), ("delete", "standinmachines")}
@@ -107,27 +107,27 @@ def test_wanted_again_after_a_change_of_kind_the_old_objects_go_before_new_ones_
 
 @pytest.mark.contract("B2.3")
 def test_leftovers_that_neither_a_machine_nor_status_names_are_found_by_label(
-    scenario: Scenario, control_plane: ControlPlane
+    rig: Rig, control_plane: ControlPlane
 ) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    uid = scenario.get()["metadata"]["uid"]
+    rig.create()
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    uid = rig.get()["metadata"]["uid"]
     for attempt in range(2):
         mark = control_plane.audit_log.mark()
         for kind in NEW_CHILDREN:
-            body = foreign(kind, scenario.namespace, labels={LABEL: "web"}, annotations={UID: uid})
-            scenario.api.create(body)
-        lose_status(scenario)
-        wait_absent(scenario, *NEW_CHILDREN)
-        scenario.wait_phase("Inactive", "ScheduleInactive")
-        deleted = select(writes(control_plane, mark, scenario.namespace), verbs="delete")
+            body = foreign(kind, rig.namespace, labels={LABEL: "web"}, annotations={UID: uid})
+            rig.api.create(body)
+        lose_status(rig)
+        wait_absent(rig, *NEW_CHILDREN)
+        rig.wait_phase("Inactive", "ScheduleInactive")
+        deleted = select(writes(control_plane, mark, rig.namespace), verbs="delete")
         assert {e["objectRef"]["resource"] for e in deleted} == {"otherbootstraps", "othermachines"}, attempt
     # The search runs once per lost status.
     mark = control_plane.audit_log.mark()
-    scenario.edit(priority=7)
-    generation = scenario.get()["metadata"]["generation"]
-    eventually(lambda: scenario.status["observedGeneration"] == generation, what="the edit was seen")
-    assert not select(control_plane.audit(since=mark), user=MANAGER_USER, verbs="list", namespace=scenario.namespace)
+    rig.edit(priority=7)
+    generation = rig.get()["metadata"]["generation"]
+    eventually(lambda: rig.status["observedGeneration"] == generation, what="the edit was seen")
+    assert not select(control_plane.audit(since=mark), user=MANAGER_USER, verbs="list", namespace=rig.namespace)
 
 
 # A manager that was away --------------------------------------------------------------------------------------------
@@ -141,22 +141,22 @@ class Away:
         self.provider = ProviderKind(plane.api, "Played")
         self.provider.install()
 
-    def scenario(self, what: str, *, active: bool) -> Scenario:
+    def rig(self, what: str, *, active: bool) -> Rig:
         namespace = make_namespace(self.api, what)
         self.provider.create(namespace, active=active)
-        return Scenario(self.api, namespace, self.provider)
+        return Rig(self.api, namespace, provider=self.provider)
 
-    def taken_over(self, what: str, **spec: Any) -> Scenario:
+    def taken_over(self, what: str, **spec: Any) -> Rig:
         """A machine that is up, with all that 5-Spot leaves of it, and no more."""
-        scenario = self.scenario(what, active=True)
-        body = machine("web", scenario.namespace, schedule=self.provider.reference(), **spec)
+        rig = self.rig(what, active=True)
+        body = machine("web", rig.namespace, schedule=self.provider.reference(), **spec)
         # Cluster API's finalizer is on the Machine, 5-Spot's is the same as ours.
         body["metadata"]["finalizers"] = ["5spot.finos.org/scheduledmachine"]
         owner = self.api.create(body)
         label = {LABEL: "web", "cluster.x-k8s.io/cluster-name": "prod"}
         for kind in OLD_CHILDREN:
-            self.api.create(foreign(kind, scenario.namespace, labels=label))
-        made = foreign(MACHINES, scenario.namespace, labels=label, ownerReferences=[controller_reference(owner)])
+            self.api.create(foreign(kind, rig.namespace, labels=label))
+        made = foreign(MACHINES, rig.namespace, labels=label, ownerReferences=[controller_reference(owner)])
         for field, kind in (("configRef", BOOTSTRAP), ("infrastructureRef", INFRASTRUCTURE)):
             reference = {"apiGroup": kind[0].partition("/")[0], "kind": kind[1], "name": "web"}
             if field == "configRef":
@@ -164,15 +164,15 @@ class Away:
             else:
                 made["spec"][field] = reference
         self.api.create(made)
-        scenario.hold_machine()
+        rig.hold_machine()
         places = {
-            field: {"apiVersion": kind[0], "kind": kind[1], "name": "web", "namespace": scenario.namespace}
+            field: {"apiVersion": kind[0], "kind": kind[1], "name": "web", "namespace": rig.namespace}
             for field, kind in zip(("machineRef", "bootstrapRef", "infrastructureRef"), CHILDREN, strict=True)
         }
         resolved = {"resolved": True, "active": True, "reason": "Resolved"}
         status = {"phase": "Active", "message": "Machine is active", "spotSchedule": resolved, **places}
-        self.api.patch_status(*MACHINE, "web", scenario.namespace, status)
-        return scenario
+        self.api.patch_status(*MACHINE, "web", rig.namespace, status)
+        return rig
 
 
 NO_DRAIN = {
@@ -195,26 +195,26 @@ def test_machines_of_5_spot_are_taken_over_and_lost_ones_are_cleaned_up(
     at_once = away.taken_over("at-once", nodeDrainTimeout="0s", gracefulShutdownTimeout="0s")
     wiped = away.taken_over("wiped", gracefulShutdownTimeout="0s")
     lose_status(wiped)
-    up = away.scenario("up", active=True)
-    down = away.scenario("down", active=True)
+    up = away.rig("up", active=True)
+    down = away.rig("down", active=True)
     with ManagerProcess(plane) as manager:
-        for scenario in (up, down):
-            scenario.create()
-            scenario.wait_made()
-        kept = {scenario.namespace: scenario.machine()["metadata"]["uid"] for scenario in (drained, at_once, wiped)}
-        for scenario in (drained, at_once, wiped):
-            scenario.wait_condition("UpToDate", "Unknown", "NoTemplateHash")
-            status = scenario.wait_phase("Active", "MachineCreated")
+        for rig in (up, down):
+            rig.create()
+            rig.wait_made()
+        kept = {rig.namespace: rig.machine()["metadata"]["uid"] for rig in (drained, at_once, wiped)}
+        for rig in (drained, at_once, wiped):
+            rig.wait_condition("UpToDate", "Unknown", "NoTemplateHash")
+            status = rig.wait_phase("Active", "MachineCreated")
             for field, kind in zip(("machineRef", "bootstrapRef", "infrastructureRef"), CHILDREN, strict=True):
-                child = scenario.child(kind)
+                child = rig.child(kind)
                 assert child is not None
                 assert status[field]["uid"] == child["metadata"]["uid"], "taken over as it is"
         manager.kill()
         # Status lost, Machine lost, and the template names other kinds by now.
-        for scenario in (up, down):
-            scenario.edit(**OTHER_TEMPLATES)
-            lose_status(scenario)
-            scenario.api.delete(*MACHINES, "web", scenario.namespace)
+        for rig in (up, down):
+            rig.edit(**OTHER_TEMPLATES)
+            lose_status(rig)
+            rig.api.delete(*MACHINES, "web", rig.namespace)
         down.active(False)
         mark = plane.audit_log.mark()
         manager.start()
@@ -222,29 +222,29 @@ def test_machines_of_5_spot_are_taken_over_and_lost_ones_are_cleaned_up(
         wait_present(up, MACHINES, *NEW_CHILDREN)
         wait_absent(down, MACHINES, *OLD_CHILDREN, timeout=30)
         down.wait_phase("Inactive", "ScheduleInactive")
-        for scenario in (drained, at_once, wiped):
-            assert scenario.machine()["metadata"]["uid"] == kept[scenario.namespace]
-            assert writes(plane, mark, scenario.namespace) == [], "a restart changes nothing"
-            adopt(scenario)
-            scenario.active(False)
-            scenario.wait_phase("ShuttingDown", "NodeDraining")
+        for rig in (drained, at_once, wiped):
+            assert rig.machine()["metadata"]["uid"] == kept[rig.namespace]
+            assert writes(plane, mark, rig.namespace) == [], "a restart changes nothing"
+            adopt(rig)
+            rig.active(False)
+            rig.wait_phase("ShuttingDown", "NodeDraining")
         # B2.5: drain settings are patched in before the DELETE, because 5-Spot set none.
         seconds = {drained: 90, wiped: 300}
-        for scenario in (drained, at_once, wiped):
-            sent = select(writes(plane, mark, scenario.namespace), resource="machines")
+        for rig in (drained, at_once, wiped):
+            sent = select(writes(plane, mark, rig.namespace), resource="machines")
             assert [event["verb"] for event in sent] == ["patch", "delete"]
-            found = scenario.machine()
+            found = rig.machine()
             annotations = set(found["metadata"].get("annotations", {}))
             limits = found["spec"].get("deletion", {})
-            if scenario is at_once:
+            if rig is at_once:
                 assert annotations >= NO_DRAIN
                 assert "nodeDrainTimeoutSeconds" not in limits
             else:
                 assert not annotations & NO_DRAIN
-                limit = seconds[scenario]
+                limit = seconds[rig]
                 assert (limits["nodeDrainTimeoutSeconds"], limits["nodeVolumeDetachTimeoutSeconds"]) == (limit, limit)
-            scenario.let_machine_go()
-        for scenario in (drained, at_once, wiped):
-            scenario.wait_gone(30)
-            scenario.wait_phase("Inactive", "ScheduleInactive")
+            rig.let_machine_go()
+        for rig in (drained, at_once, wiped):
+            rig.wait_gone(30)
+            rig.wait_phase("Inactive", "ScheduleInactive")
         assert manager.exit_code is None

@@ -13,7 +13,7 @@ from harness.providers import ProviderKind
 from harness.wait import eventually
 from support import make_namespace
 from support.machines import machine
-from support.scenario import MACHINES, Scenario
+from support.rig import MACHINES, Rig
 
 Start = Callable[..., ControlPlane]
 
@@ -40,7 +40,7 @@ def test_namespaces_take_turns_and_the_higher_priority_goes_first(
     ]
     bodies += [machine(f"few-{number}", small, schedule=provider.reference()) for number in range(4)]
     api.create_many(bodies)
-    waiting = Scenario(api, small, provider, "few-3")
+    waiting = Rig(api, small, "few-3", provider=provider)
     waiting.wait_phase("Inactive")
     eventually(lambda: _phases(api, crowded) == {"Inactive"}, 60, what="all are seen")
     provider.status(crowded, active=True)
@@ -71,16 +71,16 @@ def test_one_namespace_with_roles_alone_is_served_and_no_other_is_looked_at(own_
     played.install()
     mark = plane.audit_log.mark()
     with ManagerProcess(plane, "--namespaces", mine):
-        scenarios = [Scenario(api, namespace, played) for namespace in (mine, other)]
-        for scenario in scenarios:
-            played.create(scenario.namespace, active=True)
-            scenario.create()
-        scenarios[0].wait_made()
-        scenarios[0].wait_phase("Active")
-        scenarios[0].delete()
-        scenarios[0].wait_gone()
-        eventually(lambda: scenarios[0].find() is None, what="the ScheduledMachine is gone")
-    untouched = scenarios[1].get()
+        rigs = [Rig(api, namespace, provider=played) for namespace in (mine, other)]
+        for rig in rigs:
+            played.create(rig.namespace, active=True)
+            rig.create()
+        rigs[0].wait_made()
+        rigs[0].wait_phase("Active")
+        rigs[0].delete()
+        rigs[0].wait_gone()
+        eventually(lambda: rigs[0].find() is None, what="the ScheduledMachine is gone")
+    untouched = rigs[1].get()
     assert untouched["status"] == {"observedGeneration": -1}
     assert not untouched["metadata"].get("finalizers")
     requests = select(plane.audit(since=mark), user=MANAGER_USER)
@@ -107,19 +107,19 @@ def test_deletions_by_schedule_wait_their_turn_and_the_kill_switch_does_not(own_
     played.install()
     with ManagerProcess(plane, "--max-deletions-per-minute", "2"):
         played.create(namespace, active=True)
-        scenarios = [Scenario(api, namespace, played, f"web-{number}") for number in range(5)]
-        for scenario in scenarios:
-            scenario.create()
-        for scenario in scenarios:
-            scenario.wait_made()
+        rigs = [Rig(api, namespace, f"web-{number}", provider=played) for number in range(5)]
+        for rig in rigs:
+            rig.create()
+        for rig in rigs:
+            rig.wait_made()
             # Until this is written, it may still show as inactive from before it had a verdict.
-            scenario.wait_phase("Active")
+            rig.wait_phase("Active")
         played.status(namespace, active=False)
-        eventually(lambda: len(_in_phase(scenarios, "Inactive")) == 2, 30, what="two had their turn")
-        held = [scenario for scenario in scenarios if scenario.status["phase"] != "Inactive"]
+        eventually(lambda: len(_in_phase(rigs, "Inactive")) == 2, 30, what="two had their turn")
+        held = [rig for rig in rigs if rig.status["phase"] != "Inactive"]
         assert len(held) == 3
-        for scenario in held:
-            scenario.wait_phase("ShuttingDown", "DeletionRateLimited")
+        for rig in held:
+            rig.wait_phase("ShuttingDown", "DeletionRateLimited")
         held[0].edit(killSwitch=True)
         held[0].wait_phase("Terminated")
         held[1].delete()
@@ -128,8 +128,8 @@ def test_deletions_by_schedule_wait_their_turn_and_the_kill_switch_does_not(own_
         assert held[2].machine()["metadata"].get("deletionTimestamp") is None
 
 
-def _in_phase(scenarios: list[Scenario], phase: str) -> list[Scenario]:
-    return [scenario for scenario in scenarios if scenario.status.get("phase") == phase]
+def _in_phase(rigs: list[Rig], phase: str) -> list[Rig]:
+    return [rig for rig in rigs if rig.status.get("phase") == phase]
 
 
 def _phases(api: Api, namespace: str) -> set[str]:

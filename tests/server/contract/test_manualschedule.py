@@ -12,7 +12,7 @@ from harness import ManagerProcess
 from harness.providers import ProviderKind
 from support import eventually
 from support.machines import SCHEDULE, reference, schedule
-from support.scenario import Scenario
+from support.rig import Rig
 
 Json = dict[str, Any]
 
@@ -45,31 +45,29 @@ def wait_verdict(api: Api, namespace: str, name: str, ready: str, reason: str, *
 
 
 @pytest.mark.contract("C3")
-def test_a_switch_gives_and_takes_a_machine(scenario: Scenario, kubectl: Callable[..., str]) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_a_switch_gives_and_takes_a_machine(rig: Rig, kubectl: Callable[..., str]) -> None:
+    api, namespace = rig.api, rig.namespace
     api.create(manual("switch", namespace, enabled=False))
-    scenario.create(schedule=reference(kind="ManualSchedule", name="switch"))
-    scenario.wait_phase("Inactive", "ScheduleInactive")
+    rig.create(schedule=reference(kind="ManualSchedule", name="switch"))
+    rig.wait_phase("Inactive", "ScheduleInactive")
     kubectl("patch", "manual", "switch", "-n", namespace, "--type=merge", "-p", '{"spec": {"enabled": true}}')
-    scenario.wait_made()
+    rig.wait_made()
     header, line = kubectl("get", "manual", "-n", namespace).splitlines()
     assert header.split() == ["NAME", "ACTIVE", "ENABLED", "BASE", "NEXTTRANSITION", "AGE"]
     assert line.split()[:3] == ["switch", "true", "true"]
     kubectl("patch", "manual", "switch", "-n", namespace, "--type=merge", "-p", '{"spec": {"enabled": false}}')
-    scenario.wait_gone()
+    rig.wait_gone()
     # C7: overrides are laid over the switch.
     api.patch(
         *MANUAL, "switch", namespace, {"spec": {"overrides": [{"name": "on", "active": True, "until": "forever"}]}}
     )
     wait_verdict(api, namespace, "switch", "True", "Overridden")
-    scenario.wait_made()
+    rig.wait_made()
 
 
 @pytest.mark.contract("C3")
-def test_a_base_decides_and_what_it_says_is_followed_without_a_restart(
-    scenario: Scenario, manager: ManagerProcess
-) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_a_base_decides_and_what_it_says_is_followed_without_a_restart(rig: Rig, manager: ManagerProcess) -> None:
+    api, namespace = rig.api, rig.namespace
     before = manager.pid
     api.create(schedule("hours", namespace, EVER))
     api.create(manual("layer", namespace, base=base("TimeBasedSpotSchedule", "hours")))
@@ -103,8 +101,8 @@ def test_a_base_decides_and_what_it_says_is_followed_without_a_restart(
 
 
 @pytest.mark.contract("C3")
-def test_a_base_of_a_kind_that_comes_and_goes(scenario: Scenario, own_provider: Callable[..., ProviderKind]) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_a_base_of_a_kind_that_comes_and_goes(rig: Rig, own_provider: Callable[..., ProviderKind]) -> None:
+    api, namespace = rig.api, rig.namespace
     kind = own_provider()
     api.create(manual("layer", namespace, base=base(kind.kind, "hours")))
     missing = wait_verdict(api, namespace, "layer", "False", "BaseUnresolved", words="ProviderCRDNotInstalled: ")
@@ -124,8 +122,8 @@ def test_a_base_of_a_kind_that_comes_and_goes(scenario: Scenario, own_provider: 
 
 
 @pytest.mark.contract("C3")
-def test_a_chain_that_returns_or_is_too_long_is_told_to_all_in_it(scenario: Scenario) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_a_chain_that_returns_or_is_too_long_is_told_to_all_in_it(rig: Rig) -> None:
+    api, namespace = rig.api, rig.namespace
     for number in range(3):
         api.create(manual(f"c{number}", namespace, base=base("ManualSchedule", f"c{(number + 1) % 3}")))
     api.create(manual("outside", namespace, base=base("ManualSchedule", "c0")))

@@ -14,7 +14,7 @@ from harness import MANAGER_USER
 from support import eventually
 from support.machines import SCHEDULE, reference, schedule
 from support.measurements import received
-from support.scenario import CHILDREN, Scenario
+from support.rig import CHILDREN, Rig
 
 ZONE, OFFSET = "Asia/Kathmandu", timedelta(hours=5, minutes=45)
 LEAST_AHEAD = timedelta(seconds=15)
@@ -28,19 +28,19 @@ TRIES = 3
 @pytest.mark.contract("C1", "C9")
 @pytest.mark.slow
 @pytest.mark.timeout(400)
-def test_a_window_opens_and_another_closes_at_the_full_minute(scenario: Scenario, control_plane: ControlPlane) -> None:
+def test_a_window_opens_and_another_closes_at_the_full_minute(rig: Rig, control_plane: ControlPlane) -> None:
     late: list[dict[str, timedelta]] = []
     while not late or (max(late[-1].values()) >= PROMPT and len(late) < TRIES):
-        late.append(_play(scenario, control_plane, len(late)))
+        late.append(_play(rig, control_plane, len(late)))
     assert max(late[-1].values()) < PROMPT, f"within a second of the boundary: {late}"
 
 
-def _play(scenario: Scenario, control_plane: ControlPlane, turn: int) -> dict[str, timedelta]:
+def _play(rig: Rig, control_plane: ControlPlane, turn: int) -> dict[str, timedelta]:
     """Run one boundary, and return the delays of the first creation and the first deletion."""
-    api, namespace = scenario.api, scenario.namespace
+    api, namespace = rig.api, rig.namespace
     boundary = _next_minute()
     opening, closing, steady = (f"{name}-{turn}" for name in ("opens", "closes", "always"))
-    opens, closes = (Scenario(api, namespace, scenario.provider, name) for name in (opening, closing))
+    opens, closes = (Rig(api, namespace, name, provider=rig.provider) for name in (opening, closing))
     schedules = {
         opening: _window(boundary, boundary + timedelta(hours=2)),
         closing: _window(boundary - timedelta(hours=2), boundary),
@@ -52,7 +52,7 @@ def _play(scenario: Scenario, control_plane: ControlPlane, turn: int) -> dict[st
         which.create(schedule=reference(name=which.name))
     opens.wait_phase("Inactive", "ScheduleInactive")
     closes.wait_phase("Active", "MachineCreated")
-    before = {name: _status(scenario, name) for name in schedules}
+    before = {name: _status(rig, name) for name in schedules}
     text = boundary.isoformat().replace("+00:00", "Z")
     assert (before[opening]["active"], before[opening]["nextTransitionTime"]) == (False, text)
     assert (before[closing]["active"], before[closing]["nextTransitionTime"]) == (True, text)
@@ -80,7 +80,7 @@ def _play(scenario: Scenario, control_plane: ControlPlane, turn: int) -> dict[st
     late = {"create": created[0] - boundary, "delete": deleted[0] - boundary}
     assert min(late.values()) >= timedelta(0), f"not before the boundary: {late}"
 
-    after = {name: _status(scenario, name) for name in schedules}
+    after = {name: _status(rig, name) for name in schedules}
     assert after[opening]["active"] is True
     assert after[opening]["conditions"][0]["reason"] == "WindowOpen"
     end = boundary + timedelta(hours=2)
@@ -114,9 +114,9 @@ def _window(start: datetime, end: datetime) -> dict[str, Any]:
     return {"timezone": ZONE, "windows": [{"days": ["mon-sun"], "start": first, "end": last}]}
 
 
-def _status(scenario: Scenario, name: str) -> dict[str, Any]:
+def _status(rig: Rig, name: str) -> dict[str, Any]:
     def found() -> dict[str, Any]:
-        status: dict[str, Any] = scenario.api.get(*SCHEDULE, name, scenario.namespace).get("status", {})
+        status: dict[str, Any] = rig.api.get(*SCHEDULE, name, rig.namespace).get("status", {})
         assert "nextTransitionTime" in status or status.get("conditions"), status
         return status
 

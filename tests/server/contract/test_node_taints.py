@@ -19,7 +19,7 @@ from support.embedded.request_faults import EditedBody, denied
 from support.machines import taint
 from support.measurements import writes
 from support.refusals import foreign, request_faults_of
-from support.scenario import BOOTSTRAP, CHILDREN, MACHINES, Scenario
+from support.rig import BOOTSTRAP, CHILDREN, MACHINES, Rig
 
 Json = dict[str, Any]
 
@@ -103,27 +103,27 @@ def creations(plane: ControlPlane, mark: int, namespace: str) -> list[str]:
 
 
 @pytest.mark.contract("B2.7")
-def test_taints_are_rehearsed_first_and_then_on_the_machine(scenario: Scenario, control_plane: ControlPlane) -> None:
+def test_taints_are_rehearsed_first_and_then_on_the_machine(rig: Rig, control_plane: ControlPlane) -> None:
     mark = control_plane.audit_log.mark()
-    scenario.create(nodeTaints=TAINTS)
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.wait_phase("Active", "MachineCreated")
-    assert scenario.machine()["spec"]["taints"] == [{**each, "propagation": "Always"} for each in TAINTS]
-    order = creations(control_plane, mark, scenario.namespace)
+    rig.create(nodeTaints=TAINTS)
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_phase("Active", "MachineCreated")
+    assert rig.machine()["spec"]["taints"] == [{**each, "propagation": "Always"} for each in TAINTS]
+    order = creations(control_plane, mark, rig.namespace)
     assert order[0] == "machines rehearsal", "before anything else"
     assert sorted(order[1:3]) == ["standinbootstraps", "standinmachines rehearsal"]
     assert order[3:] == ["machines", "standinmachines"]
 
 
 @pytest.mark.contract("B2.7")
-def test_without_taints_the_machine_is_not_rehearsed(scenario: Scenario, control_plane: ControlPlane) -> None:
+def test_without_taints_the_machine_is_not_rehearsed(rig: Rig, control_plane: ControlPlane) -> None:
     mark = control_plane.audit_log.mark()
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.wait_phase("Active", "MachineCreated")
-    assert sorted(creations(control_plane, mark, scenario.namespace)) == [
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_phase("Active", "MachineCreated")
+    assert sorted(creations(control_plane, mark, rig.namespace)) == [
         "machines",
         "standinbootstraps",
         "standinmachines",
@@ -131,24 +131,22 @@ def test_without_taints_the_machine_is_not_rehearsed(scenario: Scenario, control
     ]
 
 
-def unsupported(scenario: Scenario) -> None:
+def unsupported(rig: Rig) -> None:
     """Wait for the error that says that taints are not supported, with its remedy."""
-    status = scenario.wait_phase("Error", "NodeTaintsUnsupported")
+    status = rig.wait_phase("Error", "NodeTaintsUnsupported")
     assert "MachineTaintPropagation" in status["message"]
     assert "remove spec.nodeTaints" in status["message"]
-    assert scenario.condition("Stalled")["reason"] == "NodeTaintsUnsupported"
+    assert rig.condition("Stalled")["reason"] == "NodeTaintsUnsupported"
 
 
-def rehearsed_only(scenario: Scenario, plane: ControlPlane, mark: int) -> None:
-    assert set(creations(plane, mark, scenario.namespace)) == {"machines rehearsal"}
-    assert [scenario.child(kind) for kind in CHILDREN] == [None, None, None]
+def rehearsed_only(rig: Rig, plane: ControlPlane, mark: int) -> None:
+    assert set(creations(plane, mark, rig.namespace)) == {"machines rehearsal"}
+    assert [rig.child(kind) for kind in CHILDREN] == [None, None, None]
 
 
 @pytest.mark.contract("B2.7")
-def test_a_server_that_refuses_taints_is_an_error_and_nothing_is_created(
-    scenario: Scenario, control_plane: ControlPlane
-) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_a_server_that_refuses_taints_is_an_error_and_nothing_is_created(rig: Rig, control_plane: ControlPlane) -> None:
+    api, namespace = rig.api, rig.namespace
     validations = [{"expression": "false", "message": FORBIDDEN, "reason": "Invalid"}]
     mark = control_plane.audit_log.mark()
     with policy(
@@ -158,24 +156,22 @@ def test_a_server_that_refuses_taints_is_an_error_and_nothing_is_created(
         {"validations": validations},
         lambda: FORBIDDEN in answered(api, namespace).get("refused", ""),
     ):
-        scenario.create(nodeTaints=TAINTS)
-        scenario.active(True)
-        unsupported(scenario)
-        assert FORBIDDEN in scenario.status["message"], "what the server said"
-        rehearsed_only(scenario, control_plane, mark)
+        rig.create(nodeTaints=TAINTS)
+        rig.active(True)
+        unsupported(rig)
+        assert FORBIDDEN in rig.status["message"], "what the server said"
+        rehearsed_only(rig, control_plane, mark)
         # The other remedy.
-        scenario.edit(nodeTaints=None)
-        scenario.wait_made()
-        assert "taints" not in scenario.machine()["spec"]
-        scenario.wait_phase("Active", "MachineCreated")
+        rig.edit(nodeTaints=None)
+        rig.wait_made()
+        assert "taints" not in rig.machine()["spec"]
+        rig.wait_phase("Active", "MachineCreated")
 
 
 @pytest.mark.contract("B2.7")
 @needs_mutating_policies
-def test_a_server_that_drops_taints_is_an_error_and_nothing_is_created(
-    scenario: Scenario, control_plane: ControlPlane
-) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_a_server_that_drops_taints_is_an_error_and_nothing_is_created(rig: Rig, control_plane: ControlPlane) -> None:
+    api, namespace = rig.api, rig.namespace
     mark = control_plane.audit_log.mark()
     with policy(
         api,
@@ -184,23 +180,23 @@ def test_a_server_that_drops_taints_is_an_error_and_nothing_is_created(
         {"mutations": [STRIP], "reinvocationPolicy": "Never"},
         lambda: "taints" not in answered(api, namespace)["spec"],
     ):
-        scenario.create(nodeTaints=TAINTS)
-        scenario.active(True)
-        unsupported(scenario)
-        rehearsed_only(scenario, control_plane, mark)
+        rig.create(nodeTaints=TAINTS)
+        rig.active(True)
+        unsupported(rig)
+        rehearsed_only(rig, control_plane, mark)
     # First remedy: enable the feature gate. That causes no watch event, so an edit triggers the retry.
-    scenario.edit(priority=51)
-    scenario.wait_made()
-    assert len(scenario.machine()["spec"]["taints"]) == 2
+    rig.edit(priority=51)
+    rig.wait_made()
+    assert len(rig.machine()["spec"]["taints"]) == 2
 
 
 @pytest.mark.contract("B2.7", "B7.1")
 @needs_mutating_policies
 @pytest.mark.long
 def test_a_machine_that_loses_its_taints_after_all_is_deleted_and_the_next_is_delayed(
-    scenario: Scenario, control_plane: ControlPlane
+    rig: Rig, control_plane: ControlPlane
 ) -> None:
-    api, namespace = scenario.api, scenario.namespace
+    api, namespace = rig.api, rig.namespace
     mark = control_plane.audit_log.mark()
     real = {"name": "no-rehearsal", "expression": "!request.dryRun"}
     with policy(
@@ -210,23 +206,23 @@ def test_a_machine_that_loses_its_taints_after_all_is_deleted_and_the_next_is_de
         {"mutations": [STRIP], "reinvocationPolicy": "Never", "matchConditions": [real]},
         lambda: "taints" not in answered(api, namespace, dry_run=False)["spec"],
     ):
-        scenario.create(nodeTaints=TAINTS)
-        scenario.active(True)
-        unsupported(scenario)
-        eventually(lambda: scenario.child(MACHINES) is None, what="the machine without taints is gone")
-        status = scenario.wait_phase("Error", "NodeTaintsUnsupported")
+        rig.create(nodeTaints=TAINTS)
+        rig.active(True)
+        unsupported(rig)
+        eventually(lambda: rig.child(MACHINES) is None, what="the machine without taints is gone")
+        status = rig.wait_phase("Error", "NodeTaintsUnsupported")
         assert status["replacements"]["count"] == 1
         assert "machineRef" not in status
         deleted = select(writes(control_plane, mark, namespace), verbs="delete", user=MANAGER_USER)
         assert [event["objectRef"]["resource"] for event in deleted] == ["machines"]
-        kept = {kind: scenario.child(kind) for kind in (BOOTSTRAP,)}
+        kept = {kind: rig.child(kind) for kind in (BOOTSTRAP,)}
         mark = control_plane.audit_log.mark()
         # Within these ten seconds, which are not for waiting until the policy is gone.
-        scenario.edit(priority=51)
+        rig.edit(priority=51)
         # B7: the first replacement waits ten seconds, whatever is edited.
-        scenario.wait_phase("Pending", "ReplacementDelayed")
+        rig.wait_phase("Pending", "ReplacementDelayed")
         assert creations(control_plane, mark, namespace) == []
-    eventually(lambda: scenario.child(MACHINES) is not None, 20, what="the next try")
-    assert len(scenario.machine()["spec"]["taints"]) == 2
-    assert {kind: scenario.child(kind) for kind in kept} == kept, "what was left is used again"
-    assert scenario.wait_phase("Active", "MachineCreated")["replacements"]["count"] == 1
+    eventually(lambda: rig.child(MACHINES) is not None, 20, what="the next try")
+    assert len(rig.machine()["spec"]["taints"]) == 2
+    assert {kind: rig.child(kind) for kind in kept} == kept, "what was left is used again"
+    assert rig.wait_phase("Active", "MachineCreated")["replacements"]["count"] == 1

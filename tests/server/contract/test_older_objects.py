@@ -14,7 +14,7 @@ from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.machines import MACHINE, bootstrap, machine, without_rules
 from support.refusals import foreign
-from support.scenario import BOOTSTRAP, CHILDREN, INFRASTRUCTURE, MACHINES, Scenario
+from support.rig import BOOTSTRAP, CHILDREN, INFRASTRUCTURE, MACHINES, Rig
 
 LABEL = "5spot.finos.org/scheduled-machine"
 CREATED = "2026-11-01T06:00:00Z"
@@ -34,12 +34,12 @@ def test_objects_of_an_older_release_are_kept_and_can_be_shut_down(
     namespace = make_namespace(plane.api, "older")
     provider.create(namespace, active=True)
 
-    def scenario(name: str) -> Scenario:
-        return Scenario(plane.api, namespace, provider, name)
+    def rig(name: str) -> Rig:
+        return Rig(plane.api, namespace, name, provider=provider)
 
-    def create(name: str, **spec: Any) -> Scenario:
+    def create(name: str, **spec: Any) -> Rig:
         plane.api.create(machine(name, namespace, schedule=provider.reference(), **spec))
-        return scenario(name)
+        return rig(name)
 
     # Invalid by today's rules, and nothing was made of them.
     empty = {
@@ -78,7 +78,7 @@ def test_objects_of_an_older_release_are_kept_and_can_be_shut_down(
         assert manager.exit_code is None
 
 
-def assert_refused(empty: dict[str, Scenario]) -> None:
+def assert_refused(empty: dict[str, Rig]) -> None:
     for field, invalid in empty.items():
         status = invalid.wait_phase("Error", "ReferencesInvalid", 30)
         assert field in status["message"], status["message"]
@@ -86,14 +86,14 @@ def assert_refused(empty: dict[str, Scenario]) -> None:
         assert [invalid.child(kind) for kind in CHILDREN] == [None] * 3
 
 
-def assert_kept(kept: Scenario, before: dict[str, list[str]]) -> None:
+def assert_kept(kept: Rig, before: dict[str, list[str]]) -> None:
     kept.wait_phase("Active", "MachineCreated")
     assert uids(kept) == before[kept.name]
     kept.node_ready()
     kept.wait_condition("Ready", "True", "MachineReady")
 
 
-def assert_taken_over(taken_over: Scenario, before: dict[str, list[str]]) -> None:
+def assert_taken_over(taken_over: Rig, before: dict[str, list[str]]) -> None:
     status = taken_over.wait_phase("Active", "ProviderNotFound")
     assert status["inSchedule"] is True, "the verdict that it remembers belongs to the present reference"
     held = status["spotSchedule"]
@@ -104,9 +104,7 @@ def assert_taken_over(taken_over: Scenario, before: dict[str, list[str]]) -> Non
     assert uids(taken_over) == before["taken-over"]
 
 
-def assert_shut_down(
-    kept: Scenario, kept_waiting: Scenario, empty: dict[str, Scenario], before: dict[str, list[str]]
-) -> None:
+def assert_shut_down(kept: Rig, kept_waiting: Rig, empty: dict[str, Rig], before: dict[str, list[str]]) -> None:
     kept.active(False)
     kept.wait_gone()
     kept.wait_phase("Error", "ReferencesInvalid")
@@ -126,7 +124,7 @@ def assert_shut_down(
     killed.wait_phase("Terminated", "KillSwitchActivated")
 
 
-def assert_goes_like_any_other(taken_over: Scenario) -> None:
+def assert_goes_like_any_other(taken_over: Rig) -> None:
     taken_over.hold_machine()
     taken_over.provider.create(taken_over.namespace, "away", active=False)
     taken_over.wait_phase("ShuttingDown", "NodeDraining")
@@ -140,30 +138,30 @@ def assert_goes_like_any_other(taken_over: Scenario) -> None:
     taken_over.wait_phase("Inactive", "ScheduleInactive")
 
 
-def make_machine(api: Api, scenario: Scenario, annotations: dict[str, str] | None = None) -> None:
+def make_machine(api: Api, rig: Rig, annotations: dict[str, str] | None = None) -> None:
     """The three objects as 5-Spot makes them (a label, an owner of the Machine), and annotations."""
-    labels = {LABEL: scenario.name, "cluster.x-k8s.io/cluster-name": "prod"}
+    labels = {LABEL: rig.name, "cluster.x-k8s.io/cluster-name": "prod"}
     notes = {"labels": labels, "annotations": annotations or {}}
     for kind in (BOOTSTRAP, INFRASTRUCTURE):
-        api.create(foreign(kind, scenario.namespace, scenario.name, **notes))
+        api.create(foreign(kind, rig.namespace, rig.name, **notes))
     owner = {
         "apiVersion": MACHINE[0],
         "kind": MACHINE[1],
-        "name": scenario.name,
-        "uid": scenario.get()["metadata"]["uid"],
+        "name": rig.name,
+        "uid": rig.get()["metadata"]["uid"],
         "controller": True,
         "blockOwnerDeletion": True,
     }
-    body = foreign(MACHINES, scenario.namespace, scenario.name, **notes, ownerReferences=[owner])
+    body = foreign(MACHINES, rig.namespace, rig.name, **notes, ownerReferences=[owner])
     bootstrap_ref, infrastructure_ref = (
-        {"apiGroup": kind[0].partition("/")[0], "kind": kind[1], "name": scenario.name}
+        {"apiGroup": kind[0].partition("/")[0], "kind": kind[1], "name": rig.name}
         for kind in (BOOTSTRAP, INFRASTRUCTURE)
     )
     body["spec"] |= {"bootstrap": {"configRef": bootstrap_ref}, "infrastructureRef": infrastructure_ref}
     api.create(body)
 
 
-def as_5spot_writes(scenario: Scenario) -> None:
+def as_5spot_writes(rig: Rig) -> None:
     ready = {
         "type": "Ready",
         "status": "True",
@@ -183,19 +181,19 @@ def as_5spot_writes(scenario: Scenario) -> None:
         "machineRef": {
             "apiVersion": MACHINES[0],
             "kind": MACHINES[1],
-            "name": scenario.name,
-            "namespace": scenario.namespace,
+            "name": rig.name,
+            "namespace": rig.namespace,
         },
     }
-    scenario.api.patch_status(*MACHINE, scenario.name, scenario.namespace, status)
+    rig.api.patch_status(*MACHINE, rig.name, rig.namespace, status)
 
 
-def references(scenario: Scenario) -> list[str]:
-    return [scenario.status[field]["uid"] for field in ("machineRef", "bootstrapRef", "infrastructureRef")]
+def references(rig: Rig) -> list[str]:
+    return [rig.status[field]["uid"] for field in ("machineRef", "bootstrapRef", "infrastructureRef")]
 
 
-def uids(scenario: Scenario) -> list[str]:
-    found = [scenario.child(kind) for kind in CHILDREN]
+def uids(rig: Rig) -> list[str]:
+    found = [rig.child(kind) for kind in CHILDREN]
     return [
         child["metadata"]["uid"] if child and "deletionTimestamp" not in child["metadata"] else "" for child in found
     ]

@@ -16,7 +16,7 @@ from harness import ManagerProcess
 from support import eventually
 from support.machines import SCHEDULE, reference, schedule
 from support.measurements import assert_writes, total
-from support.scenario import Scenario
+from support.rig import Rig
 
 Json = dict[str, Any]
 Kubectl = Callable[..., str]
@@ -53,17 +53,17 @@ def instant(**after: float) -> str:
 
 
 @pytest.mark.contract("C7")
-def test_an_override_gives_and_takes_a_machine_and_goes_by_itself(scenario: Scenario, kubectl: Kubectl) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_an_override_gives_and_takes_a_machine_and_goes_by_itself(rig: Rig, kubectl: Kubectl) -> None:
+    api, namespace = rig.api, rig.namespace
     api.create(schedule("base", namespace, EVER))
-    scenario.create(schedule=reference(name="base"))
-    scenario.wait_made()
+    rig.create(schedule=reference(name="base"))
+    rig.wait_made()
     # Somebody needs the node out of the way until later today, and says so without touching what is in Git.
     until = instant(hours=8)
     entry = {"name": "disk-swap", "active": False, "until": until, "reason": "new disks"}
     patch = json.dumps({"spec": {"overrides": [entry]}})
     kubectl("patch", "tbss", "base", "-n", namespace, "--type=merge", "-p", patch)
-    scenario.wait_gone()
+    rig.wait_gone()
     status = judged(api, namespace, "base")
     assert (status["active"], ready(status), status["nextTransitionTime"]) == (False, ("True", "Overridden"), until)
     [report] = status["overrides"]
@@ -73,8 +73,8 @@ def test_an_override_gives_and_takes_a_machine_and_goes_by_itself(scenario: Scen
     # The work finishes early: move the end to a moment from now, and the override expires.
     soon = instant(seconds=3)
     api.patch(*SCHEDULE, "base", namespace, {"spec": {"overrides": [{**entry, "until": soon}]}})
-    scenario.wait_made()
-    scenario.wait_phase("Active")
+    rig.wait_made()
+    rig.wait_phase("Active")
     after = judged(api, namespace, "base")
     assert (after["active"], ready(after), after.get("nextTransitionTime")) == (True, ("True", "WindowOpen"), None)
     assert after["overrides"][0]["state"] == "Expired"
@@ -84,14 +84,14 @@ def test_an_override_gives_and_takes_a_machine_and_goes_by_itself(scenario: Scen
     # An expired one is no trouble, and cleaning up is an edit like any other.
     api.patch(*SCHEDULE, "base", namespace, {"spec": {"overrides": None}})
     assert "overrides" not in judged(api, namespace, "base")
-    assert scenario.status["phase"] == "Active"
+    assert rig.status["phase"] == "Active"
 
 
 @pytest.mark.contract("C7")
 def test_the_latest_one_that_started_decides_whoever_owns_it(
-    scenario: Scenario, kubectl: Kubectl, control_plane: ControlPlane
+    rig: Rig, kubectl: Kubectl, control_plane: ControlPlane
 ) -> None:
-    api, namespace = scenario.api, scenario.namespace
+    api, namespace = rig.api, rig.namespace
     closed: Json = {"daysOfWeek": [], "hoursOfDay": []}
     api.create(schedule("base", namespace, closed))
 
@@ -131,8 +131,8 @@ def test_the_latest_one_that_started_decides_whoever_owns_it(
 
 
 @pytest.mark.contract("C7")
-def test_to_the_next_transition_is_the_default_and_is_fixed_at_the_start(scenario: Scenario) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_to_the_next_transition_is_the_default_and_is_fixed_at_the_start(rig: Rig) -> None:
+    api, namespace = rig.api, rig.namespace
     opens = instant(days=2)
     api.create(
         schedule("later", namespace, {**EVER, "validFrom": opens, "overrides": [{"name": "now", "active": True}]})
@@ -163,8 +163,8 @@ def test_to_the_next_transition_is_the_default_and_is_fixed_at_the_start(scenari
 
 
 @pytest.mark.contract("C7")
-def test_a_disabled_time_based_schedule_is_not_overridden(scenario: Scenario) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_a_disabled_time_based_schedule_is_not_overridden(rig: Rig) -> None:
+    api, namespace = rig.api, rig.namespace
     override = [{"name": "on", "active": True, "until": "forever"}]
     api.create(schedule("off", namespace, {**EVER, "enabled": False, "overrides": override}))
     status = judged(api, namespace, "off")

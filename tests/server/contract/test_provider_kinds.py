@@ -15,7 +15,7 @@ from harness import MANAGER_USER, ManagerProcess
 from harness.providers import PROVIDER_GROUP, ProviderKind, provider_crd
 from support import eventually
 from support.rbac import as_account, grant
-from support.scenario import Scenario
+from support.rig import Rig
 
 CRD = ("apiextensions.k8s.io/v1", "CustomResourceDefinition")
 
@@ -27,24 +27,24 @@ def test_each_thing_that_is_missing_is_named_in_turn_until_the_machine_is_made(
     api: Api, namespace: str, manager: ManagerProcess, own_provider: MakeKind
 ) -> None:
     provider = own_provider()
-    scenario = Scenario(api, namespace, provider)
-    scenario.create()
-    condition = scenario.wait_condition("SpotScheduleResolved", "False", "ProviderCRDNotInstalled")
+    rig = Rig(api, namespace, provider=provider)
+    rig.create()
+    condition = rig.wait_condition("SpotScheduleResolved", "False", "ProviderCRDNotInstalled")
     assert provider.kind in condition["message"]
     assert PROVIDER_GROUP in condition["message"]
-    scenario.wait_phase("Inactive", "ProviderCRDNotInstalled")
+    rig.wait_phase("Inactive", "ProviderCRDNotInstalled")
     provider.install()
-    condition = scenario.wait_condition("SpotScheduleResolved", "False", "ProviderNotFound")
+    condition = rig.wait_condition("SpotScheduleResolved", "False", "ProviderNotFound")
     assert f"{provider.kind}/hours does not exist in namespace {namespace}" in condition["message"]
     # Not ready besides: the missing verdict comes first.
     provider.create(namespace, conditions=[{"type": "Ready", "status": "False"}])
-    scenario.wait_condition("SpotScheduleResolved", "False", "StatusActiveMissing")
-    scenario.active(True)
-    scenario.wait_condition("SpotScheduleResolved", "False", "ProviderNotReady")
-    assert scenario.child(("cluster.x-k8s.io/v1beta2", "Machine")) is None, "never resolved means inactive"
+    rig.wait_condition("SpotScheduleResolved", "False", "StatusActiveMissing")
+    rig.active(True)
+    rig.wait_condition("SpotScheduleResolved", "False", "ProviderNotReady")
+    assert rig.child(("cluster.x-k8s.io/v1beta2", "Machine")) is None, "never resolved means inactive"
     provider.ready(namespace, ready="True")
-    scenario.wait_condition("SpotScheduleResolved", "True", "Resolved")
-    scenario.wait_made()
+    rig.wait_condition("SpotScheduleResolved", "True", "Resolved")
+    rig.wait_made()
 
 
 @pytest.fixture
@@ -96,21 +96,21 @@ def wait_established(api: Api, name: str) -> None:
     "problem", ["is not namespaced", "serves no version", "is being deleted", "is not established"]
 )
 def test_a_definition_that_is_there_but_not_installed_tells_what_it_misses(
-    scenario: Scenario, broken: Callable[[str], str], problem: str
+    rig: Rig, broken: Callable[[str], str], problem: str
 ) -> None:
     kind = broken(problem)
-    scenario.create(schedule={"apiVersion": f"{PROVIDER_GROUP}/v1alpha1", "kind": kind, "name": "hours"})
-    condition = scenario.wait_condition("SpotScheduleResolved", "False", "ProviderCRDNotInstalled")
+    rig.create(schedule={"apiVersion": f"{PROVIDER_GROUP}/v1alpha1", "kind": kind, "name": "hours"})
+    condition = rig.wait_condition("SpotScheduleResolved", "False", "ProviderCRDNotInstalled")
 
     def told() -> bool:
-        message = scenario.condition("SpotScheduleResolved")["message"]
+        message = rig.condition("SpotScheduleResolved")["message"]
         assert f"{kind.lower()}s.{PROVIDER_GROUP}" in message
         assert problem in message, message
         return True
 
     # The status of a new CRD may still be incomplete.
     eventually(told, what=f"{problem}, not {condition['message']}")
-    scenario.wait_phase("Inactive", "ProviderCRDNotInstalled")
+    rig.wait_phase("Inactive", "ProviderCRDNotInstalled")
 
 
 @pytest.mark.contract("A7", "A12")
@@ -120,27 +120,27 @@ def test_a_definition_that_is_repaired_resolves_at_once(
     provider = own_provider(versions=("v1", "v2"), served=("v1",))
     provider.install()
     provider.create(namespace, active=True)
-    scenario = Scenario(api, namespace, provider)
-    scenario.create()
-    scenario.wait_made()
+    rig = Rig(api, namespace, provider=provider)
+    rig.create()
+    rig.wait_made()
     versions = provider.definition["spec"]["versions"]
     unserved = [{**version, "served": False} for version in versions]
     provider.change({"spec": {"versions": unserved}})
-    condition = scenario.wait_condition("SpotScheduleResolved", "False", "ProviderCRDNotInstalled")
+    condition = rig.wait_condition("SpotScheduleResolved", "False", "ProviderCRDNotInstalled")
     assert "serves no version" in condition["message"]
-    assert "deletionTimestamp" not in scenario.machine()["metadata"]
+    assert "deletionTimestamp" not in rig.machine()["metadata"]
     # Upgraded: the version that was served before is not served any more.
     provider.change({"spec": {"versions": [{**version, "served": version["name"] == "v2"} for version in versions]}})
-    scenario.wait_condition("SpotScheduleResolved", "True", "Resolved", timeout=30)
+    rig.wait_condition("SpotScheduleResolved", "True", "Resolved", timeout=30)
     provider.version = "v2"
     provider.wait_served()
-    eventually(lambda: provider_says(scenario, active=False), what="the new version is served")
-    scenario.wait_gone()
+    eventually(lambda: provider_says(rig, active=False), what="the new version is served")
+    rig.wait_gone()
 
 
-def provider_says(scenario: Scenario, *, active: bool) -> bool:
+def provider_says(rig: Rig, *, active: bool) -> bool:
     try:
-        scenario.active(active)
+        rig.active(active)
     except ApiError as error:
         raise AssertionError(str(error)) from None
     return True
@@ -153,26 +153,26 @@ def test_any_served_version_resolves_also_one_that_the_reference_does_not_name(
     provider = own_provider(versions=("v1alpha1", "v1beta1"))
     provider.install()
     provider.create(namespace, active=True)
-    scenario = Scenario(api, namespace, provider)
-    scenario.create(schedule=provider.reference(version="v1alpha1"))
-    stranger = Scenario(api, namespace, provider, name="stranger")
+    rig = Rig(api, namespace, provider=provider)
+    rig.create(schedule=provider.reference(version="v1alpha1"))
+    stranger = Rig(api, namespace, "stranger", provider=provider)
     stranger.create(schedule=provider.reference(version="v7"))
-    scenario.wait_made()
+    rig.wait_made()
     stranger.wait_made()
-    machine = scenario.machine()["metadata"]["uid"]
+    machine = rig.machine()["metadata"]["uid"]
     # v1alpha1 is retired while the machine is up: the reference still names it.
     versions = [{**v, "served": v["name"] == "v1beta1"} for v in provider.definition["spec"]["versions"]]
     provider.change({"spec": {"versions": versions}})
     provider.version = "v1beta1"
     eventually(lambda: retired(api, provider, "v1alpha1"), what="v1alpha1 is retired")
-    eventually(lambda: provider_says(scenario, active=True), what="v1beta1 is served")
-    scenario.active(False)
-    scenario.wait_gone()
+    eventually(lambda: provider_says(rig, active=True), what="v1beta1 is served")
+    rig.active(False)
+    rig.wait_gone()
     stranger.wait_gone()
-    scenario.active(True)
-    scenario.wait_made()
-    assert scenario.machine()["metadata"]["uid"] != machine
-    for each in (scenario, stranger):
+    rig.active(True)
+    rig.wait_made()
+    assert rig.machine()["metadata"]["uid"] != machine
+    for each in (rig, stranger):
         each.wait_condition("SpotScheduleResolved", "True", "Resolved")
 
 
@@ -193,32 +193,32 @@ def test_a_kind_removed_and_installed_again_holds_and_then_decides(
     kind = own_provider()
     kind.install()
     kind.create(namespace, active=True)
-    scenario = Scenario(api, namespace, kind)
-    scenario.create()
+    rig = Rig(api, namespace, provider=kind)
+    rig.create()
     provider.create(namespace, active=True)
-    other = Scenario(api, namespace, provider, name="other")
+    other = Rig(api, namespace, "other", provider=provider)
     other.create()
-    scenario.wait_made()
+    rig.wait_made()
     other.wait_made()
-    machine = scenario.machine()["metadata"]["uid"]
+    machine = rig.machine()["metadata"]["uid"]
     undisturbed = other.wait_phase("Active")
     kind.remove()
-    scenario.wait_condition("SpotScheduleResolved", "False", "ProviderCRDNotInstalled")
-    assert scenario.wait_phase("Active", "ProviderCRDNotInstalled")["inSchedule"] is True
+    rig.wait_condition("SpotScheduleResolved", "False", "ProviderCRDNotInstalled")
+    assert rig.wait_phase("Active", "ProviderCRDNotInstalled")["inSchedule"] is True
     kind.install()
-    scenario.wait_condition("SpotScheduleResolved", "False", "ProviderNotFound")
+    rig.wait_condition("SpotScheduleResolved", "False", "ProviderNotFound")
     kind.create(namespace, active=True)
-    scenario.wait_condition("SpotScheduleResolved", "True", "Resolved")
-    found = scenario.machine()["metadata"]
+    rig.wait_condition("SpotScheduleResolved", "True", "Resolved")
+    found = rig.machine()["metadata"]
     assert found["uid"] == machine, "held from before the removal until after it"
     assert "deletionTimestamp" not in found
     # Once more, and this time the schedule has ended meanwhile.
     kind.remove()
-    scenario.wait_condition("SpotScheduleResolved", "False", "ProviderCRDNotInstalled")
+    rig.wait_condition("SpotScheduleResolved", "False", "ProviderCRDNotInstalled")
     kind.install()
     kind.create(namespace, active=False)
-    scenario.wait_gone()
-    scenario.wait_phase("Inactive", "ScheduleInactive")
+    rig.wait_gone()
+    rig.wait_phase("Inactive", "ScheduleInactive")
     assert other.status == undisturbed, "machines of other kinds take no notice"
     assert manager.pid == process
     assert manager.exit_code is None
@@ -231,26 +231,26 @@ def test_a_kind_comes_back_under_another_version_and_plural(
     provider = own_provider()
     provider.install()
     provider.create(namespace, active=True)
-    scenario = Scenario(api, namespace, provider)
-    scenario.create()
-    scenario.wait_made()
+    rig = Rig(api, namespace, provider=provider)
+    rig.create()
+    rig.wait_made()
     provider.remove()
-    scenario.wait_condition("SpotScheduleResolved", "False", "ProviderCRDNotInstalled")
+    rig.wait_condition("SpotScheduleResolved", "False", "ProviderCRDNotInstalled")
     renewed = provider_crd(provider.kind, ("v2",))
     plural = f"{provider.kind.lower()}es"
     renewed["metadata"]["name"] = f"{plural}.{PROVIDER_GROUP}"
     renewed["spec"]["names"]["plural"] = plural
     provider.definition, provider.version = renewed, "v2"
     provider.install()
-    scenario.wait_condition("SpotScheduleResolved", "False", "ProviderNotFound")
+    rig.wait_condition("SpotScheduleResolved", "False", "ProviderNotFound")
     # Use kubectl, because the test client has cached the old plural.
     path = f"/apis/{PROVIDER_GROUP}/v2/namespaces/{namespace}/{plural}"
     body = {"apiVersion": provider.api_version, "kind": provider.kind, "metadata": {"name": "hours"}, "spec": {}}
     api.request("POST", path, body)
     merge = "application/merge-patch+json"
     api.request("PATCH", f"{path}/hours/status", {"status": {"active": False}}, content_type=merge)
-    scenario.wait_gone()
-    scenario.wait_condition("SpotScheduleResolved", "True", "Resolved")
+    rig.wait_gone()
+    rig.wait_condition("SpotScheduleResolved", "True", "Resolved")
 
 
 @pytest.mark.contract("A14")
@@ -279,14 +279,14 @@ def test_a_third_partys_provider_needs_its_definition_its_controller_and_rights_
         ],
     )
     provider.create(namespace)
-    scenario = Scenario(api, namespace, provider)
-    scenario.create()
-    scenario.wait_condition("SpotScheduleResolved", "False", "StatusActiveMissing")
+    rig = Rig(api, namespace, provider=provider)
+    rig.create()
+    rig.wait_condition("SpotScheduleResolved", "False", "StatusActiveMissing")
     path = f"/apis/{provider.api_version}/namespaces/{namespace}/{plural}/hours/status"
     with as_account(control_plane, namespace, "vendor") as vendor:
         vendor.request("PATCH", path, {"status": {"active": True}}, content_type="application/merge-patch+json")
-    scenario.wait_made()
-    scenario.wait_condition("SpotScheduleResolved", "True", "Resolved")
+    rig.wait_made()
+    rig.wait_condition("SpotScheduleResolved", "True", "Resolved")
     stages = ("ResponseComplete", STARTED)
     asked = select(control_plane.audit(since=since, stages=stages), user=MANAGER_USER, resource=plural)
     assert {event["verb"] for event in asked} <= {"get", "list", "watch"}

@@ -9,7 +9,7 @@ from controlplane.audit import select
 from harness import MANAGER_USER, ManagerProcess
 from support import eventually
 from support.measurements import total
-from support.scenario import MACHINES, Scenario
+from support.rig import MACHINES, Rig
 
 REPLACEMENTS = "fivespot_machine_replacements_total"
 SKIP = "cluster.x-k8s.io/skip-remediation"
@@ -18,95 +18,93 @@ SKIP = "cluster.x-k8s.io/skip-remediation"
 @pytest.mark.long
 @pytest.mark.contract("B1.6", "B7.1")
 def test_a_machine_that_is_gone_is_reported_once_and_replaced_after_a_wait(
-    scenario: Scenario, manager: ManagerProcess, control_plane: ControlPlane
+    rig: Rig, manager: ManagerProcess, control_plane: ControlPlane
 ) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
     mark = control_plane.audit_log.mark()
-    lost = scenario.wait_phase("Active")["machineRef"]["uid"]
-    scenario.api.delete(*MACHINES, scenario.name, scenario.namespace)
-    status = scenario.wait_phase("Pending", "ReplacementDelayed")
+    lost = rig.wait_phase("Active")["machineRef"]["uid"]
+    rig.api.delete(*MACHINES, rig.name, rig.namespace)
+    status = rig.wait_phase("Pending", "ReplacementDelayed")
     assert (status["replacements"]["count"], status["replacements"]["uid"]) == (1, lost)
     assert (status["inSchedule"], status["ready"]) == (True, False)
     assert "machineRef" not in status
-    asked = select(control_plane.audit(since=mark), user=MANAGER_USER, verbs="get", namespace=scenario.namespace)
+    asked = select(control_plane.audit(since=mark), user=MANAGER_USER, verbs="get", namespace=rig.namespace)
     assert [event["responseStatus"]["code"] for event in select(asked, resource="machines")] == [404], "a live GET"
-    event = eventually(lambda: scenario.events("MachineLost"), what="a Warning")[0]
+    event = eventually(lambda: rig.events("MachineLost"), what="a Warning")[0]
     assert event["type"] == "Warning"
     assert lost in event["note"]
-    labels = {"namespace": scenario.namespace, "reason": "Lost"}
+    labels = {"namespace": rig.namespace, "reason": "Lost"}
     # The metric is updated on the write's response, which may come after the status is visible.
     eventually(lambda: total(manager.metrics(), REPLACEMENTS, **labels) == 1, what="the loss is counted")
     # Runs in between neither shorten the wait nor count again.
-    generation = scenario.edit(priority=51)["metadata"]["generation"]
-    eventually(lambda: scenario.status["observedGeneration"] == generation, what="a run in between")
-    assert scenario.status["replacements"] == status["replacements"]
-    scenario.wait_made(40)
-    after = scenario.wait_phase("Active", "MachineCreated")
+    generation = rig.edit(priority=51)["metadata"]["generation"]
+    eventually(lambda: rig.status["observedGeneration"] == generation, what="a run in between")
+    assert rig.status["replacements"] == status["replacements"]
+    rig.wait_made(40)
+    after = rig.wait_phase("Active", "MachineCreated")
     assert after["machineRef"]["uid"] != lost
     assert after["replacements"] == status["replacements"]
-    assert len(scenario.events("MachineLost")) == 1
-    assert total(manager.metrics(), REPLACEMENTS, namespace=scenario.namespace) == 1
+    assert len(rig.events("MachineLost")) == 1
+    assert total(manager.metrics(), REPLACEMENTS, namespace=rig.namespace) == 1
 
 
 @pytest.mark.contract("B1.6")
-def test_a_machine_that_is_gone_during_our_own_shutdown_is_not_lost(
-    scenario: Scenario, manager: ManagerProcess
-) -> None:
-    scenario.create(gracefulShutdownTimeout="1h")
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.active(False)
-    scenario.wait_phase("ShuttingDown", "GracePeriodActive")
-    scenario.api.delete(*MACHINES, scenario.name, scenario.namespace)
-    scenario.wait_gone()
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    scenario.active(True)
-    scenario.wait_made()
-    status = scenario.wait_phase("Active", "MachineCreated")
-    scenario.assert_never_delayed()
+def test_a_machine_that_is_gone_during_our_own_shutdown_is_not_lost(rig: Rig, manager: ManagerProcess) -> None:
+    rig.create(gracefulShutdownTimeout="1h")
+    rig.active(True)
+    rig.wait_made()
+    rig.active(False)
+    rig.wait_phase("ShuttingDown", "GracePeriodActive")
+    rig.api.delete(*MACHINES, rig.name, rig.namespace)
+    rig.wait_gone()
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    rig.active(True)
+    rig.wait_made()
+    status = rig.wait_phase("Active", "MachineCreated")
+    rig.assert_never_delayed()
     assert "replacements" not in status
-    assert scenario.events("MachineLost") == []
-    assert total(manager.metrics(), REPLACEMENTS, namespace=scenario.namespace) == 0
+    assert rig.events("MachineLost") == []
+    assert total(manager.metrics(), REPLACEMENTS, namespace=rig.namespace) == 0
 
 
 @pytest.mark.long
 @pytest.mark.contract("B1.8", "B7.1")
 def test_a_machine_that_a_health_check_marked_is_deleted_and_replaced_after_a_wait(
-    scenario: Scenario, manager: ManagerProcess
+    rig: Rig, manager: ManagerProcess
 ) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    first = scenario.wait_phase("Active")["machineRef"]["uid"]
-    scenario.hold_machine()
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    first = rig.wait_phase("Active")["machineRef"]["uid"]
+    rig.hold_machine()
     # Neither half of the mark is enough, nor both on a Machine that may not be remediated.
-    mark(scenario, HealthCheckSucceeded="False")
-    assert_untouched(scenario, first, "node-1")
-    mark(scenario, OwnerRemediated="False", HealthCheckSucceeded="True")
-    assert_untouched(scenario, first, "node-2")
-    scenario.api.patch(*MACHINES, scenario.name, scenario.namespace, {"metadata": {"annotations": {SKIP: ""}}})
-    mark(scenario, OwnerRemediated="False", HealthCheckSucceeded="False")
-    assert_untouched(scenario, first, "node-3")
-    scenario.api.patch(*MACHINES, scenario.name, scenario.namespace, {"metadata": {"annotations": {SKIP: None}}})
-    eventually(lambda: "deletionTimestamp" in scenario.machine()["metadata"], what="the DELETE")
-    status = scenario.wait_phase("ShuttingDown")
+    mark(rig, HealthCheckSucceeded="False")
+    assert_untouched(rig, first, "node-1")
+    mark(rig, OwnerRemediated="False", HealthCheckSucceeded="True")
+    assert_untouched(rig, first, "node-2")
+    rig.api.patch(*MACHINES, rig.name, rig.namespace, {"metadata": {"annotations": {SKIP: ""}}})
+    mark(rig, OwnerRemediated="False", HealthCheckSucceeded="False")
+    assert_untouched(rig, first, "node-3")
+    rig.api.patch(*MACHINES, rig.name, rig.namespace, {"metadata": {"annotations": {SKIP: None}}})
+    eventually(lambda: "deletionTimestamp" in rig.machine()["metadata"], what="the DELETE")
+    status = rig.wait_phase("ShuttingDown")
     assert (status["replacements"]["count"], status["replacements"]["uid"]) == (1, first)
     assert "shutdownRequestedTime" not in status
-    assert eventually(lambda: scenario.events("Remediating"), what="an event")[0]["regarding"]["name"] == scenario.name
-    scenario.let_machine_go()
-    scenario.wait_phase("Pending", "ReplacementDelayed")
-    scenario.wait_made(40)
-    status = scenario.wait_phase("Active", "MachineCreated")
+    assert eventually(lambda: rig.events("Remediating"), what="an event")[0]["regarding"]["name"] == rig.name
+    rig.let_machine_go()
+    rig.wait_phase("Pending", "ReplacementDelayed")
+    rig.wait_made(40)
+    status = rig.wait_phase("Active", "MachineCreated")
     assert status["machineRef"]["uid"] != first
     assert status["replacements"]["count"] == 1, "counted once, although it was marked, deleting and gone"
-    assert scenario.events("MachineLost") == []
-    assert total(manager.metrics(), REPLACEMENTS, namespace=scenario.namespace, reason="Remediated") == 1
-    assert total(manager.metrics(), REPLACEMENTS, namespace=scenario.namespace) == 1
+    assert rig.events("MachineLost") == []
+    assert total(manager.metrics(), REPLACEMENTS, namespace=rig.namespace, reason="Remediated") == 1
+    assert total(manager.metrics(), REPLACEMENTS, namespace=rig.namespace) == 1
 
 
-def mark(scenario: Scenario, **conditions: str) -> None:
+def mark(rig: Rig, **conditions: str) -> None:
     """Mark the Machine as a MachineHealthCheck does."""
     written = [
         {
@@ -118,14 +116,14 @@ def mark(scenario: Scenario, **conditions: str) -> None:
         }
         for type_, status in conditions.items()
     ]
-    scenario.api.patch_status(*MACHINES, scenario.name, scenario.namespace, {"conditions": written})
+    rig.api.patch_status(*MACHINES, rig.name, rig.namespace, {"conditions": written})
 
 
-def assert_untouched(scenario: Scenario, uid: str, node: str) -> None:
+def assert_untouched(rig: Rig, uid: str, node: str) -> None:
     """The Machine as it stands has been looked at, and left alone."""
-    scenario.api.patch_status(*MACHINES, scenario.name, scenario.namespace, {"nodeRef": {"name": node}})
-    eventually(lambda: scenario.status["nodeRef"]["name"] == node, what="a later change is mirrored")
-    found = scenario.machine()["metadata"]
+    rig.api.patch_status(*MACHINES, rig.name, rig.namespace, {"nodeRef": {"name": node}})
+    eventually(lambda: rig.status["nodeRef"]["name"] == node, what="a later change is mirrored")
+    found = rig.machine()["metadata"]
     assert found["uid"] == uid
     assert "deletionTimestamp" not in found
-    assert scenario.status["phase"] == "Active"
+    assert rig.status["phase"] == "Active"

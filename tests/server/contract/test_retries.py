@@ -20,7 +20,7 @@ from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.manager import manager_in_process
 from support.refusals import machine_quota, right_missing
-from support.scenario import BOOTSTRAP, INFRASTRUCTURE, MACHINES, Scenario
+from support.rig import BOOTSTRAP, INFRASTRUCTURE, MACHINES, Rig
 
 pytestmark = pytest.mark.first
 
@@ -54,11 +54,11 @@ def played(plane: ControlPlane) -> ProviderKind:
 
 
 @pytest.fixture
-def scenario(request: pytest.FixtureRequest, plane: ControlPlane, played: ProviderKind) -> Scenario:
+def rig(request: pytest.FixtureRequest, plane: ControlPlane, played: ProviderKind) -> Rig:
     """A namespace for this test. It is not deleted, so later managers see it too."""
     namespace = make_namespace(plane.api, request.node.name)
     played.create(namespace, active=False)
-    return Scenario(plane.api, namespace, played)
+    return Rig(plane.api, namespace, provider=played)
 
 
 @pytest.fixture
@@ -68,34 +68,32 @@ def quick(plane: ControlPlane) -> Iterator[None]:
         yield
 
 
-def tries(plane: ControlPlane, since: int, scenario: Scenario, verb: str, resource: str) -> list[datetime]:
+def tries(plane: ControlPlane, since: int, rig: Rig, verb: str, resource: str) -> list[datetime]:
     """Return the times of the manager's attempts."""
-    events = select(plane.audit(since=since), user=MANAGER_USER, verbs=verb, namespace=scenario.namespace)
+    events = select(plane.audit(since=since), user=MANAGER_USER, verbs=verb, namespace=rig.namespace)
     return [datetime.fromisoformat(e["requestReceivedTimestamp"]) for e in select(events, resource=resource)]
 
 
 @pytest.mark.long
 @pytest.mark.contract("B1.7")
 @pytest.mark.usefixtures("quick")
-def test_a_refused_creation_is_tried_again_after_waits_that_double_up_to_a_limit(
-    scenario: Scenario, plane: ControlPlane
-) -> None:
-    machine_quota(scenario.api, scenario.namespace, 0)
-    scenario.create()
-    scenario.wait_phase("Inactive")
+def test_a_refused_creation_is_tried_again_after_waits_that_double_up_to_a_limit(rig: Rig, plane: ControlPlane) -> None:
+    machine_quota(rig.api, rig.namespace, 0)
+    rig.create()
+    rig.wait_phase("Inactive")
     mark = plane.audit_log.mark()
-    scenario.active(True)
-    scenario.wait_phase("Error", "MachineCreationFailed")
-    made = eventually(lambda: at_least(5, tries(plane, mark, scenario, "create", "machines")), 30, what="five tries")
+    rig.active(True)
+    rig.wait_phase("Error", "MachineCreationFailed")
+    made = eventually(lambda: at_least(5, tries(plane, mark, rig, "create", "machines")), 30, what="five tries")
     waits = [(after - before).total_seconds() for before, after in pairwise(made)]
     # Each is 1, 2, 4 and 4 seconds, less a tenth at most; how much later it comes depends on the machine.
     for wait, least in zip(waits, (0.9, 1.8, 3.6, 3.6), strict=False):
         assert wait >= least, waits
-    machine_quota(scenario.api, scenario.namespace, 1)
-    eventually(lambda: scenario.child(MACHINES), 30, what="the Machine, without anybody's doing")
-    scenario.wait_phase("Active", "MachineCreated")
+    machine_quota(rig.api, rig.namespace, 1)
+    eventually(lambda: rig.child(MACHINES), 30, what="the Machine, without anybody's doing")
+    rig.wait_phase("Active", "MachineCreated")
     for resource in ("standinbootstraps", "standinmachines"):
-        assert len(tries(plane, mark, scenario, "create", resource)) == 1, "what was made is kept for the next try"
+        assert len(tries(plane, mark, rig, "create", resource)) == 1, "what was made is kept for the next try"
 
 
 def at_least(number: int, found: list[datetime]) -> list[datetime]:
@@ -105,99 +103,97 @@ def at_least(number: int, found: list[datetime]) -> list[datetime]:
 
 @pytest.mark.contract("B1.7")
 @pytest.mark.usefixtures("quick")
-def test_a_right_that_is_missing_is_named_and_its_return_is_found_out(scenario: Scenario) -> None:
-    with right_missing(scenario.api, "create", "infrastructure.cluster.x-k8s.io", "standinmachines") as restore:
-        scenario.create()
-        scenario.active(True)
-        status = scenario.wait_phase("Error", "MachineCreationFailed")
-        assert f"create standinmachines.infrastructure.cluster.x-k8s.io {scenario.namespace}/web" in status["message"]
+def test_a_right_that_is_missing_is_named_and_its_return_is_found_out(rig: Rig) -> None:
+    with right_missing(rig.api, "create", "infrastructure.cluster.x-k8s.io", "standinmachines") as restore:
+        rig.create()
+        rig.active(True)
+        status = rig.wait_phase("Error", "MachineCreationFailed")
+        assert f"create standinmachines.infrastructure.cluster.x-k8s.io {rig.namespace}/web" in status["message"]
         assert f'User "{MANAGER_USER}" cannot create resource "standinmachines"' in status["message"]
         assert "grant the right to the controller's ServiceAccount (see manifests/rbac)" in status["message"]
-        assert scenario.condition("Stalled")["status"] == "True"
-        assert scenario.child(MACHINES) is None, "a Machine whose objects are not there would never go"
+        assert rig.condition("Stalled")["status"] == "True"
+        assert rig.child(MACHINES) is None, "a Machine whose objects are not there would never go"
         restore()
-    scenario.wait_made(30)
-    scenario.wait_phase("Active", "MachineCreated")
-    assert scenario.condition("Stalled") == {}
+    rig.wait_made(30)
+    rig.wait_phase("Active", "MachineCreated")
+    assert rig.condition("Stalled") == {}
 
 
 @pytest.mark.long
 @pytest.mark.contract("B1.7")
 @pytest.mark.usefixtures("quick")
-def test_two_refusals_at_once_are_one_trouble_that_is_reported_once(scenario: Scenario, plane: ControlPlane) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive")
+def test_two_refusals_at_once_are_one_trouble_that_is_reported_once(rig: Rig, plane: ControlPlane) -> None:
+    rig.create()
+    rig.wait_phase("Inactive")
     mark = plane.audit_log.mark()
     with (
-        right_missing(scenario.api, "create", "infrastructure.cluster.x-k8s.io", "standinmachines"),
-        right_missing(scenario.api, "create", "bootstrap.cluster.x-k8s.io", "standinbootstraps"),
+        right_missing(rig.api, "create", "infrastructure.cluster.x-k8s.io", "standinmachines"),
+        right_missing(rig.api, "create", "bootstrap.cluster.x-k8s.io", "standinbootstraps"),
     ):
-        scenario.active(True)
-        assert "standinbootstraps" in scenario.wait_phase("Error", "MachineCreationFailed")["message"], (
-            "the first of them"
-        )
-        made = eventually(lambda: at_least(4, tries(plane, mark, scenario, "create", "standinbootstraps")), 30)
+        rig.active(True)
+        assert "standinbootstraps" in rig.wait_phase("Error", "MachineCreationFailed")["message"], "the first of them"
+        made = eventually(lambda: at_least(4, tries(plane, mark, rig, "create", "standinbootstraps")), 30)
         waits = [(after - before).total_seconds() for before, after in pairwise(made)]
         for wait, least in zip(waits, (0.9, 1.8, 3.6), strict=False):
             assert wait >= least, f"whichever is answered first, the wait grows: {waits}"
-        assert len(tries(plane, mark, scenario, "patch", "scheduledmachines")) == 1, "told once"
-    scenario.wait_made(30)
+        assert len(tries(plane, mark, rig, "patch", "scheduledmachines")) == 1, "told once"
+    rig.wait_made(30)
 
 
 @pytest.mark.contract("B1.16")
 @pytest.mark.usefixtures("quick")
-def test_a_delete_without_the_right_is_tried_again_by_itself(scenario: Scenario, plane: ControlPlane) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.wait_phase("Active")
+def test_a_delete_without_the_right_is_tried_again_by_itself(rig: Rig, plane: ControlPlane) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_phase("Active")
     mark = plane.audit_log.mark()
-    with right_missing(scenario.api, "delete", "cluster.x-k8s.io", "machines") as restore:
-        scenario.active(False)
-        status = scenario.wait_phase("Error", "MachineDeletionFailed")
+    with right_missing(rig.api, "delete", "cluster.x-k8s.io", "machines") as restore:
+        rig.active(False)
+        status = rig.wait_phase("Error", "MachineDeletionFailed")
         assert f'User "{MANAGER_USER}" cannot delete resource "machines"' in status["message"]
         assert "grant the right" in status["message"]
-        assert scenario.condition("Stalled")["status"] == "True"
-        eventually(lambda: at_least(2, tries(plane, mark, scenario, "delete", "machines")), 30, what="a second try")
-        assert scenario.child(BOOTSTRAP) is not None
-        assert scenario.child(INFRASTRUCTURE) is not None
+        assert rig.condition("Stalled")["status"] == "True"
+        eventually(lambda: at_least(2, tries(plane, mark, rig, "delete", "machines")), 30, what="a second try")
+        assert rig.child(BOOTSTRAP) is not None
+        assert rig.child(INFRASTRUCTURE) is not None
         restore()
-    scenario.wait_gone(30)
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    assert scenario.condition("Stalled") == {}
+    rig.wait_gone(30)
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    assert rig.condition("Stalled") == {}
 
 
 @pytest.mark.contract("B1.16")
 @pytest.mark.usefixtures("quick")
-def test_leftovers_that_may_not_be_deleted_are_an_error_and_tried_again(scenario: Scenario) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.wait_phase("Active")
-    with right_missing(scenario.api, "delete", "bootstrap.cluster.x-k8s.io", "standinbootstraps") as restore:
-        scenario.edit(killSwitch=True)
-        status = scenario.wait_phase("Error", "MachineDeletionFailed")
+def test_leftovers_that_may_not_be_deleted_are_an_error_and_tried_again(rig: Rig) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_phase("Active")
+    with right_missing(rig.api, "delete", "bootstrap.cluster.x-k8s.io", "standinbootstraps") as restore:
+        rig.edit(killSwitch=True)
+        status = rig.wait_phase("Error", "MachineDeletionFailed")
         assert "delete standinbootstraps.bootstrap.cluster.x-k8s.io" in status["message"]
-        eventually(lambda: scenario.child(MACHINES) is None, what="the Machine is gone all the same")
-        assert scenario.child(BOOTSTRAP) is not None
+        eventually(lambda: rig.child(MACHINES) is None, what="the Machine is gone all the same")
+        assert rig.child(BOOTSTRAP) is not None
         restore()
-    scenario.wait_gone(30)
-    scenario.wait_phase("Terminated", "KillSwitchActivated")
+    rig.wait_gone(30)
+    rig.wait_phase("Terminated", "KillSwitchActivated")
 
 
 @pytest.mark.long
 @pytest.mark.contract("B1.22")
 @pytest.mark.usefixtures("quick")
-def test_a_reference_that_does_not_resolve_in_time_takes_the_machine(scenario: Scenario, plane: ControlPlane) -> None:
-    scenario.create(gracefulShutdownTimeout="0s")
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.wait_phase("Active")
+def test_a_reference_that_does_not_resolve_in_time_takes_the_machine(rig: Rig, plane: ControlPlane) -> None:
+    rig.create(gracefulShutdownTimeout="0s")
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_phase("Active")
     mark = plane.audit_log.mark()
-    scenario.edit(schedule=scenario.provider.reference("misspelt"))
+    rig.edit(schedule=rig.provider.reference("misspelt"))
 
     def in_grace() -> dict[str, Any]:
-        status = scenario.status
+        status = rig.status
         assert status["phase"] == "ShuttingDown"
         assert "nextCleanup" in status
         return status
@@ -205,20 +201,20 @@ def test_a_reference_that_does_not_resolve_in_time_takes_the_machine(scenario: S
     status = eventually(in_grace, what="a grace period")
     begun, due = (datetime.fromisoformat(status[name]) for name in ("shutdownRequestedTime", "nextCleanup"))
     assert due - begun == timedelta(seconds=TIMINGS.reference_grace)
-    scenario.wait_gone(30)
-    status = scenario.wait_phase("Inactive", "ProviderNotFound")
+    rig.wait_gone(30)
+    status = rig.wait_phase("Inactive", "ProviderNotFound")
     assert status["inSchedule"] is False
-    assert len(eventually(lambda: scenario.events("ScheduleReferenceUnresolved"), what="a Warning")) == 1
-    assert tries(plane, mark, scenario, "delete", "machines")[0] >= due
+    assert len(eventually(lambda: rig.events("ScheduleReferenceUnresolved"), what="a Warning")) == 1
+    assert tries(plane, mark, rig, "delete", "machines")[0] >= due
 
 
-def lose(scenario: Scenario) -> Json:
+def lose(rig: Rig) -> Json:
     """Make the Machine vanish; status once that was counted."""
-    uid = scenario.machine()["metadata"]["uid"]
-    scenario.api.delete(*MACHINES, scenario.name, scenario.namespace)
+    uid = rig.machine()["metadata"]["uid"]
+    rig.api.delete(*MACHINES, rig.name, rig.namespace)
 
     def counted() -> Json:
-        status = scenario.status
+        status = rig.status
         assert status["replacements"]["uid"] == uid, status
         assert "machineRef" not in status or status["machineRef"]["uid"] != uid, status
         return status
@@ -233,9 +229,9 @@ def due(message: str, number: int) -> datetime:
     return datetime.fromisoformat(found[1])
 
 
-def announced_due(scenario: Scenario, number: int) -> datetime:
+def announced_due(rig: Rig, number: int) -> datetime:
     """Return the announced time from the event, which outlives the wait itself."""
-    notes = [event["note"] for event in scenario.events("ReplacementDelayed")]
+    notes = [event["note"] for event in rig.events("ReplacementDelayed")]
     [note] = [note for note in notes if note.startswith(f"replacement {number} ")] or [str(notes)]
     return due(note, number)
 
@@ -244,14 +240,14 @@ def noted(status: Json) -> datetime:
     return datetime.fromisoformat(status["replacements"]["lastTime"])
 
 
-def wait_replaced(scenario: Scenario, not_before: datetime) -> None:
-    eventually(lambda: scenario.child(MACHINES), 30, what="a new Machine")
-    made = datetime.fromisoformat(scenario.machine()["metadata"]["creationTimestamp"])
+def wait_replaced(rig: Rig, not_before: datetime) -> None:
+    eventually(lambda: rig.child(MACHINES), 30, what="a new Machine")
+    made = datetime.fromisoformat(rig.machine()["metadata"]["creationTimestamp"])
     assert made >= not_before, "the server's clock and the manager's are the same here"
-    scenario.wait_phase("Active")
+    rig.wait_phase("Active")
 
 
-def report_ready(scenario: Scenario, *, ready: bool) -> None:
+def report_ready(rig: Rig, *, ready: bool) -> None:
     """Report the Machine ready as Cluster API does, with the time of the change."""
     condition = {
         "type": "Ready",
@@ -260,108 +256,106 @@ def report_ready(scenario: Scenario, *, ready: bool) -> None:
         "message": "",
         "lastTransitionTime": datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
     }
-    scenario.api.patch_status(*MACHINES, scenario.name, scenario.namespace, {"conditions": [condition]})
-    eventually(lambda: scenario.status["ready"] is ready, what="it is mirrored")
+    rig.api.patch_status(*MACHINES, rig.name, rig.namespace, {"conditions": [condition]})
+    eventually(lambda: rig.status["ready"] is ready, what="it is mirrored")
 
 
 @pytest.mark.long
 @pytest.mark.contract("B7.1")
 @pytest.mark.timeout(240)
 @pytest.mark.usefixtures("quick")
-def test_each_replacement_waits_twice_as_long_until_readiness_has_lasted(scenario: Scenario) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.wait_phase("Active")
-    assert "replacements" not in scenario.status
+def test_each_replacement_waits_twice_as_long_until_readiness_has_lasted(rig: Rig) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_phase("Active")
+    assert "replacements" not in rig.status
     for number, seconds in enumerate((1, 2, 3, 3), start=1):
-        status = lose(scenario)
+        status = lose(rig)
         assert status["replacements"]["count"] == number
         end = noted(status) + timedelta(seconds=seconds)
-        said = eventually(lambda number=number: announced_due(scenario, number), what="when it comes")  # type: ignore[misc]
+        said = eventually(lambda number=number: announced_due(rig, number), what="when it comes")  # type: ignore[misc]
         assert said == end, "doubled, up to the limit"
         assert status["phase"] == ("Active" if "machineRef" in status else "Pending")
-        wait_replaced(scenario, end)
-    warnings = [event["note"] for event in scenario.events("MachineLost")]
+        wait_replaced(rig, end)
+    warnings = [event["note"] for event in rig.events("MachineLost")]
     told = {note.split("(")[1].split(")")[0] for note in warnings}
     assert len(told) == len(warnings) == 4, "one Warning for each Machine"
 
     # A flapping verdict neither resets the back-off nor adds to it.
-    before = scenario.status["replacements"]
-    scenario.active(False)
-    scenario.wait_gone()
-    assert scenario.wait_phase("Inactive")["replacements"] == before
-    scenario.active(True)
-    scenario.wait_made()
-    assert scenario.wait_phase("Active")["replacements"] == before
+    before = rig.status["replacements"]
+    rig.active(False)
+    rig.wait_gone()
+    assert rig.wait_phase("Inactive")["replacements"] == before
+    rig.active(True)
+    rig.wait_made()
+    assert rig.wait_phase("Active")["replacements"] == before
 
     # Brief readiness does not reset it either.
-    report_ready(scenario, ready=True)
-    report_ready(scenario, ready=False)
+    report_ready(rig, ready=True)
+    report_ready(rig, ready=False)
     until = time.monotonic() + TIMINGS.replacement_reset
     eventually(lambda: time.monotonic() > until, what="the time that readiness would have had to last")
-    generation = scenario.edit(priority=51)["metadata"]["generation"]
-    eventually(lambda: scenario.status["observedGeneration"] == generation, what="a run after that")
-    assert scenario.status["replacements"] == before
+    generation = rig.edit(priority=51)["metadata"]["generation"]
+    eventually(lambda: rig.status["observedGeneration"] == generation, what="a run after that")
+    assert rig.status["replacements"] == before
 
-    report_ready(scenario, ready=True)
-    assert scenario.status["replacements"] == before, "not at once"
-    eventually(lambda: "replacements" not in scenario.status, 30, what="lasting readiness takes the brake off")
-    status = lose(scenario)
+    report_ready(rig, ready=True)
+    assert rig.status["replacements"] == before, "not at once"
+    eventually(lambda: "replacements" not in rig.status, 30, what="lasting readiness takes the brake off")
+    status = lose(rig)
     assert status["replacements"]["count"] == 1
-    wait_replaced(scenario, noted(status) + timedelta(seconds=1))
+    wait_replaced(rig, noted(status) + timedelta(seconds=1))
 
 
 @pytest.mark.long
 @pytest.mark.contract("B7.1")
-def test_the_backoff_outlives_the_manager_and_a_loss_during_its_absence_counts(
-    scenario: Scenario, plane: ControlPlane
-) -> None:
+def test_the_backoff_outlives_the_manager_and_a_loss_during_its_absence_counts(rig: Rig, plane: ControlPlane) -> None:
     slow = replace(TIMINGS, replacement_base=10.0, replacement_cap=60.0)
     with manager_in_process(plane, slow):
-        scenario.create()
-        scenario.active(True)
-        scenario.wait_made()
-        scenario.wait_phase("Active")
-    lost = scenario.machine()["metadata"]["uid"]
-    scenario.api.delete(*MACHINES, scenario.name, scenario.namespace)
-    eventually(lambda: scenario.child(MACHINES) is None, what="the Machine is gone, and nobody sees it")
+        rig.create()
+        rig.active(True)
+        rig.wait_made()
+        rig.wait_phase("Active")
+    lost = rig.machine()["metadata"]["uid"]
+    rig.api.delete(*MACHINES, rig.name, rig.namespace)
+    eventually(lambda: rig.child(MACHINES) is None, what="the Machine is gone, and nobody sees it")
     with manager_in_process(plane, slow):
-        status = scenario.wait_phase("Pending", "ReplacementDelayed")
+        status = rig.wait_phase("Pending", "ReplacementDelayed")
         assert (status["replacements"]["count"], status["replacements"]["uid"]) == (1, lost)
         end = due(status["message"], 1)
-        eventually(lambda: scenario.events("MachineLost"), what="the Warning is written before this manager ends")
+        eventually(lambda: rig.events("MachineLost"), what="the Warning is written before this manager ends")
     with manager_in_process(plane, slow):
-        wait_replaced(scenario, end)
-        assert scenario.status["replacements"] == status["replacements"], "counted once"
-    assert len(scenario.events("MachineLost")) == 1
+        wait_replaced(rig, end)
+        assert rig.status["replacements"] == status["replacements"], "counted once"
+    assert len(rig.events("MachineLost")) == 1
 
 
 @pytest.mark.long
 @pytest.mark.contract("B7.1")
 @pytest.mark.usefixtures("quick")
-def test_the_backoff_is_on_for_whoever_deletes_machines_and_off_for_our_own_shutdown(scenario: Scenario) -> None:
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.wait_phase("Active")
+def test_the_backoff_is_on_for_whoever_deletes_machines_and_off_for_our_own_shutdown(rig: Rig) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_phase("Active")
     for number, seconds in enumerate((1, 2), start=1):
-        scenario.hold_machine()
-        scenario.api.delete(*MACHINES, scenario.name, scenario.namespace)
-        status = scenario.wait_phase("ShuttingDown", "MachineDeleting")
+        rig.hold_machine()
+        rig.api.delete(*MACHINES, rig.name, rig.namespace)
+        status = rig.wait_phase("ShuttingDown", "MachineDeleting")
         assert status["replacements"]["count"] == number
         end = noted(status) + timedelta(seconds=seconds)
-        scenario.let_machine_go()
-        wait_replaced(scenario, end)
+        rig.let_machine_go()
+        wait_replaced(rig, end)
     # The time spent deleting counts towards the back-off.
-    scenario.hold_machine()
-    scenario.api.delete(*MACHINES, scenario.name, scenario.namespace)
-    status = scenario.wait_phase("ShuttingDown", "MachineDeleting")
+    rig.hold_machine()
+    rig.api.delete(*MACHINES, rig.name, rig.namespace)
+    status = rig.wait_phase("ShuttingDown", "MachineDeleting")
     # Kill switch set and cleared meanwhile: external deletions are counted, ours are not.
-    scenario.edit(killSwitch=True)
-    scenario.wait_phase("ShuttingDown", "KillSwitchActivated")
-    scenario.let_machine_go()
-    scenario.wait_phase("Terminated")
-    scenario.edit(killSwitch=False)
-    wait_replaced(scenario, noted(status) + timedelta(seconds=3))
-    assert scenario.status["replacements"]["count"] == 3
+    rig.edit(killSwitch=True)
+    rig.wait_phase("ShuttingDown", "KillSwitchActivated")
+    rig.let_machine_go()
+    rig.wait_phase("Terminated")
+    rig.edit(killSwitch=False)
+    wait_replaced(rig, noted(status) + timedelta(seconds=3))
+    assert rig.status["replacements"]["count"] == 3

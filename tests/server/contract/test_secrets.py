@@ -14,7 +14,7 @@ from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.machines import MACHINE, bootstrap, infrastructure
 from support.measurements import log_bodies
-from support.scenario import INFRASTRUCTURE, MACHINES, Scenario
+from support.rig import INFRASTRUCTURE, MACHINES, Rig
 
 MARK = "S3cr3tMarker"
 """A marker in every credential, which must not appear in any output."""
@@ -89,12 +89,12 @@ def test_what_an_embedded_spec_holds_is_reported_nowhere(
         "bootstrapSpec": bootstrap(spec=BOOTSTRAP_SPEC),
         "infrastructureSpec": infrastructure(spec=INFRASTRUCTURE_SPEC),
     }
-    scenario = Scenario(api, namespace, provider)
-    refused = Scenario(api, namespace, provider, "refused")
+    rig = Rig(api, namespace, provider=provider)
+    refused = Rig(api, namespace, "refused", provider=provider)
     with ManagerProcess(plane, "-vv") as manager:
-        scenario.create(**embedded)
-        scenario.wait_made()
-        made = scenario.child(INFRASTRUCTURE)
+        rig.create(**embedded)
+        rig.wait_made()
+        made = rig.child(INFRASTRUCTURE)
         assert made is not None
         assert made["spec"] == INFRASTRUCTURE_SPEC, "it was passed on, whole"
 
@@ -119,19 +119,19 @@ def test_what_an_embedded_spec_holds_is_reported_nowhere(
             assert "(hidden)" in status["message"]
 
         # Cover the other messages too: shutdown, template edits, replacement.
-        scenario.edit(infrastructureSpec=infrastructure(spec={**INFRASTRUCTURE_SPEC, "more": f"{MARK}-more"}))
-        scenario.wait_condition("UpToDate", "False")
-        scenario.hold_machine()
-        scenario.active(False)
-        scenario.wait_phase("ShuttingDown")
+        rig.edit(infrastructureSpec=infrastructure(spec={**INFRASTRUCTURE_SPEC, "more": f"{MARK}-more"}))
+        rig.wait_condition("UpToDate", "False")
+        rig.hold_machine()
+        rig.active(False)
+        rig.wait_phase("ShuttingDown")
         seen = [manager.debug(view) for view in ("plans", "queues", "informers", "tasks")]
-        scenario.let_machine_go()
-        scenario.wait_phase("Inactive")
-        eventually(lambda: len(scenario.events()) >= 3 and refused.events("MachineCreationFailed"), what="events")
+        rig.let_machine_go()
+        rig.wait_phase("Inactive")
+        eventually(lambda: len(rig.events()) >= 3 and refused.events("MachineCreationFailed"), what="events")
         told = {
             "log": manager.log.read_text(),
             "events": json.dumps(api.list("events.k8s.io/v1", "Event", namespace)),
-            "status": json.dumps([s.status for s in (scenario, refused)]),
+            "status": json.dumps([s.status for s in (rig, refused)]),
             "debug": json.dumps([seen, [manager.debug(view) for view in ("plans", "queues", "informers", "tasks")]]),
             "metrics": json.dumps(list(manager.metrics())),
             "health": json.dumps([manager.health(path) for path in ("/readyz?verbose", "/healthz", "/health/status")]),

@@ -10,7 +10,7 @@ import pytest
 from controlplane import Api
 from support import eventually
 from support.machines import SCHEDULE, schedule
-from support.scenario import Scenario
+from support.rig import Rig
 
 pytestmark = pytest.mark.contract("B8.4")
 
@@ -25,21 +25,21 @@ def notes(api: Api, namespace: str, name: str, reason: str) -> list[str]:
     return [event["note"] for event in events if (event["regarding"]["name"], event["reason"]) == (name, reason)]
 
 
-def test_a_kill_switch_and_its_end_name_who_set_them(scenario: Scenario, kubectl: Kubectl) -> None:
-    api, namespace, name = scenario.api, scenario.namespace, scenario.name
-    scenario.create()
-    scenario.active(False)
-    scenario.wait_phase("Inactive")
+def test_a_kill_switch_and_its_end_name_who_set_them(rig: Rig, kubectl: Kubectl) -> None:
+    api, namespace, name = rig.api, rig.namespace, rig.name
+    rig.create()
+    rig.active(False)
+    rig.wait_phase("Inactive")
 
     def patch(spec: str, manager: str) -> None:
         kubectl("patch", "sm", name, "-n", namespace, "--type=merge", f"--field-manager={manager}", "-p", spec)
 
     patch('{"spec":{"killSwitch":true}}', "on-call")
-    scenario.wait_phase("Terminated")
+    rig.wait_phase("Terminated")
     patch('{"spec":{"killSwitch":false}}', "console")
-    scenario.wait_phase("Inactive")
+    rig.wait_phase("Inactive")
     patch('{"spec":{"enabled":false}}', "gitops")
-    scenario.wait_phase("Disabled")
+    rig.wait_phase("Disabled")
 
     def told() -> bool:
         found = " | ".join(notes(api, namespace, name, "Switched"))
@@ -51,8 +51,8 @@ def test_a_kill_switch_and_its_end_name_who_set_them(scenario: Scenario, kubectl
     eventually(told, what="all three are told")
 
 
-def test_an_override_and_the_switch_of_a_schedule_name_who_set_them(scenario: Scenario, kubectl: Kubectl) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_an_override_and_the_switch_of_a_schedule_name_who_set_them(rig: Rig, kubectl: Kubectl) -> None:
+    api, namespace = rig.api, rig.namespace
     api.create(schedule("base", namespace, EVER))
     eventually(lambda: api.get(*SCHEDULE, "base", namespace).get("status", {}).get("active") is True, what="it is on")
     entry = {"name": "disk-swap", "active": False, "until": "forever"}

@@ -17,7 +17,7 @@ from support import eventually, make_namespace
 from support.machines import MARKET, SCHEDULE, market, reference, schedule
 from support.manager import manager_in_process
 from support.measurements import assert_writes, log_bodies
-from support.scenario import MACHINES, Scenario
+from support.rig import MACHINES, Rig
 
 ALWAYS = {"daysOfWeek": ["mon-sun"], "hoursOfDay": ["0-23"]}
 EVER = {"days": ["mon-sun"], "start": "00:00", "end": "24:00"}
@@ -116,8 +116,8 @@ VERDICTS: dict[str, tuple[Json, bool, str | None]] = {
 
 
 @pytest.mark.contract("C1", "C8")
-def test_every_kind_of_rule_gives_its_verdict_and_the_exact_next_change(scenario: Scenario) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_every_kind_of_rule_gives_its_verdict_and_the_exact_next_change(rig: Rig) -> None:
+    api, namespace = rig.api, rig.namespace
     api.create_many(schedule(name, namespace, spec) for name, (spec, _, _) in VERDICTS.items())
     found = {name: judged(api, namespace, name) for name in VERDICTS}
     given = {name: (status["active"], status.get("nextTransitionTime")) for name, status in found.items()}
@@ -269,8 +269,8 @@ REPORTED: dict[str, tuple[Json, list[str]]] = {
 
 
 @pytest.mark.contract("C10")
-def test_another_bad_spec_is_reported_and_active_stays_as_it_was(scenario: Scenario) -> None:
-    api, namespace = scenario.api, scenario.namespace
+def test_another_bad_spec_is_reported_and_active_stays_as_it_was(rig: Rig) -> None:
+    api, namespace = rig.api, rig.namespace
     for name, (spec, words) in REPORTED.items():
         api.create(schedule(name, namespace, spec))
         status = judged(api, namespace, name)
@@ -283,44 +283,44 @@ def test_another_bad_spec_is_reported_and_active_stays_as_it_was(scenario: Scena
     # One that was good, with a machine that follows it, and one beside it that stays good.
     for name in ("spoiled", "sound"):
         api.create(schedule(name, namespace, ALWAYS))
-    scenario.create(schedule=reference(name="spoiled"))
-    other = Scenario(api, namespace, scenario.provider, "other")
+    rig.create(schedule=reference(name="spoiled"))
+    other = Rig(api, namespace, "other", provider=rig.provider)
     other.create(schedule=reference(name="sound"))
-    scenario.wait_made()
+    rig.wait_made()
     other.wait_made()
     good = judged(api, namespace, "spoiled")
     beside = judged(api, namespace, "sound")
-    uid = scenario.machine()["metadata"]["uid"]
+    uid = rig.machine()["metadata"]["uid"]
     api.patch(*SCHEDULE, "spoiled", namespace, {"spec": {"timezone": "Mars/Olympus"}})
     spoiled = judged(api, namespace, "spoiled")
     assert spoiled["active"] is True
     assert spoiled["lastTransitionTime"] == good["lastTransitionTime"]
     assert ready(spoiled)["status"] == "False"
-    scenario.wait_condition("SpotScheduleResolved", "False", "ProviderNotReady")
-    assert scenario.status["phase"] == "Active"
-    assert scenario.machine()["metadata"]["uid"] == uid
-    assert "deletionTimestamp" not in scenario.machine()["metadata"]
+    rig.wait_condition("SpotScheduleResolved", "False", "ProviderNotReady")
+    assert rig.status["phase"] == "Active"
+    assert rig.machine()["metadata"]["uid"] == uid
+    assert "deletionTimestamp" not in rig.machine()["metadata"]
     eventually(lambda: _events(api, namespace, "InvalidSpec"), what="a Warning")
 
     # The other one is as it was, and goes on.
     assert judged(api, namespace, "sound") == beside
     api.patch(*SCHEDULE, "sound", namespace, {"spec": {"enabled": False}})
     other.wait_gone()
-    assert scenario.child(MACHINES) is not None
+    assert rig.child(MACHINES) is not None
 
     # Corrected, it decides again: the bad spec has cost nothing.
     api.patch(*SCHEDULE, "spoiled", namespace, {"spec": {"timezone": "UTC"}})
-    scenario.wait_condition("SpotScheduleResolved", "True", "Resolved")
+    rig.wait_condition("SpotScheduleResolved", "True", "Resolved")
     mended = judged(api, namespace, "spoiled")
     assert (mended["active"], mended["lastTransitionTime"]) == (True, good["lastTransitionTime"])
-    assert scenario.machine()["metadata"]["uid"] == uid
+    assert rig.machine()["metadata"]["uid"] == uid
 
 
 @pytest.mark.contract("C9")
 def test_a_steady_schedule_is_written_once_and_put_right_when_somebody_else_writes(
-    scenario: Scenario, control_plane: ControlPlane
+    rig: Rig, control_plane: ControlPlane
 ) -> None:
-    api, namespace = scenario.api, scenario.namespace
+    api, namespace = rig.api, rig.namespace
     mark = control_plane.audit_log.mark()
     api.create(schedule("steady", namespace, ALWAYS))
     before = judged(api, namespace, "steady")

@@ -13,7 +13,7 @@ from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.measurements import total, writes
 from support.rbac import may_read_definitions, may_read_providers
-from support.scenario import MACHINES, Scenario
+from support.rig import MACHINES, Rig
 
 pytestmark = pytest.mark.first
 
@@ -24,12 +24,12 @@ def make_kind(api: Api, kind: str) -> ProviderKind:
     return made
 
 
-def named(api: Api, namespace: str, provider: ProviderKind, name: str, *, active: bool, **spec: Any) -> Scenario:
+def named(api: Api, namespace: str, provider: ProviderKind, name: str, *, active: bool, **spec: Any) -> Rig:
     """A ScheduledMachine with a schedule object of the same name."""
     provider.create(namespace, name, active=active)
-    scenario = Scenario(api, namespace, provider, name)
-    scenario.create(schedule=provider.reference(name), **spec)
-    return scenario
+    rig = Rig(api, namespace, name, provider=provider)
+    rig.create(schedule=provider.reference(name), **spec)
+    return rig
 
 
 def runs(manager: ManagerProcess) -> float:
@@ -56,9 +56,9 @@ def test_a_forbidden_list_begins_nothing_reports_nothing_at_first_and_delays_no_
     returning = named(api, namespace, denied, "returning", active=True, enabled=False)
     moved = named(api, namespace, readable, "moved", active=True)
     with ManagerProcess(plane) as manager:
-        for scenario in (other, held, killed, disabled, closing, moved):
-            scenario.wait_made()
-            scenario.wait_phase("Active")
+        for rig in (other, held, killed, disabled, closing, moved):
+            rig.wait_made()
+            rig.wait_phase("Active")
         idle.wait_phase("Inactive")
         returning.wait_phase("Disabled")
         denied.status(namespace, "closing", active=False)
@@ -68,16 +68,16 @@ def test_a_forbidden_list_begins_nothing_reports_nothing_at_first_and_delays_no_
         may_read_providers(api, ["readables", "timebasedspotschedules"])
         denied.status(namespace, "held", active=False)
         denied.status(namespace, "idle", active=True)
-        before = {scenario.name: scenario.get()["metadata"]["resourceVersion"] for scenario in (held, idle)}
+        before = {rig.name: rig.get()["metadata"]["resourceVersion"] for rig in (held, idle)}
         mark = plane.audit_log.mark()
         manager.start()
         readable.status(namespace, "other", active=False)
         eventually(lambda: other.child(MACHINES) is None, what="the other kind's machine goes at once")
         other.wait_phase("Inactive")
         eventually(lambda: runs(manager) >= 8, what="an evaluation of each")
-        assert {scenario.name: scenario.get()["metadata"]["resourceVersion"] for scenario in (held, idle)} == before
+        assert {rig.name: rig.get()["metadata"]["resourceVersion"] for rig in (held, idle)} == before
         assert {event["objectRef"]["name"] for event in writes(plane, mark, namespace)} == {"other"}
-        assert not [e for scenario in (held, idle) for e in scenario.events("ProviderUnreadable")]
+        assert not [e for rig in (held, idle) for e in rig.events("ProviderUnreadable")]
         # An unreadable schedule starts neither a creation nor a deletion.
         returning.edit(enabled=True)
         counted = runs(manager)
@@ -87,11 +87,11 @@ def test_a_forbidden_list_begins_nothing_reports_nothing_at_first_and_delays_no_
         killed.edit(killSwitch=True)
         disabled.edit(enabled=False)
         closing.edit(gracefulShutdownTimeout="0s")
-        for scenario, phase in ((killed, "Terminated"), (disabled, "Disabled"), (closing, "Inactive")):
+        for rig, phase in ((killed, "Terminated"), (disabled, "Disabled"), (closing, "Inactive")):
             # The schedule gets half a minute to become readable before a shutdown that had begun goes on.
-            eventually(lambda scenario=scenario: scenario.child(MACHINES) is None, 60, what=f"{scenario.name} is gone")  # type: ignore[misc]
-            if scenario is not closing:
-                scenario.wait_phase(phase)
+            eventually(lambda rig=rig: rig.child(MACHINES) is None, 60, what=f"{rig.name} is gone")  # type: ignore[misc]
+            if rig is not closing:
+                rig.wait_phase(phase)
         assert held.machine()["metadata"].get("deletionTimestamp") is None
         assert idle.child(MACHINES) is None
         assert returning.child(MACHINES) is None
@@ -119,14 +119,14 @@ def test_a_restart_without_definitions_or_rights_leaves_every_machine_as_it_is(
     down = named(api, namespace, provider, "down", active=False)
     lost = named(api, namespace, provider, "lost", active=True)
     with ManagerProcess(plane) as manager:
-        for scenario in (up, lost):
-            scenario.wait_made()
-            scenario.wait_phase("Active")
+        for rig in (up, lost):
+            rig.wait_made()
+            rig.wait_phase("Active")
         down.wait_phase("Inactive")
         provider.delete(namespace, "lost")
         lost.wait_condition("SpotScheduleResolved", "False", "ProviderNotFound")
         everything = (up, down, lost)
-        settled = {scenario.name: scenario.get() for scenario in everything}
+        settled = {rig.name: rig.get() for rig in everything}
         # An ordinary restart: no verdict is lost, and nothing is written.
         mark = plane.audit_log.mark()
         manager.stop()
@@ -136,7 +136,7 @@ def test_a_restart_without_definitions_or_rights_leaves_every_machine_as_it_is(
             lambda: total(manager.metrics(), "fivespot_spot_schedule_resolutions_total", **kind) >= len(everything),
             what="all are evaluated",
         )
-        assert {scenario.name: scenario.get() for scenario in everything} == settled
+        assert {rig.name: rig.get() for rig in everything} == settled
         assert writes(plane, mark, namespace) == []
         assert "deletionTimestamp" not in lost.machine()["metadata"]
         # Definitions cannot be read: nothing is known of any kind, which is no verdict either.
@@ -157,7 +157,7 @@ def test_a_restart_without_definitions_or_rights_leaves_every_machine_as_it_is(
         eventually(says_so, 30, what="/readyz names what cannot be read")
         assert manager.health("/healthz")[0] == 200
         assert writes(plane, mark, namespace) == []
-        assert {scenario.name: scenario.get() for scenario in everything} == settled
+        assert {rig.name: rig.get() for rig in everything} == settled
         may_read_definitions(api, allowed=True)
         up.wait_gone(60)
         down.wait_made(60)

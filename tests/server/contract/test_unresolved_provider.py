@@ -17,7 +17,7 @@ from support.manager import manager_in_process
 from support.measurements import received, scrape, total, writes
 from support.rbac import may_read_providers
 from support.refusals import conversion_dies
-from support.scenario import MACHINES, Scenario
+from support.rig import MACHINES, Rig
 
 INTERVAL = 3.0
 RESOLUTIONS = "fivespot_spot_schedule_resolutions_total"
@@ -36,16 +36,16 @@ def test_shown_values_are_written_once_in_a_while_and_the_unresolved_counted_wit
     provider.install()
     talking = make_namespace(plane.api, "a3")
     provider.create(talking, active=False)
-    scenario = Scenario(plane.api, talking, provider)
+    rig = Rig(plane.api, talking, provider=provider)
     missing = make_namespace(plane.api, "a8")
-    lost = Scenario(plane.api, missing, provider)
+    lost = Rig(plane.api, missing, provider=provider)
     [port] = free_ports(1)
     timings = Timings(display_interval=INTERVAL, unresolved_recheck=0.5)
     with manager_in_process(plane, timings, metrics_port=port):
         lost.create()
-        scenario.create()
+        rig.create()
         lost.wait_phase("Inactive", "ProviderNotFound")
-        scenario.wait_phase("Inactive", "ScheduleInactive")
+        rig.wait_phase("Inactive", "ScheduleInactive")
 
         # A8
         kind = {"namespace": missing, "kind": "Played", "reason": "ProviderNotFound"}
@@ -58,7 +58,7 @@ def test_shown_values_are_written_once_in_a_while_and_the_unresolved_counted_wit
         # A3: message changes within the interval result in one write of the newest, which restarts the interval.
         mark = plane.audit_log.mark()
         provider.ready(talking, ready="True", reason="Words", message="the first")
-        eventually(lambda: shown(scenario) == "Words: the first", what="the first words are shown in the end")
+        eventually(lambda: shown(rig) == "Words: the first", what="the first words are shown in the end")
         evaluated = total(scrape(port), RESOLUTIONS, namespace=talking)
         for number in range(6):
             provider.ready(talking, ready="True", reason="Words", message=f"number {number}")
@@ -66,7 +66,7 @@ def test_shown_values_are_written_once_in_a_while_and_the_unresolved_counted_wit
                 lambda before=evaluated + number: total(scrape(port), RESOLUTIONS, namespace=talking) > before,  # type: ignore[misc]
                 what="an evaluation",
             )
-        eventually(lambda: shown(scenario) == "Words: number 5", what="the newest words win")
+        eventually(lambda: shown(rig) == "Words: number 5", what="the newest words win")
         written = writes(plane, mark, talking)
         assert {event["verb"] for event in written} == {"patch"}
         # Use the server's timestamps: on a busy host the updates may span more than one interval.
@@ -76,8 +76,8 @@ def test_shown_values_are_written_once_in_a_while_and_the_unresolved_counted_wit
         assert min(gaps) > timedelta(seconds=INTERVAL, milliseconds=-10), gaps
 
 
-def shown(scenario: Scenario) -> str:
-    found: str = scenario.status["spotSchedule"].get("message", "")
+def shown(rig: Rig) -> str:
+    found: str = rig.status["spotSchedule"].get("message", "")
     return found
 
 
@@ -99,12 +99,12 @@ def test_a_failure_to_read_that_lasts_is_reported_as_unknown_and_holds_until_it_
     for kind, active in ((readable, False), (denied, True), (dying, True)):
         kind.create(namespace, active=active)
     may_read_providers(api, ["readables", "dyings", "timebasedspotschedules"])
-    well, never, held = (Scenario(api, namespace, kind, kind.kind.lower()) for kind in (readable, denied, dying))
+    well, never, held = (Rig(api, namespace, kind.kind.lower(), provider=kind) for kind in (readable, denied, dying))
     all_versions = dying.definition["spec"]["versions"]
     [port] = free_ports(1)
     with manager_in_process(plane, Timings(unreadable_limit=1.5, unresolved_recheck=0.5), metrics_port=port):
-        for scenario in (well, never, held):
-            scenario.create()
+        for rig in (well, never, held):
+            rig.create()
         held.wait_made()
         held.wait_phase("Active")
         well.wait_phase("Inactive", "ScheduleInactive")
@@ -137,8 +137,8 @@ def test_a_failure_to_read_that_lasts_is_reported_as_unknown_and_holds_until_it_
         assert total(samples, RESOLUTION_ERRORS) == 0
         assert total(samples, RESOLUTIONS, kind="Denied") == 0
         assert total(samples, "fivespot_scheduled_machines_unresolved") == 0
-        for scenario in (never, held):
-            eventually(lambda scenario=scenario: told(scenario) == 1, what="one event")  # type: ignore[misc]
+        for rig in (never, held):
+            eventually(lambda rig=rig: told(rig) == 1, what="one event")  # type: ignore[misc]
 
         # Machines of other kinds come and go meanwhile.
         well.active(True)
@@ -158,10 +158,10 @@ def test_a_failure_to_read_that_lasts_is_reported_as_unknown_and_holds_until_it_
         held.wait_gone()
 
 
-def told(scenario: Scenario) -> int:
+def told(rig: Rig) -> int:
     """Return the events about an unreadable provider, except those about a slow initial list."""
-    words = scenario.condition("SpotScheduleResolved")["message"]
-    return sum(event["note"] == words for event in scenario.events("ProviderUnreadable"))
+    words = rig.condition("SpotScheduleResolved")["message"]
+    return sum(event["note"] == words for event in rig.events("ProviderUnreadable"))
 
 
 def unreadable(port: int) -> float:

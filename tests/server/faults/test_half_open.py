@@ -16,7 +16,7 @@ from support import eventually, make_namespace
 from support.manager import manager_in_process
 from support.measurements import scrape, total
 from support.proxy import Proxy, Seen
-from support.scenario import Scenario
+from support.rig import Rig
 
 IDLE_LIMIT = 4.0
 """Instead of the 90 seconds by default."""
@@ -36,7 +36,7 @@ def test_an_event_that_a_dead_connection_swallowed_is_delivered_within_the_idle_
     """Nothing is closed and nothing fails; only the silence tells."""
     namespace = make_namespace(plane.api, "half-open")
     played.create(namespace, active=False)
-    scenario = Scenario(plane.api, namespace, played)
+    rig = Rig(plane.api, namespace, provider=played)
     limits = Limits(WATCH_LIMITS.connect, IDLE_LIMIT, WATCH_LIMITS.total)
     [port] = free_ports(1)
     with (
@@ -50,8 +50,8 @@ def test_an_event_that_a_dead_connection_swallowed_is_delivered_within_the_idle_
             metrics_port=port,
         ),
     ):
-        scenario.create()
-        scenario.wait_phase("Inactive", "ScheduleInactive")
+        rig.create()
+        rig.wait_phase("Inactive", "ScheduleInactive")
         # The manager may still be waiting for this write's response, and a lost response has a longer timeout.
         eventually(lambda: total(scrape(port), ACTIVE, controller="scheduledmachine") == 0, what="no run is under way")
         # Existing connections are dead from here on; new ones work.
@@ -59,14 +59,14 @@ def test_an_event_that_a_dead_connection_swallowed_is_delivered_within_the_idle_
         proxy.heal()
         # Before the request: its answer may come here after the manager has acted on it.
         missed = time.monotonic()
-        scenario.active(True)
+        rig.active(True)
 
         def acted() -> list[Seen]:
             return [seen for seen in list(proxy.seen) if seen.at > missed and _acts(seen, namespace)]
 
         delay = eventually(acted, IDLE_LIMIT + BUSY_SECONDS, what="it acts on what it missed")[0].at - missed
         MEASURED.info("delivered after: %.2f s with a limit of %.0f s", delay, IDLE_LIMIT)
-        scenario.wait_made(90)
+        rig.wait_made(90)
         MEASURED.info("machine made after: %.2f s", time.monotonic() - missed)
 
 

@@ -18,7 +18,7 @@ from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.machines import MACHINE, machine
 from support.measurements import lasting_tasks, resident_bytes, tasks
-from support.scenario import MACHINES
+from support.rig import MACHINES
 
 EACH = 3
 """Machines per kind that comes and goes."""

@@ -17,7 +17,7 @@ from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.measurements import said
 from support.proxy import Proxy
-from support.scenario import Scenario
+from support.rig import Rig
 
 LEASE = ("coordination.k8s.io/v1", "Lease", "5spot-leader", SYSTEM_NAMESPACE)
 ELECTION = ("--enable-leader-election", "--lease-duration-secs", "4", "--lease-renew-deadline-secs", "3",
@@ -29,10 +29,10 @@ pytestmark = pytest.mark.server
 
 
 @pytest.fixture
-def scenario(request: pytest.FixtureRequest, plane: ControlPlane, played: ProviderKind) -> Iterator[Scenario]:
+def rig(request: pytest.FixtureRequest, plane: ControlPlane, played: ProviderKind) -> Iterator[Rig]:
     namespace = make_namespace(plane.api, request.node.name)
     played.create(namespace, active=False)
-    yield Scenario(plane.api, namespace, played)
+    yield Rig(plane.api, namespace, provider=played)
     # What is left would be work for the manager of the next test.
     plane.api.delete("5spot.finos.org/v1beta1", "ScheduledMachine", "web", namespace, missing_ok=True)
 
@@ -93,14 +93,14 @@ def test_a_leader_cut_off_stops_before_its_lease_can_be_taken_and_leads_again_wh
     plane: ControlPlane,
     proxy: Proxy,
     pair: tuple[ManagerProcess, ManagerProcess],
-    scenario: Scenario,
+    rig: Rig,
     fault: str,
 ) -> None:
     """Cut off from the lease alone, it sees all changes and could act on them, and must not."""
     first, second = pair
     pid = first.pid
-    scenario.create()
-    scenario.wait_phase("Inactive", "ScheduleInactive")
+    rig.create()
+    rig.wait_phase("Inactive", "ScheduleInactive")
     before = len(said(first, "standing by"))
     cut = time.monotonic()
     if fault == "everything":
@@ -111,9 +111,9 @@ def test_a_leader_cut_off_stops_before_its_lease_can_be_taken_and_leads_again_wh
     taken = time.monotonic() - cut
     assert not leads(first)
     ended = time.monotonic()
-    scenario.active(True)
-    scenario.wait_made()
-    scenario.wait_phase("Active")
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_phase("Active")
     attempts = [seen for seen in proxy.seen if seen.at >= ended and is_write(seen.method, seen.path)]
     assert not attempts, "it tries nothing while another leads, whether that would pass or not"
     assert first.health("/healthz")[0] == 200, "no restart would bring the network back"
@@ -139,49 +139,49 @@ def test_a_leader_cut_off_stops_before_its_lease_can_be_taken_and_leads_again_wh
     assert first.pid == pid
     assert first.exit_code is None
     mark = len(proxy.seen)
-    scenario.active(False)
+    rig.active(False)
     told = time.monotonic()
     # Its watches would find out after the idle limit of 90 seconds; it opened them anew when it lost contact.
-    scenario.wait_gone(20)
+    rig.wait_gone(20)
     MEASURED.info("acts on what it sees after: %.2f s", time.monotonic() - told)
     assert any(seen.method == "DELETE" for seen in proxy.seen[mark:]), "and it is the first that works"
 
 
 def test_a_delete_of_a_machine_that_arrives_after_the_next_leader_recreated_it_changes_nothing(
-    plane: ControlPlane, proxy: Proxy, pair: tuple[ManagerProcess, ManagerProcess], scenario: Scenario
+    plane: ControlPlane, proxy: Proxy, pair: tuple[ManagerProcess, ManagerProcess], rig: Rig
 ) -> None:
     first, second = pair
-    scenario.create()
-    scenario.active(True)
-    scenario.wait_phase("Active")
-    old = scenario.machine()["metadata"]["uid"]
+    rig.create()
+    rig.active(True)
+    rig.wait_phase("Active")
+    old = rig.machine()["metadata"]["uid"]
     mark = plane.audit_log.mark()
-    path = f"/namespaces/{scenario.namespace}/machines/web"
+    path = f"/namespaces/{rig.namespace}/machines/web"
     proxy.hold(f"DELETE /apis/cluster.x-k8s.io/v1beta2{path}".encode())
-    scenario.active(False)
+    rig.active(False)
     proxy.held()
     # It dies with its request on the way.
     first.kill()
     eventually(lambda: leads(second), 15, what="the second leads")
-    scenario.wait_gone()
-    scenario.active(True)
-    scenario.wait_phase("Active")
-    new = scenario.machine()
+    rig.wait_gone()
+    rig.active(True)
+    rig.wait_phase("Active")
+    new = rig.machine()
     assert new["metadata"]["uid"] != old
 
     proxy.release()
 
     def deletions() -> list[int]:
-        found = select(plane.audit(since=mark), user=MANAGER_USER, verbs="delete", namespace=scenario.namespace)
+        found = select(plane.audit(since=mark), user=MANAGER_USER, verbs="delete", namespace=rig.namespace)
         return [event["responseStatus"]["code"] for event in select(found, resource="machines")]
 
     eventually(lambda: len(deletions()) == 2, 10, what="the late one has arrived")
     assert deletions() == [200, 409]
-    assert scenario.machine()["metadata"]["uid"] == new["metadata"]["uid"]
-    assert "deletionTimestamp" not in scenario.machine()["metadata"]
+    assert rig.machine()["metadata"]["uid"] == new["metadata"]["uid"]
+    assert "deletionTimestamp" not in rig.machine()["metadata"]
     # One more full cycle shows that the new leader's view of the machine is unaffected.
-    scenario.active(False)
-    scenario.wait_gone()
+    rig.active(False)
+    rig.wait_gone()
 
 
 @contextmanager
@@ -207,44 +207,44 @@ def asleep(first: ManagerProcess, second: ManagerProcess) -> Iterator[None]:
 @pytest.mark.contract("B5.5")
 @pytest.mark.parametrize("after", [0.0, 1.9])
 def test_a_leader_that_slept_through_the_end_of_a_grace_period_deletes_no_machine_that_is_wanted_again(
-    proxy: Proxy, pair: tuple[ManagerProcess, ManagerProcess], scenario: Scenario, after: float
+    proxy: Proxy, pair: tuple[ManagerProcess, ManagerProcess], rig: Rig, after: float
 ) -> None:
     """Its timer is overdue when it wakes, and its caches are those of before."""
-    scenario.create(gracefulShutdownTimeout="12s")
-    scenario.active(True)
-    scenario.wait_phase("Active")
-    uid = scenario.machine()["metadata"]["uid"]
-    scenario.active(False)
-    scenario.wait_phase("ShuttingDown", "GracePeriodActive")
+    rig.create(gracefulShutdownTimeout="12s")
+    rig.active(True)
+    rig.wait_phase("Active")
+    uid = rig.machine()["metadata"]["uid"]
+    rig.active(False)
+    rig.wait_phase("ShuttingDown", "GracePeriodActive")
     over = time.monotonic() + 12.5
     time.sleep(after)
     first, second = pair
     with asleep(first, second):
-        scenario.active(True)
-        scenario.wait_phase("Active")
+        rig.active(True)
+        rig.wait_phase("Active")
         time.sleep(max(0.0, over - time.monotonic()))
         woken = time.monotonic()
     attempts = [seen for seen in proxy.seen if seen.at >= woken and is_write(seen.method, seen.path)]
     assert not attempts
-    assert scenario.machine()["metadata"]["uid"] == uid
-    assert "deletionTimestamp" not in scenario.machine()["metadata"]
+    assert rig.machine()["metadata"]["uid"] == uid
+    assert "deletionTimestamp" not in rig.machine()["metadata"]
 
 
 @pytest.mark.contract("B5.5")
 @pytest.mark.parametrize("after", [0.0, 0.03, 0.1])
 def test_a_leader_that_slept_while_it_was_creating_leaves_nothing_behind(
-    proxy: Proxy, pair: tuple[ManagerProcess, ManagerProcess], scenario: Scenario, after: float
+    proxy: Proxy, pair: tuple[ManagerProcess, ManagerProcess], rig: Rig, after: float
 ) -> None:
-    scenario.create()
-    scenario.wait_phase("Inactive", "ScheduleInactive")
-    scenario.active(True)
+    rig.create()
+    rig.wait_phase("Inactive", "ScheduleInactive")
+    rig.active(True)
     time.sleep(after)
     first, second = pair
     with asleep(first, second):
-        scenario.delete()
-        eventually(lambda: scenario.find() is None, 20, what="it is gone")
-        scenario.wait_gone()
+        rig.delete()
+        eventually(lambda: rig.find() is None, 20, what="it is gone")
+        rig.wait_gone()
         woken = time.monotonic()
     attempts = [seen for seen in proxy.seen if seen.at >= woken and is_write(seen.method, seen.path)]
     assert not attempts
-    scenario.wait_gone(5)
+    rig.wait_gone(5)

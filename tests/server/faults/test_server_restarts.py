@@ -21,7 +21,7 @@ from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.machines import MACHINE, machine
 from support.measurements import lasting_tasks, tasks
-from support.scenario import CHILDREN, MACHINES
+from support.rig import CHILDREN, MACHINES
 
 pytestmark = pytest.mark.first
 

@@ -17,17 +17,17 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from controlplane import Api, build, cluster_api_crds, kubernetes_version, read_crds, stand_in_crds
+from controlplane import build, cluster_api_crds, kubernetes_version, read_crds, stand_in_crds
 from controlplane.audit import COMPLETE
 from controlplane.credentials import ADMIN
 from controlplane.server import KubectlFailed
 from controlplane.versions import NO_PROGRAMS
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler, HttpListener, kubeconfig, write_kubeconfig
-from fivespot.apiserver.protocol.messages import parse_query
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import core_definitions
 from harness import MANAGER_USER, MANIFESTS, SYSTEM_NAMESPACE
 
+from .api import MemoryApi
 from .audit import Audit
 from .loop import EnteredContext, PacedLoop
 from .request_faults import RequestFaults
@@ -48,27 +48,16 @@ class RealOnly(Exception):
     """The test needs something that only the real control plane has."""
 
 
-class EmbeddedApi(Api):
-    """The tests' client, without a socket."""
+class EmbeddedApi(MemoryApi):
+    """The client of a control plane in memory."""
 
     def __init__(self, plane: EmbeddedControlPlane, *, user_agent: str = "fivespot-tests") -> None:
-        super().__init__("https://in-process", ca_file=None, token="", user_agent=user_agent)
+        super().__init__(plane.cluster.server, plane.run, user_agent=user_agent)
         self._plane = plane
 
     @property
     def request_faults(self) -> RequestFaults:
         return self._plane.request_faults
-
-    def create_many(self, bodies: Iterable[Json], *, workers: int = 8) -> list[Json]:
-        return [self.create(body) for body in bodies]
-
-    def _exchange(self, method: str, target: str, payload: bytes | None, headers: Any) -> tuple[int, bytes]:
-        path, _, query = target.partition("?")
-        asked = {name.lower(): value for name, value in headers.items()}
-        request = ApiRequest(method, path, parse_query(query), asked, payload or b"")
-        answer = self._plane.run(self._plane.cluster.server.handle(request))
-        assert isinstance(answer.body, bytes)
-        return answer.status, answer.body
 
 
 class EmbeddedControlPlane:

@@ -16,7 +16,8 @@ from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from harness.providers import provider_crd
 from simulation.fleet import SWITCHES
-from unit.cli.cluster.terminal import THIRD_PARTY, Terminal
+from support.rig import Rig, in_memory
+from unit.cli.obstacles import THIRD_PARTY
 
 _numbers = itertools.count()
 
@@ -41,19 +42,23 @@ def running() -> Iterator[tuple[asyncio.Runner, EmbeddedSystem]]:
 
 
 @pytest.fixture
-def terminal(running: tuple[asyncio.Runner, EmbeddedSystem], monkeypatch: pytest.MonkeyPatch) -> Terminal:
+def rig(running: tuple[asyncio.Runner, EmbeddedSystem], monkeypatch: pytest.MonkeyPatch) -> Rig:
+    """A user in a namespace of their own, with a Cluster, an active ManualSchedule ``hours``, and ``web`` up."""
     runner, system = running
-    terminal = Terminal(runner, system, runner.run(system.cluster.namespace(f"team-{next(_numbers)}")))
+    namespace = runner.run(system.cluster.namespace(f"team-{next(_numbers)}"))
+    rig = in_memory(
+        system, "web", namespace, runner=runner, schedule="hours", defaults={"gracefulShutdownTimeout": "0s"}
+    )
 
     async def connect(**_: object) -> Connection:
-        return replace(system.cluster.connect("cli"), namespace=terminal.namespace)
+        return replace(system.cluster.connect("cli"), namespace=rig.namespace)
 
     monkeypatch.setattr(flags, "connect", connect)
     monkeypatch.setattr(
         flags.ClusterFlags, "run", lambda self, work, limit=flags.LIMIT: runner.run(self._connected(work, limit))
     )
-    terminal.do(system.add_cluster(terminal.namespace))
-    terminal.create(SWITCHES, "hours", {"enabled": True})
-    terminal.add_machine("web")
-    terminal.wait(30)
-    return terminal
+    rig.do(system.add_cluster(rig.namespace))
+    rig.of(SWITCHES, "hours").add({"enabled": True})
+    rig.create()
+    rig.wait(30)
+    return rig

@@ -17,20 +17,20 @@ from harness.alerting import ROUTING_KEY, alerting
 from monitoring.files import ROOT
 from simulation.fleet import add_machine, add_switch
 from support import eventually
-from unit.controllers.one_machine import one_machine
+from support.rig import one_machine
 
 # The first use on a machine downloads both programs.
 pytestmark = [pytest.mark.programs, pytest.mark.timeout(600)]
 
 
 async def metrics_of_two_late_machines() -> bytes:
-    async with EmbeddedCluster() as cluster, one_machine(cluster) as (one, running):
-        await add_switch(one.system, "always", enabled=True)
-        await add_machine(one.system, "homeless", "always", kind="ManualSchedule", clusterName="missing")
-        await one.pause_cluster(on=True)
-        await one.turn(on=False)
+    async with EmbeddedCluster() as cluster, one_machine(cluster) as rig:
+        await add_switch(rig.system, "always", enabled=True)
+        await add_machine(rig.system, "homeless", "always", kind="ManualSchedule", clusterName="missing")
+        rig.pause_cluster(on=True)
+        rig.active(False)
         await asyncio.sleep(1900)
-        return running.manager.context.metrics.render()
+        return rig.running.manager.context.metrics.render()
 
 
 def test_a_server_that_is_not_back_pages_and_slack_names_every_late_machine() -> None:

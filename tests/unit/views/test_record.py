@@ -25,14 +25,13 @@ from fivespot.ui.rows import machine_row
 from fivespot.views.summaries import summarize_machine
 from simulation.fleet import SCHEDULED_MACHINES
 from support.situations import NAME, SITUATIONS, bring_about
-from unit.cli.cluster.terminal import Terminal
 
 RECORD = Path(__file__).with_name("record.yaml")
 COUNTED = ("activations", "handbacks", "lateStarts", "lateHandbacks")
 
 
 @pytest.fixture(scope="module")
-def terminal():
+def rig():
     system, stack = EmbeddedSystem(), AsyncExitStack()
 
     async def connect(**_):
@@ -53,13 +52,13 @@ def words(*parts):
     return " ".join(str(part) for part in parts if part)
 
 
-def views_of(terminal, namespace, branches, rows):
+def views_of(rig, namespace, branches, rows):
     resource = SITUATIONS[namespace].resource
-    obj = terminal.do(terminal.system.cluster.client.get(resource, Key(namespace, NAME)))
+    obj = rig.do(rig.client.get(resource, Key(namespace, NAME)))
     status, is_machine = obj.decode()["status"], resource == SCHEDULED_MACHINES
-    why = terminal.run(f"why {namespace}/{resource.plural}/{NAME} -o json")
+    why = rig.run(f"why {namespace}/{resource.plural}/{NAME} -o json")
     answer = json.loads(why.stdout)
-    doctor = terminal.run(f"doctor -n {namespace} --check machines -o json")
+    doctor = rig.run(f"doctor -n {namespace} --check machines -o json")
     findings = [f"{each['severity']}:{each['code']}" for each in json.loads(doctor.stdout)["checks"][0]["findings"]]
     branch = branches[namespace, resource.kind]
     summary = summarize_machine(obj) if is_machine else read_fleet_object(resource, obj).summary
@@ -82,11 +81,11 @@ def views_of(terminal, namespace, branches, rows):
     return said
 
 
-def test_every_view_says_what_the_record_says(terminal):
-    below = [each for root in terminal.json("tree -A") for each in root["children"]]
+def test_every_view_says_what_the_record_says(rig):
+    below = [each for root in rig.json("tree -A") for each in root["children"]]
     branches = {(each["namespace"], each["kind"]): each for each in below}
-    rows = {row["namespace"]: row for row in terminal.json("report -A --by namespace --month all")["rows"]}
-    said = {namespace: views_of(terminal, namespace, branches, rows) for namespace in SITUATIONS}
+    rows = {row["namespace"]: row for row in rig.json("report -A --by namespace --month all")["rows"]}
+    said = {namespace: views_of(rig, namespace, branches, rows) for namespace in SITUATIONS}
     if os.environ.get("FIVESPOT_UPDATE_PAGES"):
         RECORD.write_text(yaml.safe_dump(said, sort_keys=False, width=200))
     assert said == yaml.safe_load(RECORD.read_text())

@@ -20,8 +20,8 @@ from fivespot.runtime import Key
 from fivespot.testing.clusterapi import SIMULATED, SIMULATED_REMOTE
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
 from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
+from support.rig import Rig
 from support.transcript import shell_environment
-from unit.cli.cluster.terminal import Terminal
 
 _WATCHED = (
     SCHEDULED_MACHINES,
@@ -41,51 +41,51 @@ _REAL_SECONDS = 100
 class Reader:
     """:param url: at which the terminal's server listens."""
 
-    terminal: Terminal
+    rig: Rig
     url: str
     home: Path
 
     def why(self, name: str, having: str) -> str:
         """Return the one command of ``fivespot why`` that has this text."""
-        commands = [each["command"] for each in self.terminal.json(f"why {name}")["remedies"]]
+        commands = [each["command"] for each in self.rig.json(f"why {name}")["remedies"]]
         assert sum(having in command for command in commands) == 1, commands
         return next(command for command in commands if having in command)
 
     def doctor(self, check: str, code: str) -> list[str]:
         """Return the commands of the findings with this code."""
-        [found] = self.terminal.json(f"doctor -n {self.terminal.namespace} --check {check}")["checks"]
+        [found] = self.rig.json(f"doctor -n {self.rig.namespace} --check {check}")["checks"]
         return [each["command"] for each in found["findings"] if each["code"] == code]
 
     def follow(self, command: str, *concerned: str, wait: float = 120) -> None:
         """Run a command and wait. Whatever has none of the concerned names must be as it was."""
         before = self._others(concerned)
         if command.startswith("fivespot ") and "|" not in command:
-            done = self.terminal.run(command.removeprefix("fivespot "))
+            done = self.rig.run(command.removeprefix("fivespot "))
             assert done.exit_code == 0, done.output
         else:
             code, output = self.shell(command)
             assert code == 0, output
-        self.terminal.wait(wait)
+        self.rig.wait(wait)
         assert self._others(concerned) == before
 
     def shell(self, script: str) -> tuple[int, str]:
         """Return the exit code and the output of a script."""
-        return self.terminal.do(self._serve(script))
+        return self.rig.do(self._serve(script))
 
     def uid(self, resource, name: str) -> str | None:
-        listed = self.terminal.do(self.terminal.system.cluster.client.list(resource, self.terminal.namespace))
+        listed = self.rig.do(self.rig.client.list(resource, self.rig.namespace))
         return next((obj.head.uid for obj in listed if obj.head.name == name), None)
 
     def get(self, resource, name: str) -> dict:
-        key = Key(self.terminal.namespace if resource.namespaced else "", name)
-        return self.terminal.do(self.terminal.system.cluster.client.get(resource, key)).decode()
+        key = Key(self.rig.namespace if resource.namespaced else "", name)
+        return self.rig.do(self.rig.client.get(resource, key)).decode()
 
     def _others(self, concerned: tuple[str, ...]) -> dict:
-        client = self.terminal.system.cluster.client
+        client = self.rig.client
         return {
             (resource.kind, head.name): (head.uid, head.deleting, head.labels, head.annotations, obj.decode()["spec"])
             for resource in _WATCHED
-            for obj in self.terminal.do(client.list(resource, self.terminal.namespace))
+            for obj in self.rig.do(client.list(resource, self.rig.namespace))
             if (head := obj.head).name not in concerned
         }
 

@@ -25,7 +25,8 @@ from fivespot.runtime import Cache, ConfigError, Resource
 from fivespot.testing.cluster.transport import ServerTransport
 from harness.providers import provider_crd
 from simulation.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES
-from unit.cli.cluster.terminal import THIRD_PARTY, Terminal
+from support.rig import Rig
+from unit.cli.obstacles import THIRD_PARTY
 
 KINDS = [DiscoveredKind(SCHEDULES, ("tbss",))]
 
@@ -61,52 +62,52 @@ def test_a_malformed_name_is_refused(text: str, message: str) -> None:
         parse_target(text, KINDS, default="here", flag="team")
 
 
-def test_a_name_that_does_not_exist_gets_a_suggestion(terminal: Terminal) -> None:
-    terminal.add_machine("only-here")
-    assert terminal.refusal("why wbe").endswith("did you mean web?")
-    assert terminal.refusal("tree hours").endswith("did you mean the schedule ms/hours?")
-    assert terminal.refusal("why only-here -n default").endswith(f"there is one in namespace {terminal.namespace}")
-    assert "name ManualSchedule/hours" in terminal.refusal("override set sm/web --on")
+def test_a_name_that_does_not_exist_gets_a_suggestion(rig: Rig) -> None:
+    rig.named("only-here").create()
+    assert rig.refusal("why wbe").endswith("did you mean web?")
+    assert rig.refusal("tree hours").endswith("did you mean the schedule ms/hours?")
+    assert rig.refusal("why only-here -n default").endswith(f"there is one in namespace {rig.namespace}")
+    assert "name ManualSchedule/hours" in rig.refusal("override set sm/web --on")
 
 
-def test_why_explains_a_schedule_of_a_third_party_and_one_that_depends_on_it(terminal: Terminal) -> None:
-    terminal.create(THIRD_PARTY, "ebb", {})
-    terminal.create(SWITCHES, "follows", {"base": {"kind": "Tide", "name": "ebb"}})
-    terminal.add_machine("boat", "ebb", "Tide")
-    terminal.wait(5)
-    silent = terminal.run("why tide/ebb")
+def test_why_explains_a_schedule_of_a_third_party_and_one_that_depends_on_it(rig: Rig) -> None:
+    rig.of(THIRD_PARTY, "ebb").add({})
+    rig.of(SWITCHES, "follows").add({"base": {"kind": "Tide", "name": "ebb"}})
+    rig.named("boat").create("ebb", "Tide")
+    rig.wait(5)
+    silent = rig.run("why tide/ebb")
     assert silent.exit_code == 1
     assert "has no verdict: its controller does not run" in silent.output
-    assert f"$ fivespot why {terminal.namespace}/Tide/ebb" in terminal.run("why manualschedule/follows").output
+    assert f"$ fivespot why {rig.namespace}/Tide/ebb" in rig.run("why manualschedule/follows").output
 
-    terminal.patch(THIRD_PARTY, "ebb", status={"active": True})
-    terminal.wait(30)
-    found = terminal.json("why tide/ebb")
+    rig.of(THIRD_PARTY, "ebb").patch(status={"active": True})
+    rig.wait(30)
+    found = rig.json("why tide/ebb")
     assert (found["verdict"], found["active"]) == ("AsWanted", True)
     assert found["machines"] == [{"name": "boat", "phase": "Active", "asWanted": True}]
 
 
-def test_why_all_gives_the_answers_of_single_calls_and_the_highest_exit_code(terminal: Terminal) -> None:
-    terminal.add_machine("lost", "nowhere")
-    terminal.wait(5)
-    assert terminal.json("why --all") == [terminal.json("why lost"), terminal.json("why web")]
-    result = terminal.run("why --all")
+def test_why_all_gives_the_answers_of_single_calls_and_the_highest_exit_code(rig: Rig) -> None:
+    rig.named("lost").create("nowhere")
+    rig.wait(5)
+    assert rig.json("why --all") == [rig.json("why lost"), rig.json("why web")]
+    result = rig.run("why --all")
     assert (result.exit_code, result.output.splitlines()[-1]) == (1, "1 of 2 machines as wanted")
 
 
-def test_a_deeply_nested_machine_hides_no_other(terminal: Terminal) -> None:
-    terminal.add_machine("deep", enabled=False)
+def test_a_deeply_nested_machine_hides_no_other(rig: Rig) -> None:
+    rig.named("deep").create(enabled=False)
     nested = msgspec.Raw(b"[" * 1600 + b"]" * 1600)
-    terminal.patch(SCHEDULED_MACHINES, "deep", spec={"bootstrapSpec": {"spec": {"x": nested}}})
-    terminal.wait(5)
-    assert terminal.run("why --all").output.splitlines()[-1] == "1 of 2 machines as wanted"
-    for line in ("why deep", "tree", f"doctor -n {terminal.namespace}"):
-        assert "must not be nested" in " ".join(terminal.run(line).output.split()), line
-    terminal.delete(SCHEDULED_MACHINES, "deep")
-    terminal.wait(5)
+    rig.named("deep").edit(bootstrapSpec={"spec": {"x": nested}})
+    rig.wait(5)
+    assert rig.run("why --all").output.splitlines()[-1] == "1 of 2 machines as wanted"
+    for line in ("why deep", "tree", f"doctor -n {rig.namespace}"):
+        assert "must not be nested" in " ".join(rig.run(line).output.split()), line
+    rig.named("deep").delete()
+    rig.wait(5)
 
 
-def test_requests_do_not_grow_with_the_number_of_machines(terminal: Terminal, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_requests_do_not_grow_with_the_number_of_machines(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
     sent: list[object] = []
     send = ServerTransport.request
 
@@ -117,177 +118,177 @@ def test_requests_do_not_grow_with_the_number_of_machines(terminal: Terminal, mo
 
     def requests(line: str) -> int:
         sent.clear()
-        terminal.run(line)
+        rig.run(line)
         assert sent
         return len(sent)
 
     monkeypatch.setattr(ServerTransport, "request", counted)
-    commands = ("why --all", "tree", f"doctor -n {terminal.namespace}")
+    commands = ("why --all", "tree", f"doctor -n {rig.namespace}")
     for_one = list(map(requests, commands))
     for number in range(5):
-        terminal.add_machine(f"web-{number}")
-    terminal.wait(30)
+        rig.named(f"web-{number}").create()
+    rig.wait(30)
     assert list(map(requests, commands)) == for_one
 
 
-def test_a_watch_prints_changes_only_and_outlives_a_deletion(terminal: Terminal) -> None:
+def test_a_watch_prints_changes_only_and_outlives_a_deletion(rig: Rig) -> None:
     shown: list[str] = []
-    session = Session(terminal.system.cluster.connect(), terminal.namespace)
+    session = Session(rig.cluster.connect(), rig.namespace)
     watch = WhyQuery(Selection(("web",))).watch(session, lambda answer: shown.append(answer.headline), shown.append)
-    task = terminal.runner.get_loop().create_task(watch)
-    terminal.wait(70)
+    task = rig.runner.get_loop().create_task(watch)
+    rig.wait(70)
     assert len(shown) == 1
-    terminal.patch(SWITCHES, "hours", spec={"enabled": False})
-    terminal.wait(15)
+    rig.of(SWITCHES, "hours").edit(enabled=False)
+    rig.wait(15)
     assert shown[-1].endswith("down, outside the schedule")
-    terminal.delete(SCHEDULED_MACHINES, "web")
-    terminal.wait(70)
+    rig.delete()
+    rig.wait(70)
     assert sum("there is no ScheduledMachine web" in line for line in shown) == 1
     assert task.cancel()
-    terminal.wait(1)
+    rig.wait(1)
 
 
-def test_the_tree_reaches_the_node_and_shows_what_is_missing_or_foreign(terminal: Terminal) -> None:
-    family = terminal.system.family
-    terminal.create(family.machine, "lost", {})
-    terminal.add_machine("lost", "nowhere")
-    terminal.wait(5)
-    rows = [line.split() for line in terminal.run("tree").output.splitlines()[1:]]
+def test_the_tree_reaches_the_node_and_shows_what_is_missing_or_foreign(rig: Rig) -> None:
+    family = rig.system.family
+    rig.of(family.machine, "lost").add({})
+    rig.named("lost").create("nowhere")
+    rig.wait(5)
+    rows = [line.split() for line in rig.run("tree").output.splitlines()[1:]]
     assert [" ".join(row[:2]) for row in rows] == [
         "ManualSchedule/hours active",
         "└─ScheduledMachine/web Active",
         "└─Machine/web Running",
         f"├─{family.bootstrap.kind}/web exists",
         f"├─{family.machine.kind}/web exists",
-        f"└─Node/{terminal.machine()['status']['nodeRef']['name']} ready",
+        f"└─Node/{rig.machine()['status']['nodeRef']['name']} ready",
         "ManualSchedule/nowhere not",
         "└─ScheduledMachine/lost Inactive",
         f"└─{family.machine.kind}/lost foreign",
     ]
-    assert terminal.json("tree web") == terminal.json("tree manualschedule/hours") == terminal.json("tree")[:1]
+    assert rig.json("tree web") == rig.json("tree manualschedule/hours") == rig.json("tree")[:1]
 
 
-def test_a_live_timeline_follows_references_and_marks_overrides(terminal: Terminal) -> None:
+def test_a_live_timeline_follows_references_and_marks_overrides(rig: Rig) -> None:
     off = {"name": "repair", "active": False, "from": "2026-03-02T10:00:00Z", "until": "2026-03-02T12:00:00Z"}
     on = {"name": "late", "active": True, "from": "2026-03-02T16:00:00Z", "until": "2026-03-02T19:00:00Z"}
     windows = [{"days": ["mon"], "start": "08:00", "end": "18:00"}]
-    terminal.create(SCHEDULES, "office", {"windows": windows, "overrides": [off]})
-    terminal.create(SWITCHES, "team", {"base": {"kind": SCHEDULES.kind, "name": "office"}, "overrides": [on]})
-    terminal.add_machine("desk", "team")
-    shown = terminal.run("timeline desk --from 2026-03-02 --to +1d").output
+    rig.of(SCHEDULES, "office").add({"windows": windows, "overrides": [off]})
+    rig.of(SWITCHES, "team").add({"base": {"kind": SCHEDULES.kind, "name": "office"}, "overrides": [on]})
+    rig.named("desk").create("team")
+    shown = rig.run("timeline desk --from 2026-03-02 --to +1d").output
     assert "········██××██████▲·····" in shown
     assert "Overrides add 1 h (▲) and take away 2 h (×)." in shown
     # By the cluster's clock it is a Monday in January 2026.
-    assert terminal.json(f"timeline {terminal.namespace}/tbss/office")["transitions"][0]["at"] == "2026-01-05T08:00:00Z"
+    assert rig.json(f"timeline {rig.namespace}/tbss/office")["transitions"][0]["at"] == "2026-01-05T08:00:00Z"
 
 
-def test_a_live_timeline_reads_grants_and_feeds_in_the_namespace_of_the_source(terminal: Terminal) -> None:
+def test_a_live_timeline_reads_grants_and_feeds_in_the_namespace_of_the_source(rig: Rig) -> None:
     kinds = ("MirroredSchedule", "ChangeFreezeSchedule", "ScheduleGrant")
-    terminal.do(terminal.system.cluster.install(*(d for d in definitions() if d["spec"]["names"]["kind"] in kinds)))
+    rig.do(rig.cluster.install(*(d for d in definitions() if d["spec"]["names"]["kind"] in kinds)))
     mirrors, freezes, grants = map(shipped_resource, kinds)
     event = "BEGIN:VEVENT\nUID:1\nDTSTART:20260107T000000Z\nDTEND:20260108T000000Z\nEND:VEVENT"
     metadata = {"name": "feed", "namespace": "default", "labels": {names.LABEL_CALENDAR: "true"}}
     feed = {"metadata": metadata, "data": {"a.ics": f"BEGIN:VCALENDAR\nVERSION:2.0\n{event}\nEND:VCALENDAR\n"}}
-    terminal.do(terminal.system.cluster.client.create(CONFIG_MAPS, feed))
-    terminal.create(freezes, "shared", {"configMaps": [{"name": "feed"}]}, namespace="default")
-    terminal.create(mirrors, "ours", {"source": {"namespace": "default", "kind": freezes.kind, "name": "shared"}})
-    assert "NotGranted" in terminal.refusal("timeline mirroredschedule/ours")
-    grant = {"from": [{"namespace": terminal.namespace}], "to": [{"kind": freezes.kind}]}
-    terminal.create(grants, "teams", grant, namespace="default")
-    assert terminal.json("timeline mirroredschedule/ours")["transitions"][0]["at"] == "2026-01-07T00:00:00Z"
+    rig.do(rig.client.create(CONFIG_MAPS, feed))
+    rig.of(freezes, "shared").add({"configMaps": [{"name": "feed"}]}, namespace="default")
+    rig.of(mirrors, "ours").add({"source": {"namespace": "default", "kind": freezes.kind, "name": "shared"}})
+    assert "NotGranted" in rig.refusal("timeline mirroredschedule/ours")
+    grant = {"from": [{"namespace": rig.namespace}], "to": [{"kind": freezes.kind}]}
+    rig.of(grants, "teams").add(grant, namespace="default")
+    assert rig.json("timeline mirroredschedule/ours")["transitions"][0]["at"] == "2026-01-07T00:00:00Z"
 
 
-def test_a_future_that_cannot_be_computed_is_answered_with_the_status(terminal: Terminal) -> None:
-    terminal.create(THIRD_PARTY, "ebb", {})
-    terminal.patch(THIRD_PARTY, "ebb", status={"active": True, "nextTransitionTime": "2026-01-06T00:00:00Z"})
-    assert terminal.refusal("timeline tide/ebb").endswith("Tide/ebb says: active until 2026-01-06T00:00:00Z")
+def test_a_future_that_cannot_be_computed_is_answered_with_the_status(rig: Rig) -> None:
+    rig.of(THIRD_PARTY, "ebb").add({})
+    rig.of(THIRD_PARTY, "ebb").patch(status={"active": True, "nextTransitionTime": "2026-01-06T00:00:00Z"})
+    assert rig.refusal("timeline tide/ebb").endswith("Tide/ebb says: active until 2026-01-06T00:00:00Z")
 
 
-def test_the_board_picks_up_a_kind_that_is_installed_later(terminal: Terminal) -> None:
-    cluster, board = terminal.system.cluster, Board(lambda *_: None, str)
+def test_the_board_picks_up_a_kind_that_is_installed_later(rig: Rig) -> None:
+    cluster, board = rig.cluster, Board(lambda *_: None, str)
     late = Resource(SWITCHES.group, "v1alpha1", "lates", "Late")
 
     async def watch() -> None:
         session = Session(cluster.connect())
         async with Cache(session.client, clock=cluster.clock, rng=cluster.rng) as cache:
-            informers = BoardInformers(board, cache, terminal.namespace)
+            informers = BoardInformers(board, cache, rig.namespace)
             await informers.discover(session)
             await cluster.install(provider_crd(late.kind))
             body = {"apiVersion": late.api_version, "kind": late.kind, "metadata": {"name": "new"}}
-            await cluster.client.create(late, body, namespace=terminal.namespace)
+            await cluster.client.create(late, body, namespace=rig.namespace)
             await informers.discover(session)
             await asyncio.sleep(5)
             assert (informers.loading, informers.problem()) == (False, "")
 
-    terminal.do(watch())
+    rig.do(watch())
     assert {schedule.label for schedule in board.schedules} == {"ManualSchedule/hours", "Late/new"}
 
 
-def test_commands_flags_and_names_are_completed_for_kubectl(terminal: Terminal) -> None:
+def test_commands_flags_and_names_are_completed_for_kubectl(rig: Rig) -> None:
     assert kubectl_completions(["doc"])[0].startswith("doctor\tCheck")
     assert kubectl_completions(["hold", "--fo"])[0].startswith("--for\t")
     assert kubectl_completions(["why", ""]) == ["web", "ms/hours", ":4"]
     assert kubectl_completions(["why", "-n", "empty", ""]) == [":4"]
-    assert terminal.namespace in kubectl_completions(["tree", "-n", "team"])
+    assert rig.namespace in kubectl_completions(["tree", "-n", "team"])
     assert kubectl_completions(["why", "--kubeconfig", ""]) == [":0"]
     assert kubectl_completions(["nonsense", "x"]) == [":4"]
 
 
-def test_override_tells_a_script_what_it_wrote_and_removed(terminal: Terminal) -> None:
-    schedule = f"{terminal.namespace}/manualschedule/hours"
+def test_override_tells_a_script_what_it_wrote_and_removed(rig: Rig) -> None:
+    schedule = f"{rig.namespace}/manualschedule/hours"
     for flags, effective, written in (("--on", False, False), ("--off --dry-run", True, False), ("--off", True, True)):
-        result = terminal.json(f"override set {schedule} --for 1h {flags}")
+        result = rig.json(f"override set {schedule} --for 1h {flags}")
         assert (result["effective"], result["written"]) == (effective, written)
-        listed = terminal.json(f"override list {schedule}")
+        listed = rig.json(f"override list {schedule}")
         assert [row["until"] for row in listed] == [result["override"]["until"]] * written
-    assert [terminal.json(f"override clear {schedule}")["removed"] for _ in range(2)] == [["by-hand"], []]
+    assert [rig.json(f"override clear {schedule}")["removed"] for _ in range(2)] == [["by-hand"], []]
 
 
-def test_the_kind_of_a_template_cannot_control_the_terminal(terminal: Terminal) -> None:
+def test_the_kind_of_a_template_cannot_control_the_terminal(rig: Rig) -> None:
     kind = "X\x1b]52;c;aWQ=\x07\u202e"
-    template = {"apiVersion": terminal.system.family.bootstrap.api_version, "kind": kind, "spec": {}}
-    terminal.add_machine("odd", bootstrapSpec=template)
-    terminal.wait(10)
-    for command in ("why odd", "why --all", "tree", f"doctor --check machines -n {terminal.namespace}"):
-        output = terminal.run(command).output
+    template = {"apiVersion": rig.system.family.bootstrap.api_version, "kind": kind, "spec": {}}
+    rig.named("odd").create(bootstrapSpec=template)
+    rig.wait(10)
+    for command in ("why odd", "why --all", "tree", f"doctor --check machines -n {rig.namespace}"):
+        output = rig.run(command).output
         assert "odd" in output
         assert output.replace("\n", "").isprintable(), command
 
 
 @pytest.mark.parametrize("command", ["tree", "why --all", "override list manualschedule"])
-def test_names_are_sorted_as_people_count(terminal: Terminal, command: str) -> None:
+def test_names_are_sorted_as_people_count(rig: Rig, command: str) -> None:
     spec = {"enabled": False, "overrides": [{"name": "off", "active": False, "until": "2999-01-01T00:00:00Z"}]}
     for number in (39, 4, 40):
-        terminal.create(SWITCHES, f"server-{number}", spec)
-        terminal.add_machine(f"server-{number}", f"server-{number}")
-    terminal.wait(5)
-    shown = re.findall(r"server-(\d+)", terminal.run(command).output)
+        rig.of(SWITCHES, f"server-{number}").add(spec)
+        rig.named(f"server-{number}").create(f"server-{number}")
+    rig.wait(5)
+    shown = re.findall(r"server-(\d+)", rig.run(command).output)
     assert list(dict.fromkeys(shown)) == ["4", "39", "40"]
 
 
-def test_a_freeze_in_force_is_called_frozen_except_for_scripts(terminal: Terminal) -> None:
-    terminal.create(THIRD_PARTY, "christmas", {})
+def test_a_freeze_in_force_is_called_frozen_except_for_scripts(rig: Rig) -> None:
+    rig.of(THIRD_PARTY, "christmas").add({})
     ready = {"type": "Ready", "status": "True", "reason": "Frozen", "message": "until January"}
-    terminal.patch(THIRD_PARTY, "christmas", status={"active": False, "conditions": [ready]})
-    terminal.add_machine("lent", "christmas", THIRD_PARTY.kind)
-    terminal.wait(5)
+    rig.of(THIRD_PARTY, "christmas").patch(status={"active": False, "conditions": [ready]})
+    rig.named("lent").create("christmas", THIRD_PARTY.kind)
+    rig.wait(5)
     for command in ("why tide/christmas", "why lent", "tree lent"):
-        assert re.search(r"christmas( is|:| +) ?frozen", terminal.run(command).output), command
-    assert terminal.json("tree lent")[0]["state"] == "inactive"
-    assert terminal.json("why lent")["wanted"]["precedence"][-1]["state"] == "not active"
+        assert re.search(r"christmas( is|:| +) ?frozen", rig.run(command).output), command
+    assert rig.json("tree lent")[0]["state"] == "inactive"
+    assert rig.json("why lent")["wanted"]["precedence"][-1]["state"] == "not active"
 
 
 def test_why_says_that_an_override_which_has_ended_is_what_a_schedule_without_a_verdict_holds(
-    terminal: Terminal,
+    rig: Rig,
 ) -> None:
-    terminal.create(SWITCHES, "orphan", {"base": {"kind": SWITCHES.kind, "name": "missing"}})
-    terminal.add_machine("lent", "orphan")
-    terminal.run("override set manualschedule/orphan --name rush --on --for 10m")
-    terminal.wait(60)
-    assert terminal.json("why manualschedule/orphan")["active"] is True
-    terminal.wait(600)
-    assert terminal.machine("lent")["status"]["ready"] is True
+    rig.of(SWITCHES, "orphan").add({"base": {"kind": SWITCHES.kind, "name": "missing"}})
+    rig.named("lent").create("orphan")
+    rig.run("override set manualschedule/orphan --name rush --on --for 10m")
+    rig.wait(60)
+    assert rig.json("why manualschedule/orphan")["active"] is True
+    rig.wait(600)
+    assert rig.named("lent").status["ready"] is True
     for name in ("manualschedule/orphan", "lent"):
-        answer = terminal.run(f"why {name}")
+        answer = rig.run(f"why {name}")
         assert answer.exit_code == 1
         assert "held active as override rush left it" in " ".join(answer.output.split())

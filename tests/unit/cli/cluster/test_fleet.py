@@ -44,13 +44,13 @@ def fleet(running):
 
 
 @pytest.fixture
-def lent(fleet, terminal):
+def lent(fleet, rig):
     """A capacity ``web`` that is up, beside the machine of that name, and a second one for its target."""
-    terminal.create(POOLS, "pool", {"replicas": 0})
+    rig.of(POOLS, "pool").add({"replicas": 0})
     for name in ("web", "rival"):
-        terminal.create(SCHEDULED_CAPACITIES, name, scaling("pool", of=POOLS, schedule=HOURS)["spec"])
-        terminal.wait(200)
-    return terminal
+        rig.of(SCHEDULED_CAPACITIES, name).add(scaling("pool", of=POOLS, schedule=HOURS)["spec"])
+        rig.wait(200)
+    return rig
 
 
 def test_why_explains_a_capacity_and_its_exit_code_says_whether_it_is_as_wanted(lent):

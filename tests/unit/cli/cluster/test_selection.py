@@ -7,14 +7,13 @@ import pytest
 from fivespot.cli.cluster.selection import parse_selector
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.runtime import ConfigError
-from simulation.fleet import SCHEDULED_MACHINES
-from unit.cli.cluster.terminal import Terminal
+from support.rig import Rig
 
 COMMANDS = ("hold --for 1m --dry-run", "release", "reclaim --for 1m --dry-run", "reclaim --end", "why")
 
 
-def chosen(terminal: Terminal, line: str) -> list[str]:
-    found = terminal.json(line)
+def chosen(rig: Rig, line: str) -> list[str]:
+    found = rig.json(line)
     return [each["machine"].partition("/")[2] for each in (found if isinstance(found, list) else [found])]
 
 
@@ -42,28 +41,28 @@ def test_a_malformed_selector_selects_nothing(text: str) -> None:
         parse_selector(text)
 
 
-def test_each_command_chooses_by_labels_and_by_node(terminal: Terminal) -> None:
+def test_each_command_chooses_by_labels_and_by_node(rig: Rig) -> None:
     for name in ("db-10", "db-2"):
-        terminal.add_machine(name)
-        terminal.patch(SCHEDULED_MACHINES, name, metadata={"labels": {"rack": "r1"}})
-    node = terminal.machine()["status"]["nodeRef"]["name"]
+        rig.named(name).create()
+        rig.named(name).patch(metadata={"labels": {"rack": "r1"}})
+    node = rig.status["nodeRef"]["name"]
     for command in COMMANDS:
-        assert chosen(terminal, f"{command} -l rack=r1") == ["db-2", "db-10"]
-        assert chosen(terminal, f"{command} --node {node}") == ["web"]
-        assert "has the labels rack=r9" in terminal.refusal(f"{command} -l rack=r9")
-        assert "give either names" in terminal.refusal(f"{command} web -l rack=r1")
-    assert chosen(terminal, f"why -A --node node/{node}") == ["web"]
+        assert chosen(rig, f"{command} -l rack=r1") == ["db-2", "db-10"]
+        assert chosen(rig, f"{command} --node {node}") == ["web"]
+        assert "has the labels rack=r9" in rig.refusal(f"{command} -l rack=r9")
+        assert "give either names" in rig.refusal(f"{command} web -l rack=r1")
+    assert chosen(rig, f"why -A --node node/{node}") == ["web"]
 
 
-def test_a_node_that_is_not_found_gets_a_hint(terminal: Terminal) -> None:
-    node = terminal.machine()["status"]["nodeRef"]["name"]
-    assert f"did you mean {node}?" in terminal.refusal(f"why --node {node}x")
-    assert f"that of {terminal.namespace}/web" in terminal.refusal(f"why -n default --node {node}")
-    assert "--node is empty" in terminal.refusal("reclaim --for 1h --node ''")
+def test_a_node_that_is_not_found_gets_a_hint(rig: Rig) -> None:
+    node = rig.status["nodeRef"]["name"]
+    assert f"did you mean {node}?" in rig.refusal(f"why --node {node}x")
+    assert f"that of {rig.namespace}/web" in rig.refusal(f"why -n default --node {node}")
+    assert "--node is empty" in rig.refusal("reclaim --for 1h --node ''")
 
 
-def test_a_node_name_that_two_machines_have_chooses_neither(terminal: Terminal) -> None:
-    terminal.add_machine("twin", "nowhere")
-    node = terminal.machine()["status"]["nodeRef"]["name"]
-    terminal.patch(SCHEDULED_MACHINES, "twin", metadata={"annotations": {ANNOTATION_RECLAIM: f'{{"node":"{node}"}}'}})
-    assert "name the machine" in terminal.refusal(f"reclaim --for 1h --node {node}")
+def test_a_node_name_that_two_machines_have_chooses_neither(rig: Rig) -> None:
+    rig.named("twin").create("nowhere")
+    node = rig.status["nodeRef"]["name"]
+    rig.named("twin").patch(metadata={"annotations": {ANNOTATION_RECLAIM: f'{{"node":"{node}"}}'}})
+    assert "name the machine" in rig.refusal(f"reclaim --for 1h --node {node}")

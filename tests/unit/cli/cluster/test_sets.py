@@ -11,7 +11,6 @@ from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.session import Session
 from fivespot.contract.reclaim import read_reclaim
 from fivespot.controllers.scheduledmachineset import SETS, build
-from simulation.fleet import SCHEDULED_MACHINES
 from simulation.lab import hosts, template
 
 
@@ -24,104 +23,104 @@ def fleet(running):
     runner.run(stack.aclose())
 
 
-def create(terminal, listed, wait=120, **spec):
+def create(rig, listed, wait=120, **spec):
     shared = template()
     shared["spec"]["schedule"]["name"] = "hours"
-    terminal.create(SETS, "lab", {"template": shared, "hosts": listed, **spec})
-    terminal.wait(wait)
+    rig.of(SETS, "lab").add({"template": shared, "hosts": listed, **spec})
+    rig.wait(wait)
 
 
-def findings(terminal):
-    checks = terminal.json(f"doctor -n {terminal.namespace}")["checks"]
+def findings(rig):
+    checks = rig.json(f"doctor -n {rig.namespace}")["checks"]
     return {each["code"] for check in checks if check["name"] == "machines" for each in check["findings"]} - {
         "SameInfrastructure"
     }
 
 
-def test_a_set_in_order_is_one_branch_and_one_row_of_the_report(fleet, terminal):
-    create(terminal, hosts("ab"))
-    assert terminal.run("why sms/lab").exit_code == 0
-    assert "2 of 2 ready" in terminal.json("why sms/lab")["headline"]
-    [root] = terminal.json("tree")
+def test_a_set_in_order_is_one_branch_and_one_row_of_the_report(fleet, rig):
+    create(rig, hosts("ab"))
+    assert rig.run("why sms/lab").exit_code == 0
+    assert "2 of 2 ready" in rig.json("why sms/lab")["headline"]
+    [root] = rig.json("tree")
     assert [(each["name"], each["ok"]) for each in root["children"]] == [("lab", True), ("web", True)]
-    [[branch]] = [each["children"] for each in terminal.json("tree sms/lab")]
+    [[branch]] = [each["children"] for each in rig.json("tree sms/lab")]
     assert [each["name"] for each in branch["children"]] == ["a", "b"]
-    assert len(terminal.json("report --by set")["rows"]) == 2
-    assert findings(terminal) == set()
+    assert len(rig.json("report --by set")["rows"]) == 2
+    assert findings(rig) == set()
 
 
-def test_hosts_in_trouble_are_named_and_come_first(fleet, terminal):
-    create(terminal, [{"name": "a"}, {"name": "b", "infrastructure": {"create": "Fail"}}, {"name": "web"}], wait=200)
-    assert terminal.run("why sms/lab").exit_code == 1
-    answer = terminal.json("why sms/lab")
+def test_hosts_in_trouble_are_named_and_come_first(fleet, rig):
+    create(rig, [{"name": "a"}, {"name": "b", "infrastructure": {"create": "Fail"}}, {"name": "web"}], wait=200)
+    assert rig.run("why sms/lab").exit_code == 1
+    answer = rig.json("why sms/lab")
     assert [note["name"] for note in answer["trouble"]] == ["web", "b"]
-    [[branch]] = [each["children"] for each in terminal.json("tree sms/lab")]
+    [[branch]] = [each["children"] for each in rig.json("tree sms/lab")]
     assert [each["name"] for each in branch["children"]] == ["web", "b", "a"]
-    assert findings(terminal) == {"MemberNameTaken", "MachineFailed"}
+    assert findings(rig) == {"MemberNameTaken", "MachineFailed"}
 
     board = Board(lambda *_: None, str)
-    informers = BoardInformers(board, fleet.manager.context.cache, terminal.namespace)
-    terminal.do(informers.discover(Session(terminal.system.cluster.connect("top"))))
-    terminal.wait(1)
+    informers = BoardInformers(board, fleet.manager.context.cache, rig.namespace)
+    rig.do(informers.discover(Session(rig.cluster.connect("top"))))
+    rig.wait(1)
     [row] = board.fleet.values()
     assert (row.key.name, row.schedule.name, row.failed) == ("sms/lab", "hours", True)
 
 
-def test_why_points_to_the_set_where_that_decides(fleet, terminal):
-    create(terminal, hosts("ab"), maxStarting=1, wait=10)
-    assert f"fivespot why {terminal.namespace}/sms/lab" in terminal.run("why b").stdout
-    assert findings(terminal) == set()
-    terminal.patch(SETS, "lab", spec={"hosts": hosts("b")})
-    terminal.wait(5)
-    commands = [each["command"] for each in terminal.json("why a")["remedies"]]
-    assert commands[0] == f"kubectl -n {terminal.namespace} edit sms lab"
+def test_why_points_to_the_set_where_that_decides(fleet, rig):
+    create(rig, hosts("ab"), maxStarting=1, wait=10)
+    assert f"fivespot why {rig.namespace}/sms/lab" in rig.run("why b").stdout
+    assert findings(rig) == set()
+    rig.of(SETS, "lab").edit(hosts=hosts("b"))
+    rig.wait(5)
+    commands = [each["command"] for each in rig.json("why a")["remedies"]]
+    assert commands[0] == f"kubectl -n {rig.namespace} edit sms lab"
 
 
-def test_the_name_of_a_set_stands_for_its_members(fleet, terminal):
-    create(terminal, hosts("ab"), wait=10)
-    for command in ("hold sms/lab --for 1h", f"reclaim scheduledmachineset/lab -n {terminal.namespace} --for 1h"):
-        assert [each["machine"] for each in terminal.json(command)] == [f"{terminal.namespace}/{n}" for n in "ab"]
-    assert read_reclaim(terminal.machine("a")["metadata"]["annotations"]).limited
-    assert "sms/lab" in terminal.refusal("why lab")
-    assert "ManualSchedule/hours" in terminal.refusal("override set sms/lab --off")
+def test_the_name_of_a_set_stands_for_its_members(fleet, rig):
+    create(rig, hosts("ab"), wait=10)
+    for command in ("hold sms/lab --for 1h", f"reclaim scheduledmachineset/lab -n {rig.namespace} --for 1h"):
+        assert [each["machine"] for each in rig.json(command)] == [f"{rig.namespace}/{n}" for n in "ab"]
+    assert read_reclaim(rig.named("a").get()["metadata"]["annotations"]).limited
+    assert "sms/lab" in rig.refusal("why lab")
+    assert "ManualSchedule/hours" in rig.refusal("override set sms/lab --off")
 
 
-def test_a_machine_in_a_namespace_called_sms_is_still_found(fleet, terminal):
-    terminal.do(terminal.system.cluster.namespace("sms"))
-    replace(terminal, namespace="sms").add_machine("gateway")
-    terminal.wait(5)
-    assert terminal.json("why sms/gateway")["machine"] == "sms/gateway"
-    assert [each["machine"] for each in terminal.json("hold sms/gateway --for 1h")] == ["sms/gateway"]
+def test_a_machine_in_a_namespace_called_sms_is_still_found(fleet, rig):
+    rig.do(rig.cluster.namespace("sms"))
+    replace(rig, namespace="sms", name="gateway").create()
+    rig.wait(5)
+    assert rig.json("why sms/gateway")["machine"] == "sms/gateway"
+    assert [each["machine"] for each in rig.json("hold sms/gateway --for 1h")] == ["sms/gateway"]
 
 
-def test_doctor_finds_a_member_whose_set_is_gone(fleet, terminal):
-    terminal.patch(SCHEDULED_MACHINES, "web", metadata={"labels": {names.LABEL_SET: "gone"}})
-    assert findings(terminal) == {"SetMissing"}
+def test_doctor_finds_a_member_whose_set_is_gone(fleet, rig):
+    rig.patch(metadata={"labels": {names.LABEL_SET: "gone"}})
+    assert findings(rig) == {"SetMissing"}
 
 
-def test_a_removed_host_stays_in_the_report_and_doctor_explains_one_that_outlives_its_set(fleet, terminal):
-    create(terminal, hosts("ab"), wait=1000)
-    terminal.patch(SETS, "lab", spec={"hosts": hosts("a")})
-    terminal.wait(200)
-    rows = {row["name"]: row for row in terminal.json(f"report -l {names.LABEL_SET}=lab")["rows"]}
+def test_a_removed_host_stays_in_the_report_and_doctor_explains_one_that_outlives_its_set(fleet, rig):
+    create(rig, hosts("ab"), wait=1000)
+    rig.of(SETS, "lab").edit(hosts=hosts("a"))
+    rig.wait(200)
+    rows = {row["name"]: row for row in rig.json(f"report -l {names.LABEL_SET}=lab")["rows"]}
     assert [(name, row["machines"], row["handbacks"]) for name, row in rows.items()] == [
         ("a", 1, 0),
         ("former hosts of lab", 0, 1),
     ]
-    terminal.patch(SCHEDULED_MACHINES, "a", spec={"killSwitch": True})
-    terminal.delete(SETS, "lab")
-    terminal.wait(60)
-    assert findings(terminal) == {"MemberKept"}
+    rig.named("a").edit(killSwitch=True)
+    rig.of(SETS, "lab").delete()
+    rig.wait(60)
+    assert findings(rig) == {"MemberKept"}
 
 
-def test_timeline_and_report_take_a_set_for_its_hosts(fleet, terminal):
-    create(terminal, hosts("ab"))
-    assert [each["names"] for each in terminal.json("timeline sms/lab")["machines"]] == [["a", "b"]]
+def test_timeline_and_report_take_a_set_for_its_hosts(fleet, rig):
+    create(rig, hosts("ab"))
+    assert [each["names"] for each in rig.json("timeline sms/lab")["machines"]] == [["a", "b"]]
 
     def reported(names):
-        return [row["name"] for row in terminal.json(f"report {names}")["rows"]]
+        return [row["name"] for row in rig.json(f"report {names}")["rows"]]
 
     assert reported("sms/lab") == ["a", "b"]
     assert reported("web b") == ["b", "web"]
     assert reported("manualschedule/hours sms/lab") == ["a", "b", "web"]
-    assert "did you mean lab?" in terminal.refusal("report sms/lap")
+    assert "did you mean lab?" in rig.refusal("report sms/lap")

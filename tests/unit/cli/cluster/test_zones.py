@@ -11,43 +11,43 @@ from support.schedule_kinds import COMPOSITE, Schedules, body, composite
 HOURS = "TimeBasedSpotSchedule"
 
 
-def always(terminal, name, zone):
+def always(rig, name, zone):
     spec = {"daysOfWeek": ["mon-sun"], "hoursOfDay": ["0-23"], "timezone": zone}
-    return body(HOURS, f"{terminal.namespace}/{name}", spec)
+    return body(HOURS, f"{rig.namespace}/{name}", spec)
 
 
 def offsets(text):
     return set(re.findall(r"T\d\d:\d\d:\d\d(Z|[+-]\d\d:\d\d)", text))
 
 
-def on_composite(terminal, *zones):
+def on_composite(rig, *zones):
     """Add the machine ``db`` on a composite of a switch and a schedule in each zone."""
-    here = terminal.namespace
-    members = [always(terminal, f"part-{number}", zone) for number, zone in enumerate(zones)]
+    here = rig.namespace
+    members = [always(rig, f"part-{number}", zone) for number, zone in enumerate(zones)]
     members.append(body("ManualSchedule", f"{here}/switch", {"enabled": True}))
-    terminal.do(Schedules(terminal.system.cluster).create(*members, composite(f"{here}/both", all=members)))
-    terminal.add_machine("db", "both", COMPOSITE)
-    terminal.wait(60)
+    rig.do(Schedules(rig.cluster).create(*members, composite(f"{here}/both", all=members)))
+    rig.named("db").create("both", COMPOSITE)
+    rig.wait(60)
 
 
 def wall_clock(instant, zone):
     return f"{datetime.fromisoformat(instant).astimezone(ZoneInfo(zone)):%H:%M}"
 
 
-def test_a_time_is_read_in_the_zone_that_the_members_of_a_composite_share(terminal):
-    on_composite(terminal, "Asia/Kolkata", "Asia/Kolkata")
-    [held], [reclaimed] = terminal.json("hold db --until 21:15"), terminal.json("reclaim db --until 21:15")
-    override = terminal.json("override set compositeschedule/both --off --until 21:15")
+def test_a_time_is_read_in_the_zone_that_the_members_of_a_composite_share(rig):
+    on_composite(rig, "Asia/Kolkata", "Asia/Kolkata")
+    [held], [reclaimed] = rig.json("hold db --until 21:15"), rig.json("reclaim db --until 21:15")
+    override = rig.json("override set compositeschedule/both --off --until 21:15")
     ends = {held["hold"]["until"], reclaimed["reclaim"]["until"], override["override"]["until"]}
     assert [(end[-1], wall_clock(end, "Asia/Kolkata")) for end in ends] == [("Z", "21:15")]
 
 
 @pytest.mark.parametrize("zones", [(), ("Asia/Kolkata", "Asia/Tokyo")])
-def test_a_time_that_is_to_be_stored_needs_one_zone(terminal, zones):
-    on_composite(terminal, *zones)
+def test_a_time_that_is_to_be_stored_needs_one_zone(rig, zones):
+    on_composite(rig, *zones)
     for line in ("hold db", "reclaim db", "override set compositeschedule/both --off"):
-        assert "--timezone" in terminal.refusal(f"{line} --until 21:15")
-    [held] = terminal.json("hold db --until 21:15 --timezone America/Lima")
+        assert "--timezone" in rig.refusal(f"{line} --until 21:15")
+    [held] = rig.json("hold db --until 21:15 --timezone America/Lima")
     assert wall_clock(held["hold"]["until"], "America/Lima") == "21:15"
 
 
@@ -60,28 +60,28 @@ def test_a_time_that_is_to_be_stored_needs_one_zone(terminal, zones):
         ("", "America/Lima", "-05:00"),
     ],
 )
-def test_every_command_shows_times_in_the_same_zone(terminal, monkeypatch, flag, variable, offset):
-    on_composite(terminal, "Asia/Kolkata")
+def test_every_command_shows_times_in_the_same_zone(rig, monkeypatch, flag, variable, offset):
+    on_composite(rig, "Asia/Kolkata")
     monkeypatch.setenv("FIVESPOT_TIMEZONE", variable)
-    terminal.run("override set compositeschedule/both --on --for 9h --force")
-    assert offsets(terminal.run(f"reclaim db --for 5h {flag}").output) == {offset}
-    terminal.wait(120)
+    rig.run("override set compositeschedule/both --on --for 9h --force")
+    assert offsets(rig.run(f"reclaim db --for 5h {flag}").output) == {offset}
+    rig.wait(120)
     for line in ("why db", "tree db", "timeline db", "override list", "hold db --for 1h", "release db"):
-        assert offsets(terminal.run(f"{line} {flag}").output) == {offset}, line
-    assert offsets(terminal.run(f"why db -o json {flag}").output) == {"Z"}
+        assert offsets(rig.run(f"{line} {flag}").output) == {offset}, line
+    assert offsets(rig.run(f"why db -o json {flag}").output) == {"Z"}
 
 
-def test_a_view_of_schedules_in_different_zones_is_in_utc(terminal):
+def test_a_view_of_schedules_in_different_zones_is_in_utc(rig):
     for name, zone in (("east", "Asia/Tokyo"), ("west", "America/Lima")):
-        terminal.do(Schedules(terminal.system.cluster).create(always(terminal, name, zone)))
-        terminal.add_machine(name, name, HOURS)
-    shown = terminal.run("reclaim east west --for 5h").output
-    terminal.wait(120)
-    assert (offsets(shown), offsets(terminal.run("tree").output)) == ({"+09:00", "-05:00"}, {"Z"})
+        rig.do(Schedules(rig.cluster).create(always(rig, name, zone)))
+        rig.named(name).create(name, HOURS)
+    shown = rig.run("reclaim east west --for 5h").output
+    rig.wait(120)
+    assert (offsets(shown), offsets(rig.run("tree").output)) == ({"+09:00", "-05:00"}, {"Z"})
 
 
-def test_an_exchange_has_its_own_zone_before_a_controller_has_recorded_it(terminal):
-    market = body("CapitalMarketsSchedule", f"{terminal.namespace}/tokyo", {"exchange": "XTKS"})
-    terminal.do(Schedules(terminal.system.cluster).create(market))
-    override = terminal.json("override set capitalmarketsschedule/tokyo --on --until 21:15 --force")["override"]
+def test_an_exchange_has_its_own_zone_before_a_controller_has_recorded_it(rig):
+    market = body("CapitalMarketsSchedule", f"{rig.namespace}/tokyo", {"exchange": "XTKS"})
+    rig.do(Schedules(rig.cluster).create(market))
+    override = rig.json("override set capitalmarketsschedule/tokyo --on --until 21:15 --force")["override"]
     assert wall_clock(override["until"], "Asia/Tokyo") == "21:15"

@@ -14,7 +14,7 @@ from fivespot.cli.report.records import Record
 from fivespot.cli.report.rows import build_report
 from fivespot.contract.history import read_history
 from fivespot.contract.replica_time import advance_replica_time, read_replica_time
-from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
+from simulation.fleet import SWITCHES
 
 NOW = datetime(2027, 2, 1, 3, tzinfo=UTC)
 
@@ -103,20 +103,20 @@ def test_the_picture_shows_the_figures() -> None:
     assert pictures[0] == pictures[1] != pictures[2]
 
 
-def test_the_report_shows_what_the_controller_recorded(terminal, tmp_path) -> None:
-    terminal.add_machine("other")
-    terminal.patch(SCHEDULED_MACHINES, "web", metadata={"labels": {"rack": "r1"}})
-    terminal.wait(3600)
-    assert terminal.json("report --month all")["total"]["hoursReady"] == pytest.approx(2, abs=0.05)
-    terminal.patch(SWITCHES, "hours", spec={"enabled": False})
-    terminal.wait(3600)
-    [row] = terminal.json(f"report --month all -l rack=r1 --png {tmp_path}/a.png")["rows"]
+def test_the_report_shows_what_the_controller_recorded(rig, tmp_path) -> None:
+    rig.named("other").create()
+    rig.patch(metadata={"labels": {"rack": "r1"}})
+    rig.wait(3600)
+    assert rig.json("report --month all")["total"]["hoursReady"] == pytest.approx(2, abs=0.05)
+    rig.of(SWITCHES, "hours").edit(enabled=False)
+    rig.wait(3600)
+    [row] = rig.json(f"report --month all -l rack=r1 --png {tmp_path}/a.png")["rows"]
     assert (row["name"], row["activations"], row["handbacks"], row["onTime"]) == ("web", 1, 1, 1)
     assert row["hoursReady"] == pytest.approx(1, abs=0.05)
     assert (tmp_path / "a.png").read_bytes().startswith(b"\x89PNG")
-    assert "ManualSchedule/hours" in terminal.run("report --by schedule").stdout
+    assert "ManualSchedule/hours" in rig.run("report --by schedule").stdout
 
 
 @pytest.mark.parametrize("month", ["2027-13", "january", "2027-1", "2999-01"])
-def test_a_month_that_cannot_be_reported_is_refused(terminal, month) -> None:
-    assert "--month" in terminal.refusal(f"report --month {month}")
+def test_a_month_that_cannot_be_reported_is_refused(rig, month) -> None:
+    assert "--month" in rig.refusal(f"report --month {month}")

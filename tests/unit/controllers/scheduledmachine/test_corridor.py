@@ -13,13 +13,13 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
 from fivespot.testing.system import EmbeddedSystem
 from simulation.fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch
-from unit.controllers.one_machine import KEY, One, one_machine
+from support.rig import KEY, Rig, is_deleting, one_machine, uid
 
 NAMESPACES = Resource("", "v1", "namespaces", "Namespace", namespaced=False)
 
 
-async def gone(one: One) -> bool:
-    return await one.machine() is None
+def gone(rig: Rig) -> bool:
+    return rig.find_machine() is None
 
 
 async def remove(client: Client, resource: Resource, key: Key) -> None:
@@ -38,41 +38,41 @@ async def leftovers(system: EmbeddedSystem) -> list[str]:
 async def test_a_schedule_that_is_recreated_with_another_verdict_during_grace_cancels_the_shutdown(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="10m") as (one, _):
-        before = await one.machine()
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="10m") as rig:
+        before = rig.find_machine()
         assert before is not None
-        await one.turn(on=False)
+        rig.active(False)
         await asyncio.sleep(300)
-        assert (await one.status())["phase"] == "ShuttingDown"
-        await remove(one.cluster.client, SWITCHES, KEY)
+        assert rig.status["phase"] == "ShuttingDown"
+        await remove(rig.client, SWITCHES, KEY)
         await asyncio.sleep(60)
-        assert "nextCleanup" in await one.status(), "what was said last holds"
-        await add_switch(one.system, "web", enabled=True)
+        assert "nextCleanup" in rig.status, "what was said last holds"
+        await add_switch(rig.system, "web", enabled=True)
         await asyncio.sleep(600)
-        after = await one.machine()
+        after = rig.find_machine()
         assert after is not None
-        assert after.head.uid == before.head.uid
-        assert (await one.status())["phase"] == "Active"
-        assert "shutdownRequestedTime" not in await one.status()
+        assert uid(after) == uid(before)
+        assert rig.status["phase"] == "Active"
+        assert "shutdownRequestedTime" not in rig.status
 
 
 @pytest.mark.contract("B1.22")
 async def test_a_reference_that_changes_while_the_machine_is_drained_makes_another_machine_afterwards(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
-        before = await one.machine()
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
+        before = rig.find_machine()
         assert before is not None
-        await add_switch(one.system, "other", enabled=True)
-        await one.turn(on=False)
+        await add_switch(rig.system, "other", enabled=True)
+        rig.active(False)
         await asyncio.sleep(0.3)
         schedule = {"apiVersion": SWITCHES.api_version, "kind": SWITCHES.kind, "name": "other"}
-        await one.edit(schedule=schedule)
+        rig.edit(schedule=schedule)
         await asyncio.sleep(300)
-        after = await one.machine()
+        after = rig.find_machine()
         assert after is not None
-        assert after.head.uid != before.head.uid
-        status = await one.status()
+        assert uid(after) != uid(before)
+        status = rig.status
         assert (status["phase"], status.get("replacements")) == ("Active", None), "our own shutdown is no loss"
 
 
@@ -80,20 +80,20 @@ async def test_a_reference_that_changes_while_the_machine_is_drained_makes_anoth
 async def test_kill_switch_pause_and_deletion_together_end_once_the_pause_does(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="1h") as (one, _):
-        await one.pause_cluster(on=True)
-        await one.edit(killSwitch=True)
-        await one.delete()
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="1h") as rig:
+        rig.pause_cluster(on=True)
+        rig.edit(killSwitch=True)
+        rig.delete()
         await asyncio.sleep(120)
-        machine = await one.machine()
-        assert machine is None or machine.head.deleting
-        body = await one.body()
+        machine = rig.find_machine()
+        assert machine is None or is_deleting(machine)
+        body = rig.get()
         assert "paused" in body["status"]["message"]
-        await one.pause_cluster(on=False)
+        rig.pause_cluster(on=False)
         await asyncio.sleep(300)
-        assert await one.find(SCHEDULED_MACHINES) is None
-        assert await gone(one)
-        assert await leftovers(one.system) == []
+        assert rig.find() is None
+        assert gone(rig)
+        assert await leftovers(rig.system) == []
 
 
 @pytest.mark.contract("B6.1")
@@ -101,22 +101,22 @@ async def test_kill_switch_pause_and_deletion_together_end_once_the_pause_does(
 async def test_a_cluster_that_is_deleted_during_grace_takes_the_machine_along(
     fivespot_cluster: EmbeddedCluster, paused: bool
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="2h") as (one, _):
-        await one.turn(on=False)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="2h") as rig:
+        rig.active(False)
         await asyncio.sleep(60)
         if paused:
-            await one.pause_cluster(on=True)
+            rig.pause_cluster(on=True)
         keep = {"metadata": {"finalizers": ["test/keep"]}}
-        await one.cluster.client.patch(CLUSTERS, Key("default", "prod"), merge_patch(keep))
-        await remove(one.cluster.client, CLUSTERS, Key("default", "prod"))
+        await rig.client.patch(CLUSTERS, Key("default", "prod"), merge_patch(keep))
+        await remove(rig.client, CLUSTERS, Key("default", "prod"))
         await asyncio.sleep(300)
         if paused:
-            assert (await one.condition("Paused"))["status"] == "True"
-            await one.pause_cluster(on=False)
+            assert rig.condition("Paused")["status"] == "True"
+            rig.pause_cluster(on=False)
             await asyncio.sleep(300)
-        assert await gone(one)
-        assert await leftovers(one.system) == []
-        assert (await one.status())["phase"] == "Inactive"
+        assert gone(rig)
+        assert await leftovers(rig.system) == []
+        assert rig.status["phase"] == "Inactive"
 
 
 @pytest.mark.contract("B3.6")
@@ -157,66 +157,66 @@ async def test_a_namespace_that_is_deleted_in_any_phase_ends_by_itself(
 async def test_a_definition_that_is_swapped_under_a_living_machine_leaves_it_and_its_end_in_order(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
-        family = one.system.family
-        before = await one.machine()
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
+        family = rig.system.family
+        before = rig.find_machine()
         assert before is not None
-        definition = await one.cluster.client.get(CRDS, Key("", family.machine.qualified))
+        definition = await rig.client.get(CRDS, Key("", family.machine.qualified))
         labels = dict.fromkeys(definition.head.labels)
-        await one.cluster.client.patch(CRDS, definition.key, merge_patch({"metadata": {"labels": labels}}))
+        await rig.client.patch(CRDS, definition.key, merge_patch({"metadata": {"labels": labels}}))
         await asyncio.sleep(120)
-        after = await one.machine()
+        after = rig.find_machine()
         assert after is not None
-        assert after.head.uid == before.head.uid
-        assert (await one.status())["phase"] == "Active"
-        await one.turn(on=False)
+        assert uid(after) == uid(before)
+        assert rig.status["phase"] == "Active"
+        rig.active(False)
         await asyncio.sleep(300)
         # Cluster API cannot handle the kind now, and nothing is deleted behind its back.
-        assert (await one.status())["phase"] == "ShuttingDown"
-        assert len(await leftovers(one.system)) == 2
+        assert rig.status["phase"] == "ShuttingDown"
+        assert len(await leftovers(rig.system)) == 2
         restored = merge_patch({"metadata": {"labels": dict(definition.head.labels)}})
-        await one.cluster.client.patch(CRDS, definition.key, restored)
+        await rig.client.patch(CRDS, definition.key, restored)
         await asyncio.sleep(600)
-        assert await gone(one)
-        assert await leftovers(one.system) == []
-        await one.turn(on=True)
+        assert gone(rig)
+        assert await leftovers(rig.system) == []
+        rig.active(True)
         await asyncio.sleep(60)
-        assert (await one.status())["phase"] == "Active"
+        assert rig.status["phase"] == "Active"
 
 
 @pytest.mark.contract("B3.5", "B1.15")
 async def test_a_kill_switch_cleared_during_deletion_does_not_bring_the_machine_back(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
-        body = await one.body()
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
+        body = rig.get()
         finalizers = [*body["metadata"]["finalizers"], "test/keep"]
-        await one.cluster.client.patch(SCHEDULED_MACHINES, KEY, merge_patch({"metadata": {"finalizers": finalizers}}))
-        await one.edit(killSwitch=True)
-        await one.delete()
+        await rig.client.patch(SCHEDULED_MACHINES, KEY, merge_patch({"metadata": {"finalizers": finalizers}}))
+        rig.edit(killSwitch=True)
+        rig.delete()
         await asyncio.sleep(0.2)
-        await one.edit(killSwitch=False)
+        rig.edit(killSwitch=False)
         await asyncio.sleep(600)
-        assert await gone(one)
-        assert await leftovers(one.system) == []
-        found = await one.find(SCHEDULED_MACHINES)
+        assert gone(rig)
+        assert await leftovers(rig.system) == []
+        found = rig.find()
         assert found is not None
-        assert found.head.finalizers == ("test/keep",)
-        assert names.FINALIZER not in found.head.finalizers
+        assert found["metadata"]["finalizers"] == ("test/keep",)
+        assert names.FINALIZER not in found["metadata"]["finalizers"]
 
 
 @pytest.mark.parametrize("edit", [{"enabled": False}, {"overrides": [{"name": "off", "active": False}]}])
 async def test_a_schedule_that_is_being_deleted_follows_edits_after_a_restart(
     fivespot_cluster: EmbeddedCluster, edit: dict[str, Any]
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, running):
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
         client = fivespot_cluster.client
         held = await client.patch(SWITCHES, KEY, merge_patch({"metadata": {"finalizers": ["example.com/hold"]}}))
         await client.delete(SWITCHES, KEY, uid=held.head.uid)
-        await running.kill()
-        async with one.manager():
+        await rig.running.kill()
+        async with rig.manager():
             await asyncio.sleep(30)
-            assert await one.machine() is not None
+            assert rig.find_machine() is not None
             await client.patch(SWITCHES, KEY, merge_patch({"spec": edit}))
             await asyncio.sleep(120)
-        assert await one.machine() is None
+        assert rig.find_machine() is None

@@ -25,7 +25,7 @@ from fivespot.testing.cluster import START, EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail
 from simulation.fleet import add_machine, add_switch
-from unit.controllers.one_machine import KEY, One, one_machine
+from support.rig import KEY, Rig, is_deleting, one_machine, uid
 
 
 def instant(text: str) -> datetime:
@@ -37,17 +37,17 @@ def instant(text: str) -> datetime:
 
 @pytest.mark.contract("B5.5")
 async def test_an_edit_at_the_last_moment_stops_the_deletion(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="10s") as (one, _):
-        machine = await one.machine()
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="10s") as rig:
+        machine = rig.find_machine()
         assert machine is not None
-        await one.edit(enabled=False)
+        rig.edit(enabled=False)
         await asyncio.sleep(5)
-        one.before("patch", "scheduledmachines/status", lambda: one.edit(enabled=True))
+        rig.before("patch", "scheduledmachines/status", lambda: rig.edit(enabled=True))
         await asyncio.sleep(60)
-        left = await one.machine()
+        left = rig.find_machine()
         assert left is not None
-        assert (left.head.uid, left.head.deleting) == (machine.head.uid, False)
-        assert (await one.status())["phase"] == "Active"
+        assert (uid(left), is_deleting(left)) == (uid(machine), False)
+        assert rig.status["phase"] == "Active"
 
 
 @pytest.mark.contract("B5.5", "B2.8")
@@ -59,19 +59,19 @@ async def test_a_deletion_holds_only_for_the_machine_as_it_was_decided_on(
         change = {"metadata": {"annotations": {"someone.example/acted": ""}}}
         await fivespot_cluster.client.patch(MACHINES, KEY, merge_patch(change))
         if reverse:
-            await one.edit(enabled=True)
+            rig.edit(enabled=True)
 
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
-        machine = await one.machine()
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
+        machine = rig.find_machine()
         assert machine is not None
-        one.before("delete", "machines", touch)
-        await one.edit(enabled=False)
+        rig.before("delete", "machines", touch)
+        rig.edit(enabled=False)
         await asyncio.sleep(120)
-        left = await one.machine()
+        left = rig.find_machine()
         if reverse:
             assert left is not None
-            assert left.head.uid == machine.head.uid
-            assert not left.head.deleting
+            assert uid(left) == uid(machine)
+            assert not is_deleting(left)
         else:
             assert left is None, "it is decided anew, and as before"
 
@@ -81,21 +81,21 @@ async def test_a_machine_that_is_lost_to_a_late_deletion_is_replaced_without_bac
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
     """A deposed leader's request that was on its way when the shutdown was cancelled."""
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="10m") as (one, _):
-        await one.edit(enabled=False)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="10m") as rig:
+        rig.edit(enabled=False)
         await asyncio.sleep(10)
-        await one.edit(enabled=True)
+        rig.edit(enabled=True)
         await asyncio.sleep(5)
-        machine = await one.machine()
+        machine = rig.find_machine()
         assert machine is not None
-        await fivespot_cluster.client.delete(MACHINES, KEY, uid=machine.head.uid)
+        await fivespot_cluster.client.delete(MACHINES, KEY, uid=uid(machine))
         await asyncio.sleep(60)
-        other = await one.machine()
+        other = rig.find_machine()
         assert other is not None
-        assert other.head.uid != machine.head.uid
-        status = await one.status()
+        assert uid(other) != uid(machine)
+        status = rig.status
         assert "replacements" not in status
-        assert not await one.events("MachineLost")
+        assert not rig.events("MachineLost")
 
 
 # The kill switch ----------------------------------------------------------------------------------------------------
@@ -106,14 +106,14 @@ async def test_a_machine_that_is_lost_to_a_late_deletion_is_replaced_without_bac
 async def test_a_preparation_that_fails_does_not_hold_back_the_kill_switch(
     fivespot_cluster: EmbeddedCluster, fault: Fail
 ) -> None:
-    async with one_machine(fivespot_cluster) as (one, _):
-        one.fail(fault, "patch", "machines")
-        await one.edit(killSwitch=True)
+    async with one_machine(fivespot_cluster) as rig:
+        rig.fail(fault, "patch", "machines")
+        rig.edit(killSwitch=True)
         await asyncio.sleep(10)
-        machine = await one.machine()
-        assert machine is None or machine.head.deleting
+        machine = rig.find_machine()
+        assert machine is None or is_deleting(machine)
         await asyncio.sleep(600)
-        assert (await one.status())["phase"] == "Terminated"
+        assert rig.status["phase"] == "Terminated"
 
 
 @pytest.mark.contract("B2.5")
@@ -121,65 +121,65 @@ async def test_a_preparation_that_fails_does_not_hold_back_the_kill_switch(
 async def test_a_preparation_that_fails_does_not_hold_back_the_end_of_a_machine_taken_over(
     fivespot_cluster: EmbeddedCluster, fault: Fail
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, running):
-        await running.kill()
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
+        await rig.running.kill()
         spec = {"deletion": None}
         metadata = {"annotations": {names.ANNOTATION_TEMPLATE_HASH: None}}
         await fivespot_cluster.client.patch(MACHINES, KEY, merge_patch({"metadata": metadata, "spec": spec}))
-        one.fail(fault, "patch", "machines")
-        async with one.manager():
+        rig.fail(fault, "patch", "machines")
+        async with rig.manager():
             await asyncio.sleep(10)
-            await one.turn(on=False)
+            rig.active(False)
             await asyncio.sleep(900)
-            assert (await one.status())["phase"] == "Inactive"
+            assert rig.status["phase"] == "Inactive"
 
 
 NO_DRAIN = "machine.cluster.x-k8s.io/exclude-node-draining"
 
 
-async def begin_a_drain_that_lasts(one: One) -> None:
+async def begin_a_drain_that_lasts(rig: Rig) -> None:
     """Take the machine away while a finalizer of another controller keeps it."""
     held = merge_patch({"metadata": {"finalizers": ["example.com/held"]}})
-    await one.cluster.client.patch(MACHINES, KEY, held)
-    await one.turn(on=False)
+    await rig.client.patch(MACHINES, KEY, held)
+    rig.active(False)
     await asyncio.sleep(30)
-    machine = await one.machine()
+    machine = rig.find_machine()
     assert machine is not None
-    assert machine.head.deleting
-    assert NO_DRAIN not in machine.head.annotations
+    assert is_deleting(machine)
+    assert NO_DRAIN not in machine["metadata"]["annotations"]
 
 
-async def touch(one: One, count: int) -> None:
+async def touch(rig: Rig, count: int) -> None:
     """Change the Machine as Cluster API does while it drains."""
-    await one.cluster.client.patch(MACHINES, KEY, merge_patch({"metadata": {"labels": {"touched": str(count)}}}))
+    await rig.client.patch(MACHINES, KEY, merge_patch({"metadata": {"labels": {"touched": str(count)}}}))
 
 
 @pytest.mark.contract("B2.6")
 async def test_the_kill_switch_stops_a_drain_though_cluster_api_changes_the_machine_first(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
-        await begin_a_drain_that_lasts(one)
-        change = one.before("patch", "machines", lambda: touch(one, 0))
-        await one.edit(killSwitch=True)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
+        await begin_a_drain_that_lasts(rig)
+        change = rig.before("patch", "machines", lambda: touch(rig, 0))
+        rig.edit(killSwitch=True)
         await asyncio.sleep(5)
         assert change.done
-        machine = await one.machine()
+        machine = rig.find_machine()
         assert machine is not None
-        assert NO_DRAIN in machine.head.annotations
+        assert NO_DRAIN in machine["metadata"]["annotations"]
 
 
 @pytest.mark.contract("B2.6")
 async def test_a_refused_preparation_is_retried_when_it_is_due_though_the_machine_changes_in_between(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
-        await begin_a_drain_that_lasts(one)
-        refused = one.fail(Fail(403), "patch", "machines")
-        await one.edit(killSwitch=True)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
+        await begin_a_drain_that_lasts(rig)
+        refused = rig.fail(Fail(403), "patch", "machines")
+        rig.edit(killSwitch=True)
         await asyncio.sleep(1)
         assert refused.count == 1
-        await touch(one, 1)
+        await touch(rig, 1)
         # The first delay is 30 s, a little more or less.
         await asyncio.sleep(40)
         assert refused.count == 2
@@ -189,33 +189,33 @@ async def test_a_refused_preparation_is_retried_when_it_is_due_though_the_machin
 async def test_a_machine_that_survives_the_kill_switch_is_drained_again_later(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster) as (one, _):
-        one.fail(Fail(403), "delete", "machines")
-        await one.edit(killSwitch=True)
+    async with one_machine(fivespot_cluster) as rig:
+        rig.fail(Fail(403), "delete", "machines")
+        rig.edit(killSwitch=True)
         await asyncio.sleep(10)
-        machine = await one.machine()
+        machine = rig.find_machine()
         assert machine is not None
-        assert "machine.cluster.x-k8s.io/exclude-node-draining" in machine.head.annotations
-        await one.edit(killSwitch=False)
+        assert "machine.cluster.x-k8s.io/exclude-node-draining" in machine["metadata"]["annotations"]
+        rig.edit(killSwitch=False)
         await asyncio.sleep(10)
-        machine = await one.machine()
+        machine = rig.find_machine()
         assert machine is not None
-        assert "machine.cluster.x-k8s.io/exclude-node-draining" not in machine.head.annotations
-        assert (await one.status())["phase"] == "Active"
+        assert "machine.cluster.x-k8s.io/exclude-node-draining" not in machine["metadata"]["annotations"]
+        assert rig.status["phase"] == "Active"
 
 
 @pytest.mark.contract("B6.2")
 async def test_the_kill_switch_on_a_paused_cluster_says_what_it_waits_for(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster) as (one, _):
-        await one.pause_cluster(on=True)
+    async with one_machine(fivespot_cluster) as rig:
+        rig.pause_cluster(on=True)
         await asyncio.sleep(5)
-        await one.edit(killSwitch=True)
+        rig.edit(killSwitch=True)
         await asyncio.sleep(3600)
-        machine = await one.machine()
+        machine = rig.find_machine()
         assert machine is not None
-        assert machine.head.deleting
-        assert (await one.condition("Paused"))["status"] == "True"
-        assert "Cluster prod is paused, so Cluster API does not remove the machine" in (await one.status())["message"]
+        assert is_deleting(machine)
+        assert rig.condition("Paused")["status"] == "True"
+        assert "Cluster prod is paused, so Cluster API does not remove the machine" in rig.status["message"]
 
 
 # Grace --------------------------------------------------------------------------------------------------------------
@@ -226,23 +226,23 @@ async def test_the_kill_switch_on_a_paused_cluster_says_what_it_waits_for(fivesp
 async def test_another_cause_restarts_no_grace_and_costs_no_write_for_each_try(
     fivespot_cluster: EmbeddedCluster, cause: str
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="4h") as (one, _):
-        await one.edit(enabled=False)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="4h") as rig:
+        rig.edit(enabled=False)
         await asyncio.sleep(60)
-        begun = (await one.status())["shutdownRequestedTime"]
-        one.fail(Fail(500), "delete", "machines")
-        writes = one.watch("patch", "scheduledmachines/status")
+        begun = rig.status["shutdownRequestedTime"]
+        rig.fail(Fail(500), "delete", "machines")
+        writes = rig.watch("patch", "scheduledmachines/status")
         if cause == "delete":
-            await one.delete()
+            rig.delete()
         else:
-            await one.edit(killSwitch=True)
+            rig.edit(killSwitch=True)
         await asyncio.sleep(3600)
-        assert (await one.status())["shutdownRequestedTime"] == begun
+        assert rig.status["shutdownRequestedTime"] == begun
         assert len(writes.sent) < 5
         if cause == "killSwitch":
-            await one.edit(killSwitch=False)
+            rig.edit(killSwitch=False)
             await asyncio.sleep(60)
-            due = instant((await one.status())["nextCleanup"])
+            due = instant(rig.status["nextCleanup"])
             assert due - instant(begun) == timedelta(hours=4)
 
 
@@ -263,77 +263,77 @@ async def clock() -> SetClock:
 
 
 @contextlib.asynccontextmanager
-async def with_clock(clock: SetClock, **spec: Any) -> AsyncIterator[One]:
+async def with_clock(clock: SetClock, **spec: Any) -> AsyncIterator[Rig]:
     async with (
         EmbeddedCluster(clock=clock) as cluster,
-        one_machine(cluster, **spec) as (one, _),
+        one_machine(cluster, **spec) as rig,
     ):
-        yield one
+        yield rig
 
 
 @pytest.mark.contract("B1.21")
 @pytest.mark.usefixtures("fivespot_cluster")
 async def test_grace_ends_when_the_wall_clock_says_so_though_it_was_set_forward(clock: SetClock) -> None:
-    async with with_clock(clock, gracefulShutdownTimeout="6h") as one:
-        await one.edit(enabled=False)
+    async with with_clock(clock, gracefulShutdownTimeout="6h") as rig:
+        rig.edit(enabled=False)
         await asyncio.sleep(60)
-        due = instant((await one.status())["nextCleanup"])
+        due = instant(rig.status["nextCleanup"])
         clock.by = timedelta(hours=5)
         await asyncio.sleep((due - clock.now()).total_seconds() - 60)
-        machine = await one.machine()
+        machine = rig.find_machine()
         assert machine is not None
-        assert not machine.head.deleting
+        assert not is_deleting(machine)
         await asyncio.sleep(120)
-        machine = await one.machine()
-        assert machine is None or machine.head.deleting
+        machine = rig.find_machine()
+        assert machine is None or is_deleting(machine)
 
 
 @pytest.mark.contract("B3.3")
 @pytest.mark.usefixtures("fivespot_cluster")
 async def test_a_deletion_is_overdue_when_the_wall_clock_says_so_though_it_was_set_forward(clock: SetClock) -> None:
-    async with with_clock(clock, settings={"force_finalizer_on_timeout": True}) as one:
-        await one.cluster.client.patch(MACHINES, KEY, merge_patch({"metadata": {"finalizers": ["example.com/held"]}}))
-        await one.delete()
+    async with with_clock(clock, settings={"force_finalizer_on_timeout": True}) as rig:
+        await rig.client.patch(MACHINES, KEY, merge_patch({"metadata": {"finalizers": ["example.com/held"]}}))
+        rig.delete()
         await asyncio.sleep(30)
         clock.by = timedelta(hours=1)
         await asyncio.sleep(15)
-        assert await one.find(_scheduled_machines()) is None
+        assert rig.child(_scheduled_machines()) is None
 
 
 @pytest.mark.contract("B6.2")
 @pytest.mark.usefixtures("fivespot_cluster")
 async def test_a_hold_ends_when_the_wall_clock_says_so_though_it_was_set_forward(clock: SetClock) -> None:
-    async with with_clock(clock, on=False) as one:
+    async with with_clock(clock, on=False) as rig:
         hold = {names.ANNOTATION_PAUSED: Pause(until=clock.now() + timedelta(hours=1)).encode()}
-        await one.cluster.client.patch(_scheduled_machines(), KEY, merge_patch({"metadata": {"annotations": hold}}))
-        await one.turn(on=True)
+        await rig.client.patch(_scheduled_machines(), KEY, merge_patch({"metadata": {"annotations": hold}}))
+        rig.active(True)
         await asyncio.sleep(5)
-        assert not await one.is_up()
+        assert not rig.is_up
         clock.by = timedelta(hours=1)
         await asyncio.sleep(15)
-        assert await one.is_up()
+        assert rig.is_up
 
 
 @pytest.mark.contract("B1.22")
 async def test_a_changed_reference_that_never_resolved_has_five_minutes_from_the_change(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="15m") as (one, running):
-        await one.edit(enabled=False)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="15m") as rig:
+        rig.edit(enabled=False)
         await asyncio.sleep(14 * 60)
-        await one.edit(enabled=True, schedule={"name": "never"})
+        rig.edit(enabled=True, schedule={"name": "never"})
         await asyncio.sleep(10)
-        due = instant((await one.status())["nextCleanup"])
+        due = instant(rig.status["nextCleanup"])
         assert due - fivespot_cluster.clock.now() > timedelta(minutes=4, seconds=45)
-        await running.kill()
-        async with one.manager():
+        await rig.running.kill()
+        async with rig.manager():
             await asyncio.sleep(240)
-            machine = await one.machine()
+            machine = rig.find_machine()
             assert machine is not None
-            assert not machine.head.deleting
+            assert not is_deleting(machine)
             await asyncio.sleep(120)
-            machine = await one.machine()
-            assert machine is None or machine.head.deleting
+            machine = rig.find_machine()
+            assert machine is None or is_deleting(machine)
 
 
 @pytest.mark.contract("B1.22")
@@ -343,20 +343,23 @@ async def test_a_changed_reference_that_never_resolved_has_five_minutes_from_the
 async def test_an_earlier_cause_does_not_shorten_the_five_minutes_of_a_changed_reference(
     fivespot_cluster: EmbeddedCluster, earlier: dict[str, Any]
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="5m") as (one, _):
-        await (one.turn(on=False) if "enabled" in earlier else one.edit(schedule=earlier))
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="5m") as rig:
+        if "enabled" in earlier:
+            rig.active(False)
+        else:
+            rig.edit(schedule=earlier)
         await asyncio.sleep(290)
-        await one.edit(schedule={"name": "never"})
+        rig.edit(schedule={"name": "never"})
         await asyncio.sleep(295)
-        assert await one.is_up()
+        assert rig.is_up
         await asyncio.sleep(10)
-        assert not await one.is_up()
+        assert not rig.is_up
 
 
 @pytest.mark.contract("B1.22")
 async def test_a_reference_that_is_missing_from_the_start_says_so(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster) as (one, _):
-        await add_machine(one.system, "lost", "nowhere", kind="ManualSchedule")
+    async with one_machine(fivespot_cluster) as rig:
+        await add_machine(rig.system, "lost", "nowhere", kind="ManualSchedule")
         await asyncio.sleep(30)
         found = await fivespot_cluster.client.get(_scheduled_machines(), Key("default", "lost"))
         message = found.decode()["status"]["message"]
@@ -370,8 +373,8 @@ async def test_a_reference_that_is_missing_from_the_start_says_so(fivespot_clust
 async def test_a_reference_that_never_resolved_is_not_called_outside_the_schedule(
     fivespot_cluster: EmbeddedCluster, kind: str, cause: str
 ) -> None:
-    async with one_machine(fivespot_cluster) as (one, _):
-        await add_machine(one.system, "lost", "nowhere", kind=kind)
+    async with one_machine(fivespot_cluster) as rig:
+        await add_machine(rig.system, "lost", "nowhere", kind=kind)
         await asyncio.sleep(30)
         found = await fivespot_cluster.client.get(_scheduled_machines(), Key("default", "lost"))
         message = found.decode()["status"]["message"]
@@ -409,11 +412,11 @@ class Quota:
 async def test_back_off_does_not_depend_on_the_servers_words(
     fivespot_cluster: EmbeddedCluster, words: str, most: int
 ) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
+    async with one_machine(fivespot_cluster, on=False) as rig:
         quota = Quota(words)
-        one.fail(quota, "create", "machines")
-        writes = one.watch("patch", "scheduledmachines/status")
-        await one.turn(on=True)
+        rig.fail(quota, "create", "machines")
+        writes = rig.watch("patch", "scheduledmachines/status")
+        rig.active(True)
         await asyncio.sleep(3600)
         assert quota.tries <= 18
         assert len(writes.sent) <= most
@@ -424,53 +427,53 @@ async def test_back_off_does_not_depend_on_the_servers_words(
 async def test_nothing_is_deleted_under_a_machine_whose_owner_reference_was_taken_off(
     fivespot_cluster: EmbeddedCluster, end: str
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="1h") as (one, _):
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="1h") as rig:
         await fivespot_cluster.client.patch(MACHINES, KEY, merge_patch({"metadata": {"ownerReferences": None}}))
         await asyncio.sleep(5)
         match end:
             case "schedule":
-                await one.turn(on=False)
+                rig.active(False)
             case "disabled":
-                await one.edit(enabled=False)
+                rig.edit(enabled=False)
             case "killed":
-                await one.edit(killSwitch=True)
+                rig.edit(killSwitch=True)
             case _:
-                await one.delete()
+                rig.delete()
         await asyncio.sleep(2 * 3600)
-        machine = await one.machine()
+        machine = rig.find_machine()
         assert machine is not None
-        assert not machine.head.deleting
-        for kind in (one.system.family.bootstrap, one.system.family.machine):
-            child = await one.find(kind)
+        assert not is_deleting(machine)
+        for kind in (rig.system.family.bootstrap, rig.system.family.machine):
+            child = rig.child(kind)
             assert child is not None
-            assert not child.head.deleting
+            assert not is_deleting(child)
         if end != "deleted":
-            assert (await one.condition("Ready"))["status"] == "False", "the machine runs on"
-            assert "no longer controlled" in (await one.status())["message"]
+            assert rig.condition("Ready")["status"] == "False", "the machine runs on"
+            assert "no longer controlled" in rig.status["message"]
 
 
 @pytest.mark.contract("B8.3")
 async def test_deletions_in_two_namespaces_take_turns_under_the_limit(fivespot_cluster: EmbeddedCluster) -> None:
     settings = {"max_deletions_per_minute": 1}
-    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as (one, _):
+    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as rig:
         namespace = await fivespot_cluster.namespace("many")
-        await one.system.add_cluster(namespace)
-        await add_switch(one.system, "all", enabled=True, namespace=namespace)
+        await rig.system.add_cluster(namespace)
+        await add_switch(rig.system, "all", enabled=True, namespace=namespace)
         for number in range(10):
             options = {"kind": "ManualSchedule", "gracefulShutdownTimeout": "0s"}
-            await add_machine(one.system, f"m-{number}", "all", namespace=namespace, **options)
+            await add_machine(rig.system, f"m-{number}", "all", namespace=namespace, **options)
         await asyncio.sleep(60)
         switch = _switches()
         await fivespot_cluster.client.patch(switch, Key(namespace, "all"), merge_patch({"spec": {"enabled": False}}))
         await asyncio.sleep(5)
-        await one.turn(on=False)
+        rig.active(False)
         await asyncio.sleep(5)
-        status = await one.status()
+        status = rig.status
         if status["phase"] == "ShuttingDown":
-            assert (await one.condition("Ready"))["reason"] == "DeletionRateLimited"
+            assert rig.condition("Ready")["reason"] == "DeletionRateLimited"
             assert instant(status["nextCleanup"]) - fivespot_cluster.clock.now() < timedelta(minutes=2)
         await asyncio.sleep(150)
-        assert (await one.status())["phase"] == "Inactive"
+        assert rig.status["phase"] == "Inactive"
 
 
 def _switches() -> Any:
@@ -481,21 +484,21 @@ def _switches() -> Any:
 
 async def test_a_machine_that_is_off_takes_no_turn_to_be_deleted(fivespot_cluster: EmbeddedCluster) -> None:
     limit = {"max_deletions_per_minute": 1}
-    async with one_machine(fivespot_cluster, settings=limit, gracefulShutdownTimeout="0s") as (one, _):
-        await add_machine(one.system, "idle", "web", kind="ManualSchedule", enabled=False)
+    async with one_machine(fivespot_cluster, settings=limit, gracefulShutdownTimeout="0s") as rig:
+        await add_machine(rig.system, "idle", "web", kind="ManualSchedule", enabled=False)
         await asyncio.sleep(5)
-        deletions = one.watch("delete", "machines")
-        await one.turn(on=False)
+        deletions = rig.watch("delete", "machines")
+        rig.active(False)
         await asyncio.sleep(5)
         assert deletions.sent
 
 
 async def test_a_deleted_scheduled_machine_leaves_no_failing_run(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        assert (await one.status())["phase"] == "Inactive"
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        assert rig.status["phase"] == "Inactive"
         with capture_logs() as logs:
-            await one.cluster.client.patch(_scheduled_machines(), KEY, merge_patch({"metadata": {"finalizers": None}}))
-            await one.delete()
+            await rig.client.patch(_scheduled_machines(), KEY, merge_patch({"metadata": {"finalizers": None}}))
+            rig.delete()
             await asyncio.sleep(60)
         assert not [entry for entry in logs if entry["log_level"] == "error"]
 
@@ -503,17 +506,17 @@ async def test_a_deleted_scheduled_machine_leaves_no_failing_run(fivespot_cluste
 async def test_each_loss_of_the_schedule_is_reported_after_two_seconds(
     fivespot_cluster: EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
+    async with one_machine(fivespot_cluster, on=False) as rig:
         parse = Mock(wraps=read_spec)
         monkeypatch.setattr("fivespot.controllers.scheduledmachine.observe.snapshot_source.read_spec", parse)
         for _loss in range(2):
-            switch = await one.cluster.client.get(_switches(), KEY)
-            await one.cluster.client.delete(_switches(), KEY, uid=switch.head.uid)
+            switch = await rig.client.get(_switches(), KEY)
+            await rig.client.delete(_switches(), KEY, uid=switch.head.uid)
             await asyncio.sleep(1)
-            assert (await one.status())["spotSchedule"]["resolved"]
+            assert rig.status["spotSchedule"]["resolved"]
             await asyncio.sleep(2)
-            assert not (await one.status())["spotSchedule"]["resolved"]
-            await add_switch(one.system, "web", enabled=False)
+            assert not rig.status["spotSchedule"]["resolved"]
+            await add_switch(rig.system, "web", enabled=False)
             await asyncio.sleep(30)
         assert not parse.called, "an unchanged spec is not parsed again"
 
@@ -528,11 +531,11 @@ async def test_a_refused_preparation_causes_no_run_before_its_back_off_ends(
         results.append(await reconcile(self, key))
         return results[-1]
 
-    async with one_machine(fivespot_cluster) as (one, _):
+    async with one_machine(fivespot_cluster) as rig:
         monkeypatch.setattr(MachineReconciler, "reconcile", recorded)
-        refused = one.fail(Fail(403), "patch", "machines")
+        refused = rig.fail(Fail(403), "patch", "machines")
         marked = merge_patch({"metadata": {"annotations": {names.ANNOTATION_DRAIN_EXCLUDED_BY: "killSwitch"}}})
-        await one.cluster.client.patch(MACHINES, KEY, marked)
+        await rig.client.patch(MACHINES, KEY, marked)
         await asyncio.sleep(5)
         assert refused.count == 1
         assert all(result.requeue_after is None or result.requeue_after > 5 for result in results)
@@ -541,16 +544,16 @@ async def test_a_refused_preparation_causes_no_run_before_its_back_off_ends(
 async def test_a_dry_run_keeps_no_turn_from_other_machines(
     fivespot_cluster: EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, running):
-        await add_machine(one.system, "other", "web", kind="ManualSchedule", gracefulShutdownTimeout="0s")
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
+        await add_machine(rig.system, "other", "web", kind="ManualSchedule", gracefulShutdownTimeout="0s")
         await asyncio.sleep(5)
-        await running.kill()
+        await rig.running.kill()
         for key in (KEY, Key("default", "other")):
-            await one.cluster.client.patch(_scheduled_machines(), key, merge_patch({"spec": {"enabled": False}}))
+            await rig.client.patch(_scheduled_machines(), key, merge_patch({"spec": {"enabled": False}}))
         limit = MachineSettings(max_deletions_per_minute=1)
         note = Mock()
         monkeypatch.setattr("fivespot.runtime.manager.PlanBook.note", note)
-        async with one.system.manager(controllers=ControllerSettings(dry_run=True), machine_settings=limit):
+        async with rig.system.manager(controllers=ControllerSettings(dry_run=True), machine_settings=limit):
             await asyncio.sleep(30)
         assert {key.name for (_, key, plan), _ in note.call_args_list if "DeleteMachine" in plan.get("steps", ())} == {
             "web",

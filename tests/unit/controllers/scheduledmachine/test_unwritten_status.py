@@ -12,7 +12,7 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail
 from simulation.fleet import SWITCHES
-from unit.controllers.one_machine import KEY, one_machine
+from support.rig import KEY, one_machine
 
 STATUS = "scheduledmachines/status"
 
@@ -20,24 +20,24 @@ STATUS = "scheduledmachines/status"
 @pytest.mark.contract("B1.21")
 @pytest.mark.parametrize("code", [403, 413, 500])
 async def test_grace_ends_though_its_start_cannot_be_written(fivespot_cluster: EmbeddedCluster, code: int) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="2m") as (one, _):
-        one.fail(Fail(code), "patch", STATUS)
-        await one.turn(on=False)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="2m") as rig:
+        rig.fail(Fail(code), "patch", STATUS)
+        rig.active(False)
         await asyncio.sleep(115)
-        assert await one.is_up()
+        assert rig.is_up
         await asyncio.sleep(45)
-        assert not await one.is_up()
+        assert not rig.is_up
 
 
 @pytest.mark.contract("B5.5")
 async def test_an_edit_at_the_last_moment_stops_a_deletion_that_cannot_be_announced(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="2m") as (one, _):
-        one.fail(Fail(500), "patch", STATUS)
-        edit = one.before("get", "scheduledmachines", lambda: one.edit(enabled=True))
-        deletions = one.watch("delete", "machines")
-        await one.edit(enabled=False)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="2m") as rig:
+        rig.fail(Fail(500), "patch", STATUS)
+        edit = rig.before("get", "scheduledmachines", lambda: rig.edit(enabled=True))
+        deletions = rig.watch("delete", "machines")
+        rig.edit(enabled=False)
         await asyncio.sleep(200)
         assert edit.done
         assert not deletions.sent
@@ -47,15 +47,15 @@ async def test_an_edit_at_the_last_moment_stops_a_deletion_that_cannot_be_announ
 async def test_a_cancelled_shutdown_that_status_still_shows_does_not_shorten_the_next_grace(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="2m") as (one, _):
-        await one.edit(enabled=False)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="2m") as rig:
+        rig.edit(enabled=False)
         await asyncio.sleep(10)
-        one.fail(Fail(403), "patch", STATUS)
-        await one.edit(enabled=True)
+        rig.fail(Fail(403), "patch", STATUS)
+        rig.edit(enabled=True)
         await asyncio.sleep(150)
-        await one.edit(enabled=False)
+        rig.edit(enabled=False)
         await asyncio.sleep(115)
-        assert await one.is_up()
+        assert rig.is_up
 
 
 @pytest.mark.contract("A8")
@@ -63,33 +63,33 @@ async def test_a_cancelled_shutdown_that_status_still_shows_does_not_shorten_the
 async def test_the_last_verdict_is_held_though_status_shows_the_one_before(
     fivespot_cluster: EmbeddedCluster, code: int
 ) -> None:
-    async with one_machine(fivespot_cluster, on=False, gracefulShutdownTimeout="0s") as (one, _):
-        one.fail(Fail(code), "patch", STATUS)
-        await one.turn(on=True)
+    async with one_machine(fivespot_cluster, on=False, gracefulShutdownTimeout="0s") as rig:
+        rig.fail(Fail(code), "patch", STATUS)
+        rig.active(True)
         await asyncio.sleep(20)
-        switch = await one.cluster.client.get(SWITCHES, KEY)
-        await one.cluster.client.delete(SWITCHES, KEY, uid=switch.head.uid)
+        switch = await rig.client.get(SWITCHES, KEY)
+        await rig.client.delete(SWITCHES, KEY, uid=switch.head.uid)
         await asyncio.sleep(5)
         fivespot_cluster.faults.clear()
         await asyncio.sleep(60)
-        assert await one.is_up()
-        assert (await one.status())["inSchedule"]
+        assert rig.is_up
+        assert rig.status["inSchedule"]
 
 
 @pytest.mark.contract("B7.1")
 async def test_a_lost_machine_is_replaced_and_counted_once_though_the_loss_cannot_be_written(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster) as (one, running):
-        one.fail(Fail(500), "patch", STATUS)
-        lost = await one.cluster.client.get(MACHINES, KEY)
-        await one.cluster.client.delete(MACHINES, KEY, uid=lost.head.uid)
+    async with one_machine(fivespot_cluster) as rig:
+        rig.fail(Fail(500), "patch", STATUS)
+        lost = await rig.client.get(MACHINES, KEY)
+        await rig.client.delete(MACHINES, KEY, uid=lost.head.uid)
         await asyncio.sleep(120)
-        assert await one.is_up()
+        assert rig.is_up
         fivespot_cluster.faults.clear()
         await asyncio.sleep(40)
-        assert (await one.status())["replacements"]["count"] == 1
-        text = running.manager.context.metrics.render().decode()
+        assert rig.status["replacements"]["count"] == 1
+        text = rig.running.manager.context.metrics.render().decode()
         assert [line[-3:] for line in text.splitlines() if line.startswith("fivespot_machine_replacements")] == ["1.0"]
 
 
@@ -97,33 +97,33 @@ async def test_a_lost_machine_is_replaced_and_counted_once_though_the_loss_canno
 async def test_a_new_leader_does_not_count_grace_from_the_shutdown_of_an_earlier_machine(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="1m") as (one, running):
-        await one.edit(enabled=False)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="1m") as rig:
+        rig.edit(enabled=False)
         await asyncio.sleep(10)
-        one.fail(Fail(403), "patch", STATUS)
+        rig.fail(Fail(403), "patch", STATUS)
         await asyncio.sleep(120)
-        assert await one.machine() is None
-        await one.edit(enabled=True)
+        assert rig.find_machine() is None
+        rig.edit(enabled=True)
         await asyncio.sleep(20)
-        await running.kill()
+        await rig.running.kill()
         fivespot_cluster.faults.clear()
-        await one.edit(enabled=False)
-        async with one.manager():
+        rig.edit(enabled=False)
+        async with rig.manager():
             await asyncio.sleep(50)
-            assert await one.is_up()
+            assert rig.is_up
 
 
 @pytest.mark.contract("B4.6")
 async def test_a_status_that_another_writer_undoes_is_corrected_once_a_second_and_reported(fivespot_cluster):
-    async with one_machine(fivespot_cluster) as (one, _):
+    async with one_machine(fivespot_cluster) as rig:
         undone = 0
         for _ in range(100):
-            if (await one.status())["phase"] == "Active":
+            if rig.status["phase"] == "Active":
                 patch = merge_patch({"status": {"phase": "Pending"}})
-                await one.cluster.client.patch(SCHEDULED_MACHINES, KEY, patch, subresource="status")
+                await rig.client.patch(SCHEDULED_MACHINES, KEY, patch, subresource="status")
                 undone += 1
             await asyncio.sleep(0.1)
         assert 8 <= undone <= 11
         await asyncio.sleep(2)
-        assert (await one.status())["phase"] == "Active"
-        assert len(await one.events("AnotherWriter")) == 1
+        assert rig.status["phase"] == "Active"
+        assert len(rig.events("AnotherWriter")) == 1

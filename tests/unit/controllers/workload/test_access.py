@@ -18,7 +18,7 @@ from fivespot.runtime import Key, merge_patch
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.faults import Fail, Latency, Refuse, Rule
-from support.workload import REACHABLE, kubeconfig, workload_rig
+from support.workload import REACHABLE, install_rule, kubeconfig, put_secret, why, workload_rig
 
 pytestmark = pytest.mark.virtual_time
 
@@ -38,22 +38,22 @@ async def remove(rig, resource, key):
 
 @pytest.mark.contract("F1")
 async def test_only_an_object_that_needs_access_in_a_namespace_that_has_it_is_connected(rig):
-    await rig.add("plain")
-    await rig.add("web", killIfCommands=["trader"])
+    rig.named("plain").create()
+    rig.create(killIfCommands=["trader"])
     async with rig.manager(namespaces=(names.SYSTEM_NAMESPACE,)):
         await asyncio.sleep(30)
-        assert (rig.connected, await rig.condition(REACHABLE)) == ([], None)
+        assert (rig.probe.connected, rig.state(REACHABLE)) == ([], None)
     async with rig.manager() as running:
         await asyncio.sleep(30)
-        assert (await rig.condition(REACHABLE), await rig.condition(REACHABLE, "plain")) == (UP, None)
-        assert rig.access.node_of(Key("default", "plain")) is None
-        assert rig.access.node_of(Key("default", "web")).node.head.name == (await rig.node())["metadata"]["name"]
+        assert (rig.state(REACHABLE), rig.named("plain").state(REACHABLE)) == (UP, None)
+        assert rig.probe.access.node_of(Key("default", "plain")) is None
+        assert rig.probe.access.node_of(Key("default", "web")).node.head.name == rig.node()["metadata"]["name"]
         assert b'fivespot_cluster_reachable{cluster="default/prod"} 1' in running.manager.context.metrics.render()
 
-        await rig.edit(killIfCommands=None)
-        await rig.turn(on=False)
+        rig.edit(killIfCommands=None)
+        rig.active(False)
         await asyncio.sleep(400)
-        assert await rig.condition(REACHABLE) is None
+        assert rig.state(REACHABLE) is None
         assert b"default/prod" not in running.manager.context.metrics.render()
 
 
@@ -72,29 +72,29 @@ async def test_only_an_object_that_needs_access_in_a_namespace_that_has_it_is_co
     ids=["no Secret", "no key", "no YAML", "plugin", "TLS name", "host", "path"],
 )
 async def test_a_reference_that_cannot_be_used_has_no_fallback_and_the_machine_opens(rig, text, key, reason, capsys):
-    asked = [rig.requests(token) for token in ("prod", "s3cret")]
+    asked = [rig.probe.requests(token) for token in ("prod", "s3cret")]
     if text is not None:
-        await rig.put_secret("own", text, key)
-    await rig.add(kubeconfigSecretRef={"name": "own"})
+        put_secret(rig, "own", text, key)
+    rig.create(kubeconfigSecretRef={"name": "own"})
     async with rig.manager():
         await asyncio.sleep(60)
-        assert await rig.condition(REACHABLE) == ("False", reason)
-        assert (await rig.status())["ready"]
+        assert rig.state(REACHABLE) == ("False", reason)
+        assert rig.status["ready"]
         assert [each.sent for each in asked] == [[], []]
-        assert "s3cret" not in str(await rig.status()) + str(capsys.readouterr())
+        assert "s3cret" not in str(rig.status) + str(capsys.readouterr())
 
-        await rig.put_secret("own", kubeconfig("own"))
+        put_secret(rig, "own", kubeconfig("own"))
         await asyncio.sleep(1)
-        assert await rig.condition(REACHABLE) == UP
+        assert rig.state(REACHABLE) == UP
 
 
 @pytest.mark.contract("F2")
 async def test_the_administrator_may_list_other_servers(rig):
-    await rig.put_secret("prod-kubeconfig", kubeconfig(server="https://Hosted.invalid/k8s/"))
-    await rig.add(nodeTaints=[TAINT])
+    put_secret(rig, "prod-kubeconfig", kubeconfig(server="https://Hosted.invalid/k8s/"))
+    rig.create(nodeTaints=[TAINT])
     async with rig.manager(servers=("https://hosted.invalid:443/k8s",)):
         await asyncio.sleep(5)
-        assert await rig.condition(REACHABLE) == UP
+        assert rig.state(REACHABLE) == UP
 
 
 @pytest.mark.contract("F2")
@@ -112,11 +112,11 @@ async def test_the_administrator_may_list_other_servers(rig):
 async def test_the_endpoint_may_be_a_url_without_a_path(rig, host, server, reason):
     endpoint = merge_patch({"spec": {"controlPlaneEndpoint": {"host": host, "port": 8443}}})
     await rig.client.patch(CLUSTERS, Key("default", "prod"), endpoint)
-    await rig.put_secret("prod-kubeconfig", kubeconfig(server=server))
-    await rig.add(nodeTaints=[TAINT])
+    put_secret(rig, "prod-kubeconfig", kubeconfig(server=server))
+    rig.create(nodeTaints=[TAINT])
     async with rig.manager():
         await asyncio.sleep(5)
-        assert (await rig.condition(REACHABLE))[1] == reason
+        assert rig.state(REACHABLE)[1] == reason
 
 
 @pytest.mark.contract("F5")
@@ -125,11 +125,11 @@ async def test_a_cluster_whose_cache_has_ended_is_reported(rig):
         async def apply(self, request, handler):
             raise RuntimeError("unforeseen")
 
-    rig.requests(fault=Bug())
-    await rig.add(nodeTaints=[TAINT])
+    rig.probe.requests(fault=Bug())
+    rig.create(nodeTaints=[TAINT])
     async with rig.manager():
         await asyncio.sleep(125)
-        assert await rig.condition(REACHABLE) == ("False", "Unreachable")
+        assert rig.state(REACHABLE) == ("False", "Unreachable")
 
 
 async def test_a_set_names_the_hosts_that_are_lent_without_protection(with_sets):
@@ -137,22 +137,22 @@ async def test_a_set_names_the_hosts_that_are_lent_without_protection(with_sets)
     await edit_set(rig, "new", "a", template={"spec": {"killIfCommands": ["java"]}})
     await edit_set(rig, "old", "b")
     await asyncio.sleep(400)
-    troubles = [(await rig.find(SETS, name))["status"]["trouble"] for name in ("new", "old")]
+    troubles = [rig.of(SETS, name).find()["status"]["trouble"] for name in ("new", "old")]
     assert [note["reason"] for [note] in troubles] == ["AgentSilent", "NotAdmitted"]
 
 
 @pytest.mark.contract("F2")
 async def test_the_node_is_the_machines_whatever_the_status_says_and_only_with_its_provider_id(rig):
     key = Key("default", "web")
-    await rig.add("other")
-    await rig.add(killIfCommands=["trader"])
+    rig.named("other").create()
+    rig.create(killIfCommands=["trader"])
     async with rig.manager():
         await asyncio.sleep(60)
-        node = await rig.node()
-        forged = {"status": {"nodeRef": {"name": (await rig.node("other"))["metadata"]["name"]}}}
+        node = rig.node()
+        forged = {"status": {"nodeRef": {"name": rig.named("other").node()["metadata"]["name"]}}}
         await rig.client.patch(SCHEDULED_MACHINES, key, merge_patch(forged), subresource="status")
         await asyncio.sleep(0.1)
-        found = rig.access.node_of(key)
+        found = rig.probe.access.node_of(key)
         assert found.node.head.uid == node["metadata"]["uid"]
 
         await rig.system.cluster_api.stop()
@@ -160,35 +160,35 @@ async def test_the_node_is_the_machines_whatever_the_status_says_and_only_with_i
         body = {"metadata": {"name": found.node.head.name}, "spec": {"providerID": "other:///host"}}
         await rig.client.create(found.link.nodes.resource, body)
         await asyncio.sleep(1)
-        assert rig.access.node_of(key) is None
+        assert rig.probe.access.node_of(key) is None
 
 
 @pytest.mark.contract("F3")
 async def test_an_object_from_before_the_rule_has_no_access_until_it_is_admitted(fivespot_cluster):
     async with workload_rig(fivespot_cluster, rule=False) as rig, rig.manager():
-        await rig.add(nodeTaints=[TAINT])
-        await rig.annotate({names.ANNOTATION_ADMITTED: "guessed"})
+        rig.create(nodeTaints=[TAINT])
+        rig.annotate({names.ANNOTATION_ADMITTED: "guessed"})
         await asyncio.sleep(10)
-        assert await rig.condition(REACHABLE) == ("False", "AdmissionPolicyMissing")
-        await rig.install_rule()
+        assert rig.state(REACHABLE) == ("False", "AdmissionPolicyMissing")
+        await install_rule(rig)
         await asyncio.sleep(10)
-        assert (await rig.condition(REACHABLE), rig.connected) == (OLD, [])
+        assert (rig.state(REACHABLE), rig.probe.connected) == (OLD, [])
 
-        name, value = re.search(r"(\S+)=(\S+)$", await rig.message(REACHABLE)).groups()
-        await rig.annotate({name: value})
+        name, value = re.search(r"(\S+)=(\S+)$", rig.condition(REACHABLE)["message"]).groups()
+        rig.annotate({name: value})
         await asyncio.sleep(1)
-        assert await rig.condition(REACHABLE) == UP
+        assert rig.state(REACHABLE) == UP
 
         # While the rule is gone anybody may edit, so the one that takes its place starts over.
         binding = Key("", names.ACCESS_POLICY_PREFIX + "default")
         spec = (await rig.client.get(BINDINGS, binding)).decode()["spec"]
         await remove(rig, BINDINGS, binding)
         await asyncio.sleep(61)
-        assert await rig.condition(REACHABLE) == ("False", "AdmissionPolicyMissing")
-        assert rig.access.node_of(Key("default", "web")) is None
+        assert rig.state(REACHABLE) == ("False", "AdmissionPolicyMissing")
+        assert rig.probe.access.node_of(Key("default", "web")) is None
         await rig.client.create(BINDINGS, {"metadata": {"name": binding.name}, "spec": spec})
         await asyncio.sleep(15)
-        assert await rig.condition(REACHABLE) == OLD
+        assert rig.state(REACHABLE) == OLD
 
 
 @pytest.fixture
@@ -196,10 +196,10 @@ async def with_sets(fivespot_cluster):
     """The sets ``old`` and ``new`` and the ScheduledMachine ``web``; only ``new`` has passed the rule."""
     async with workload_rig(fivespot_cluster, rule=False) as rig:
         await fivespot_cluster.install(set_definition())
-        await rig.add(nodeTaints=[TAINT])
-        spec = {"template": {"spec": (await rig.find(SCHEDULED_MACHINES))["spec"]}, "hosts": [], "adopt": True}
+        rig.create(nodeTaints=[TAINT])
+        spec = {"template": {"spec": rig.find()["spec"]}, "hosts": [], "adopt": True}
         await rig.client.create(SETS, {"metadata": {"name": "old", "namespace": "default"}, "spec": spec})
-        await rig.install_rule()
+        await install_rule(rig)
         await rig.client.create(SETS, {"metadata": {"name": "new", "namespace": "default"}, "spec": spec})
         async with rig.manager(), fivespot_cluster.manager(build_sets, name="fleet"):
             await asyncio.sleep(10)
@@ -214,7 +214,9 @@ async def edit_set(rig, name, *hosts, **spec):
 
 async def admit(rig, name):
     """Do what the condition's message says."""
-    kind, name, key, value = re.search(r"(\S+) (\S+) (\S+)=(\S+)$", await rig.message(REACHABLE, name)).groups()
+    kind, name, key, value = re.search(
+        r"(\S+) (\S+) (\S+)=(\S+)$", rig.named(name).condition(REACHABLE)["message"]
+    ).groups()
     resource = {"scheduledmachine": SCHEDULED_MACHINES, "scheduledmachineset": SETS}[kind]
     await rig.client.patch(resource, Key("default", name), merge_patch({"metadata": {"annotations": {key: value}}}))
     await asyncio.sleep(10)
@@ -226,28 +228,28 @@ async def test_the_members_of_a_set_from_before_the_rule_are_admitted_with_the_s
     rig = with_sets
     await edit_set(rig, "new", "a")
     await edit_set(rig, "old", "b", "c")
-    assert [await rig.condition(REACHABLE, name) for name in "abc"] == [UP, OLD, OLD]
+    assert [rig.named(name).state(REACHABLE) for name in "abc"] == [UP, OLD, OLD]
     await admit(rig, "b")
     await edit_set(rig, "old", "b", "c", "d")
-    assert [await rig.condition(REACHABLE, name) for name in "bcd"] == [UP] * 3
+    assert [rig.named(name).state(REACHABLE) for name in "bcd"] == [UP] * 3
 
 
 @pytest.mark.contract("F3")
 @pytest.mark.parametrize("how", ["adopted", "labelled"])
 async def test_a_spec_that_such_a_set_writes_has_no_access_whatever_the_object_had(with_sets, how):
     rig = with_sets
-    await rig.add("plain")
-    await rig.annotate({names.ANNOTATION_ADMITTED: await admit(rig, "web")}, "plain")
+    rig.named("plain").create()
+    rig.named("plain").annotate({names.ANNOTATION_ADMITTED: await admit(rig, "web")})
     if how == "labelled":
         label = merge_patch({"metadata": {"labels": {names.LABEL_SET: "old"}}})
         await rig.client.patch(SCHEDULED_MACHINES, Key("default", "plain"), label)
     await edit_set(rig, "old", "plain")
-    assert await rig.condition(REACHABLE, "plain") == OLD
+    assert rig.named("plain").state(REACHABLE) == OLD
 
     await edit_set(rig, "old", whenRemoved="Keep")
-    assert await rig.condition(REACHABLE, "plain") == OLD
+    assert rig.named("plain").state(REACHABLE) == OLD
     await admit(rig, "plain")
-    assert await rig.condition(REACHABLE, "plain") == UP
+    assert rig.named("plain").state(REACHABLE) == UP
 
 
 @pytest.mark.contract("F3")
@@ -260,31 +262,31 @@ async def test_an_admitted_object_keeps_its_access_in_a_new_set(with_sets):
 @pytest.mark.contract("F3.1")
 @pytest.mark.parametrize("restart", [False, True])
 async def test_access_that_outlasts_its_fields_keeps_the_kubeconfig_that_was_judged(rig, restart):
-    await rig.put_secret("team", kubeconfig("team"), "config")
-    await rig.add(kubeconfigSecretRef={"name": "team", "key": "config"}, nodeTaints=[TAINT])
+    put_secret(rig, "team", kubeconfig("team"), "config")
+    rig.create(kubeconfigSecretRef={"name": "team", "key": "config"}, nodeTaints=[TAINT])
     async with rig.manager():
         await asyncio.sleep(60)
         if not restart:
-            await rig.edit(kubeconfigSecretRef=None, nodeTaints=None)
+            rig.edit(kubeconfigSecretRef=None, nodeTaints=None)
             await asyncio.sleep(1)
-    await rig.edit(kubeconfigSecretRef=None, nodeTaints=None)
+    rig.edit(kubeconfigSecretRef=None, nodeTaints=None)
     async with rig.manager():
         await asyncio.sleep(60)
-        assert (set(rig.connected), (await rig.node())["spec"].get("taints", [])) == ({"team"}, [])
-        await rig.turn(on=False)
+        assert (set(rig.probe.connected), rig.node()["spec"].get("taints", [])) == ({"team"}, [])
+        rig.active(False)
         await asyncio.sleep(400)
-        assert "kubeconfig" not in await rig.status()
+        assert "kubeconfig" not in rig.status
 
 
 @pytest.mark.contract("F3")
 async def test_an_object_that_never_had_access_gets_none_by_losing_its_fields(with_sets):
     rig = with_sets
     await asyncio.sleep(60)
-    rule = re.search(r"=(\S+)$", await rig.message(REACHABLE))[1]
-    await rig.edit(nodeTaints=None)
-    await rig.annotate({names.ANNOTATION_ADMITTED: rule})
+    rule = re.search(r"=(\S+)$", rig.condition(REACHABLE)["message"])[1]
+    rig.edit(nodeTaints=None)
+    rig.annotate({names.ANNOTATION_ADMITTED: rule})
     await asyncio.sleep(10)
-    assert (await rig.condition(REACHABLE), rig.connected) == (None, [])
+    assert (rig.state(REACHABLE), rig.probe.connected) == (None, [])
 
 
 @pytest.mark.contract("F3")
@@ -292,7 +294,7 @@ async def test_an_object_that_never_had_access_gets_none_by_losing_its_fields(wi
 async def test_the_members_of_a_restored_set_follow_it_and_keep_their_edits(with_sets, order):
     rig = with_sets
     await edit_set(rig, "old", "a")
-    saved = [(SETS, await rig.find(SETS, "old")), (SCHEDULED_MACHINES, await rig.find(SCHEDULED_MACHINES, "a"))]
+    saved = [(SETS, rig.of(SETS, "old").find()), (SCHEDULED_MACHINES, rig.named("a").find())]
     saved[1][1]["spec"]["priority"] = 3
     for resource, body in saved:
         key = Key("default", body["metadata"]["name"])
@@ -303,69 +305,69 @@ async def test_the_members_of_a_restored_set_follow_it_and_keep_their_edits(with
         metadata = {field: body["metadata"].get(field) for field in ("name", "namespace", "labels", "annotations")}
         await rig.client.create(resource, {"metadata": metadata, "spec": body["spec"]})
     await asyncio.sleep(60)
-    assert await rig.condition(REACHABLE, "a") == UP
-    assert (await rig.find(SCHEDULED_MACHINES, "a"))["spec"]["priority"] == 3
+    assert rig.named("a").state(REACHABLE) == UP
+    assert rig.named("a").find()["spec"]["priority"] == 3
 
 
 @pytest.mark.contract("F1")
 async def test_turning_access_off_removes_its_conditions_and_names_the_setting(rig):
-    await rig.add(killIfCommands=["trader"], nodeTaints=[TAINT])
+    rig.create(killIfCommands=["trader"], nodeTaints=[TAINT])
     async with rig.manager():
         await asyncio.sleep(60)
-        assert await rig.condition("UnsupportedFields") is None
+        assert rig.state("UnsupportedFields") is None
     async with rig.manager(namespaces=()):
         await asyncio.sleep(5)
-        assert (await rig.condition(REACHABLE), await rig.condition("NodeTainted")) == (None, None)
-        assert "default to --workload-namespaces" in await rig.message("UnsupportedFields")
+        assert (rig.state(REACHABLE), rig.state("NodeTainted")) == (None, None)
+        assert "default to --workload-namespaces" in rig.condition("UnsupportedFields")["message"]
 
 
 async def test_why_and_doctor_say_what_is_wrong(rig):
     async def ask():
         await asyncio.sleep(60)
-        session = Session(rig.system.cluster.connect())
+        session = Session(rig.cluster.connect())
         checks = await run_checks(session, ["machines", "takeover"], None, timedelta(minutes=30), lambda _: None)
-        said = await rig.why()
+        said = await why(rig)
         codes = [each.code for check in checks for each in check.findings if each.code != "NotChecked"]
         return [(each.type, each.reason) for each in said.also], codes
 
-    await rig.add(killIfCommands=["trader"], kubeconfigSecretRef={"name": "own"})
+    rig.create(killIfCommands=["trader"], kubeconfigSecretRef={"name": "own"})
     async with rig.manager():
         assert await ask() == ([(REACHABLE, "SecretNotFound"), ("ReclaimArmed", "NoAccess")], ["WorkloadAccessFailed"])
-        await rig.put_secret("own", kubeconfig())
+        put_secret(rig, "own", kubeconfig())
         assert await ask() == ([], [])
 
 
 async def test_a_manager_without_its_role_says_so_and_stays_ready(rig):
-    rig.system.cluster.faults.add(Rule(Fail(403), resource="secrets", namespace="default", verb="watch"))
-    rig.system.cluster.faults.add(Rule(Fail(403), resource="secrets", namespace="default", verb="list"))
-    await rig.add(nodeTaints=[TAINT])
+    rig.cluster.faults.add(Rule(Fail(403), resource="secrets", namespace="default", verb="watch"))
+    rig.cluster.faults.add(Rule(Fail(403), resource="secrets", namespace="default", verb="list"))
+    rig.create(nodeTaints=[TAINT])
     async with rig.manager() as running:
         await asyncio.sleep(60)
-        assert await rig.condition(REACHABLE) == ("False", "SecretUnreadable")
+        assert rig.state(REACHABLE) == ("False", "SecretUnreadable")
         assert running.manager.health.ready().ok
 
 
 @pytest.mark.contract("F4")
 async def test_a_rotated_kubeconfig_is_followed_and_a_deleted_one_ends_the_access(rig):
-    old, new = rig.requests("prod"), rig.requests("next")
+    old, new = rig.probe.requests("prod"), rig.probe.requests("next")
     for name in ("web", "other"):
-        await rig.add(name, nodeTaints=[TAINT])
+        rig.named(name).create(nodeTaints=[TAINT])
     async with rig.manager():
         await asyncio.sleep(60)
-        await rig.put_secret("prod-kubeconfig", "unrelated", "note")
-        await rig.put_secret("prod-kubeconfig", kubeconfig("next"))
+        put_secret(rig, "prod-kubeconfig", "unrelated", "note")
+        put_secret(rig, "prod-kubeconfig", kubeconfig("next"))
         await asyncio.sleep(1)
         old.sent.clear()
-        await rig.edit(nodeTaints=[])
+        rig.edit(nodeTaints=[])
         await asyncio.sleep(1000)
-        assert (rig.connected, old.sent) == (["prod", "next"], [])
+        assert (rig.probe.connected, old.sent) == (["prod", "next"], [])
         assert [request.method for request in new.sent].count("PATCH") == 1
 
         await remove(rig, SECRETS, Key("default", "prod-kubeconfig"))
         await asyncio.sleep(1)
         new.sent.clear()
         await asyncio.sleep(1000)
-        assert (await rig.condition(REACHABLE, "other"), new.sent) == (("False", "SecretNotFound"), [])
+        assert (rig.named("other").state(REACHABLE), new.sent) == (("False", "SecretNotFound"), [])
 
 
 @pytest.mark.contract("F5")
@@ -374,75 +376,75 @@ async def test_a_rotated_kubeconfig_is_followed_and_a_deleted_one_ends_the_acces
     [(Refuse(), "Unreachable"), (Fail(401), "Unauthorized"), (Fail(403), "Forbidden"), (Fail(500), "Unreachable")],
 )
 async def test_a_cluster_that_cannot_be_read_is_reported_until_it_is_back(rig, fault, reason):
-    requests = rig.requests(fault=fault)
-    await rig.add(nodeTaints=[TAINT])
+    requests = rig.probe.requests(fault=fault)
+    rig.create(nodeTaints=[TAINT])
     async with rig.manager() as running:
         await asyncio.sleep(60)
-        assert await rig.condition(REACHABLE) == ("False", reason)
-        assert (await rig.status())["ready"]
+        assert rig.state(REACHABLE) == ("False", reason)
+        assert rig.status["ready"]
         health = running.manager.health.ready()
         assert health.ok
         assert "default/prod" in health.notes["clusters"]
 
         requests.fault = None
         await asyncio.sleep(60)
-        assert (await rig.condition(REACHABLE), await rig.condition("NodeTainted")) == (UP, ("True", "Applied"))
+        assert (rig.state(REACHABLE), rig.state("NodeTainted")) == (UP, ("True", "Applied"))
 
 
 @pytest.mark.contract("F5")
 async def test_clusters_that_refuse_or_never_answer_delay_no_other(rig):
     for number in range(10):
         name = f"away-{number}"
-        rig.requests(name, Latency(1e6) if number % 2 else Refuse())
-        await rig.put_secret(name, kubeconfig(name))
-        await rig.add(name, kubeconfigSecretRef={"name": name}, nodeTaints=[TAINT])
-    await rig.add(nodeTaints=[TAINT])
+        rig.probe.requests(name, Latency(1e6) if number % 2 else Refuse())
+        put_secret(rig, name, kubeconfig(name))
+        rig.named(name).create(kubeconfigSecretRef={"name": name}, nodeTaints=[TAINT])
+    rig.create(nodeTaints=[TAINT])
     async with rig.manager():
         await asyncio.sleep(0.1)
-        assert await rig.condition(REACHABLE) == UP
+        assert rig.state(REACHABLE) == UP
         await asyncio.sleep(20)
-        await rig.edit(nodeTaints=[{**TAINT, "value": "days"}])
+        rig.edit(nodeTaints=[{**TAINT, "value": "days"}])
         await asyncio.sleep(0.01)
-        assert (await rig.node())["spec"]["taints"] == [{**TAINT, "value": "days"}]
+        assert rig.node()["spec"]["taints"] == [{**TAINT, "value": "days"}]
         await asyncio.sleep(100)
-        assert {await rig.condition(REACHABLE, f"away-{number}") for number in range(10)} == {("False", "Unreachable")}
+        assert {rig.named(f"away-{number}").state(REACHABLE) for number in range(10)} == {("False", "Unreachable")}
 
 
 @pytest.mark.contract("F5")
 async def test_a_cluster_whose_writes_hang_takes_few_workers_and_catches_up(rig):
     slow = [f"slow-{number}" for number in range(10)]
-    await rig.put_secret("slow", kubeconfig("slow"))
+    put_secret(rig, "slow", kubeconfig("slow"))
     for name in slow:
-        await rig.add(name, kubeconfigSecretRef={"name": "slow"})
-    await rig.add(kubeconfigSecretRef={"name": "prod-kubeconfig"})
-    hanging = rig.requests("slow", Latency(8.0), verb="patch")
+        rig.named(name).create(kubeconfigSecretRef={"name": "slow"})
+    rig.create(kubeconfigSecretRef={"name": "prod-kubeconfig"})
+    hanging = rig.probe.requests("slow", Latency(8.0), verb="patch")
     async with rig.manager():
         await asyncio.sleep(60)
         for name in (*slow, "web"):
-            await rig.edit(name, nodeTaints=[TAINT])
+            rig.named(name).edit(nodeTaints=[TAINT])
         await asyncio.sleep(0.5)
-        assert (await rig.node())["spec"]["taints"] == [TAINT]
+        assert rig.node()["spec"]["taints"] == [TAINT]
         assert len(hanging.sent) == 4
         await asyncio.sleep(25)
-        assert [(await rig.node(name))["spec"]["taints"] for name in slow] == [[TAINT]] * 10
+        assert [rig.named(name).node()["spec"]["taints"] for name in slow] == [[TAINT]] * 10
 
 
 async def test_a_restart_and_a_steady_day_write_nothing(rig):
-    await rig.add(nodeTaints=[TAINT])
+    rig.create(nodeTaints=[TAINT])
     async with rig.manager():
         await asyncio.sleep(60)
-    before = await rig.find(SCHEDULED_MACHINES), await rig.node()
+    before = rig.find(), rig.node()
     async with rig.manager():
         await asyncio.sleep(1500)
-    assert (await rig.find(SCHEDULED_MACHINES), await rig.node()) == before
+    assert (rig.find(), rig.node()) == before
 
 
 async def test_a_dry_run_changes_no_node(rig):
-    await rig.add()
+    rig.create()
     async with rig.manager():
         await asyncio.sleep(60)
-    await rig.edit(nodeTaints=[TAINT])
-    requests = rig.requests()
+    rig.edit(nodeTaints=[TAINT])
+    requests = rig.probe.requests()
     async with rig.manager(controllers=ControllerSettings(dry_run=True)):
         await asyncio.sleep(60)
     assert {request.method for request in requests.sent} == {"GET"}

@@ -14,10 +14,9 @@ from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.controllers.workload.nodes import NODES
 from fivespot.runtime import Key, Resource, merge_patch
 from fivespot.runtime.clock import system_random
-from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
-from support.workload import KUBEADM, kubeconfig, workload_rig
-from unit.controllers.one_machine import EVENTS, OfManager
+from support.rig import EVENTS, OfManager
+from support.workload import KUBEADM, install_rule, kubeconfig, put_secret, workload_rig
 
 pytestmark = pytest.mark.virtual_time
 
@@ -34,8 +33,8 @@ async def rig(fivespot_cluster):
         yield made
 
 
-async def node_name(rig):
-    return (await rig.node())["metadata"]["name"]
+def node_name(rig):
+    return rig.node()["metadata"]["name"]
 
 
 @contextlib.asynccontextmanager
@@ -47,7 +46,7 @@ async def agent_on(rig, node=None):
         entries = (*settings.match_commands, *settings.match_argv_substrings)
         return next((Match(7, name) for name in entries if name in programs), None)
 
-    task = asyncio.create_task(watch(rig.client, node or await node_name(rig), find, system_random(1)))
+    task = asyncio.create_task(watch(rig.client, node or node_name(rig), find, system_random(1)))
     try:
         await asyncio.sleep(1)
         yield programs
@@ -57,22 +56,22 @@ async def agent_on(rig, node=None):
             await task
 
 
-async def settings_of(rig, node):
-    found = await rig.find(MAPS, agent.config_map_name(node), agent.NAMESPACE)
+def settings_of(rig, node):
+    found = rig.of(MAPS, agent.config_map_name(node), agent.NAMESPACE).find()
     return found and agent.AgentSettings.parse(found["data"]["reclaim.toml"]).match_commands
 
 
 async def add_job(rig):
     """A Pod that holds every drain."""
     metadata = {"name": "job", "labels": {"cluster.x-k8s.io/drain": "wait-completed"}}
-    spec = {"nodeName": await node_name(rig), "containers": [{"name": "a", "image": "a"}]}
+    spec = {"nodeName": node_name(rig), "containers": [{"name": "a", "image": "a"}]}
     await rig.client.create(PODS, {"metadata": metadata, "spec": spec}, namespace="default")
 
 
 async def state(rig, after):
     await asyncio.sleep(after)
-    machine = await rig.find(MACHINES)
-    return (await rig.status())["phase"], machine and ("going" if "deletionTimestamp" in machine["metadata"] else "up")
+    machine = rig.find_machine()
+    return rig.status["phase"], machine and ("going" if "deletionTimestamp" in machine["metadata"] else "up")
 
 
 async def warnings(rig):
@@ -88,64 +87,64 @@ def metrics(running):
 
 @pytest.mark.contract("F12", "F13", "F14")
 async def test_a_process_takes_the_machine_away_until_a_person_ends_it(rig):
-    await rig.add(killIfCommands=["java"], **SLOW)
+    rig.create(killIfCommands=["java"], **SLOW)
     async with rig.manager() as running:
         assert await state(rig, 60) == ("Active", "up")
-        node, spec = await node_name(rig), (await rig.find(SCHEDULED_MACHINES))["spec"]
+        node, spec = node_name(rig), rig.find()["spec"]
         await add_job(rig)
-        await rig.annotate({"cluster.x-k8s.io/paused": ""})
+        rig.annotate({"cluster.x-k8s.io/paused": ""})
         async with agent_on(rig) as programs:
-            assert await rig.condition(ARMED) == ("True", "Watching")
+            assert rig.state(ARMED) == ("True", "Watching")
             programs.add("java")
             assert await state(rig, 1.1) == ("EmergencyRemove", "going")
-            assert await rig.condition("Ready") == ("False", "EmergencyReclaim")
-            assert (await rig.find(MACHINES))["spec"]["deletion"]["nodeDrainTimeoutSeconds"] == 60
+            assert rig.state("Ready") == ("False", "EmergencyReclaim")
+            assert rig.find_machine()["spec"]["deletion"]["nodeDrainTimeoutSeconds"] == 60
             assert await state(rig, 57) == ("EmergencyRemove", "going")
-            assert agent.REQUESTED not in (await rig.node())["metadata"]["annotations"]
-            assert await settings_of(rig, node) is None
+            assert agent.REQUESTED not in rig.node()["metadata"]["annotations"]
+            assert settings_of(rig, node) is None
             assert await state(rig, 10) == ("Inactive", None)
         found = await warnings(rig)
         assert set(found) == {"EmergencyReclaim", "EmergencyReclaimDisabledSchedule"}
         assert "process-match: java" in found["EmergencyReclaim"]
         assert metrics(running)['fivespot_emergency_reclaims_total{name="web",namespace="default"}'] == 1
         assert metrics(running)['fivespot_emergency_drain_duration_seconds_count{outcome="timeout"}'] == 1
-        assert await rig.condition(ARMED) is None
-    await rig.annotate({"cluster.x-k8s.io/paused": None})
+        assert rig.state(ARMED) is None
+    rig.annotate({"cluster.x-k8s.io/paused": None})
     async with rig.manager():
         for on in (False, True):
-            await rig.turn(on=on)
+            rig.active(on)
             assert await state(rig, 60) == ("Inactive", None)
-        assert (await rig.find(SCHEDULED_MACHINES))["spec"] == spec
-        await rig.annotate({ANNOTATION_EMERGENCY: None})
+        assert rig.find()["spec"] == spec
+        rig.annotate({ANNOTATION_EMERGENCY: None})
         assert await state(rig, 60) == ("Active", "up")
-        assert await settings_of(rig, await node_name(rig)) == ("java",)
+        assert settings_of(rig, node_name(rig)) == ("java",)
 
 
 @pytest.mark.contract("F12")
 async def test_the_list_is_followed_repaired_and_taken_back(rig):
-    await rig.add(killIfCommands=["java"])
+    rig.create(killIfCommands=["java"])
     async with rig.manager():
         await asyncio.sleep(60)
-        node = await node_name(rig)
-        assert (await rig.node())["metadata"]["labels"][agent.ARMED] == "enabled"
-        assert await rig.condition(ARMED) == ("Unknown", "AwaitingAgent")
+        node = node_name(rig)
+        assert rig.node()["metadata"]["labels"][agent.ARMED] == "enabled"
+        assert rig.state(ARMED) == ("Unknown", "AwaitingAgent")
         await asyncio.sleep(300)
-        assert await rig.condition(ARMED) == ("False", "AgentSilent")
+        assert rig.state(ARMED) == ("False", "AgentSilent")
         assert "AgentSilent" in await warnings(rig)
         async with agent_on(rig):
-            await rig.edit(killIfCommands=["excel"])
+            rig.edit(killIfCommands=["excel"])
             await asyncio.sleep(1)
             key = Key(agent.NAMESPACE, agent.config_map_name(node))
             await rig.client.delete(MAPS, key, uid=(await rig.client.get(MAPS, key)).head.uid)
             await asyncio.sleep(1)
-            assert (await settings_of(rig, node), await rig.condition(ARMED)) == (("excel",), ("True", "Watching"))
-            writes = rig.requests(verb="patch")
+            assert (settings_of(rig, node), rig.state(ARMED)) == (("excel",), ("True", "Watching"))
+            writes = rig.probe.requests(verb="patch")
             await asyncio.sleep(90)
             assert writes.sent == []
-            await rig.edit(killIfCommands=None)
+            rig.edit(killIfCommands=None)
             await asyncio.sleep(1)
-            assert (await settings_of(rig, node), await rig.condition(ARMED)) == (None, None)
-            assert agent.ARMED not in (await rig.node())["metadata"].get("labels", {})
+            assert (settings_of(rig, node), rig.state(ARMED)) == (None, None)
+            assert agent.ARMED not in rig.node()["metadata"].get("labels", {})
 
 
 def alarms(running):
@@ -155,11 +154,11 @@ def alarms(running):
 
 @pytest.mark.contract("F12", "F13")
 async def test_a_text_in_the_arguments_is_enough_to_arm_and_to_reclaim(rig):
-    await rig.add(killIfArguments=["risk.py"])
+    rig.create(killIfArguments=["risk.py"])
     async with rig.manager():
         await asyncio.sleep(60)
         async with agent_on(rig) as programs:
-            assert await rig.condition(ARMED) == ("True", "Watching")
+            assert rig.state(ARMED) == ("True", "Watching")
             programs.add("risk.py")
             assert await state(rig, 60) == ("Inactive", None)
 
@@ -167,69 +166,69 @@ async def test_a_text_in_the_arguments_is_enough_to_arm_and_to_reclaim(rig):
 @pytest.mark.contract("F12.1")
 @pytest.mark.parametrize("restart", [False, True])
 async def test_an_agent_that_stops_is_noticed_within_two_minutes_and_so_is_its_return(rig, restart):
-    await rig.add(killIfCommands=["java"])
+    rig.create(killIfCommands=["java"])
     async with contextlib.AsyncExitStack() as stack:
         running = await stack.enter_async_context(rig.manager())
         await asyncio.sleep(60)
         async with agent_on(rig):
-            before = await rig.find(SCHEDULED_MACHINES)
+            before = rig.find()
             await asyncio.sleep(400)
-            assert (await rig.find(SCHEDULED_MACHINES), alarms(running)) == (before, [])
+            assert (rig.find(), alarms(running)) == (before, [])
         if restart:
             await stack.aclose()
             running = await stack.enter_async_context(rig.manager())
         for seconds in (119, 600):
             await asyncio.sleep(seconds)
-            assert await rig.condition(ARMED) == ("False", "AgentStopped")
+            assert rig.state(ARMED) == ("False", "AgentStopped")
         assert alarms(running) == [
             'fivespot_machine_unprotected{name="web",namespace="default",reason="AgentStopped"} 1.0'
         ]
         async with agent_on(rig):
-            assert (await rig.condition(ARMED), alarms(running)) == (("True", "Watching"), [])
+            assert (rig.state(ARMED), alarms(running)) == (("True", "Watching"), [])
 
 
 @pytest.mark.contract("F12")
 async def test_a_heartbeat_counts_by_its_change_whatever_the_hosts_clock_says(rig):
-    async def mark(marks):
-        await rig.patch_node({"metadata": {"annotations": marks}})
+    def mark(marks):
+        rig.patch_node(metadata={"annotations": marks})
 
-    await rig.add(killIfCommands=["java"])
+    rig.create(killIfCommands=["java"])
     async with rig.manager():
         await asyncio.sleep(60)
-        await mark({agent.WATCHING: agent.AgentSettings(("java",)).digest})
+        mark({agent.WATCHING: agent.AgentSettings(("java",)).digest})
         await asyncio.sleep(1)
-        assert await rig.condition(ARMED) == ("Unknown", "AgentOutdated")
-    await mark({agent.SCANNED_AT: "2999-01-01T00:00:00Z"})
+        assert rig.state(ARMED) == ("Unknown", "AgentOutdated")
+    mark({agent.SCANNED_AT: "2999-01-01T00:00:00Z"})
     async with rig.manager():
         await asyncio.sleep(10)
-        assert await rig.condition(ARMED) == ("Unknown", "AwaitingAgent")
-        await mark({agent.SCANNED_AT: "2999-01-01T00:00:40Z"})
+        assert rig.state(ARMED) == ("Unknown", "AwaitingAgent")
+        mark({agent.SCANNED_AT: "2999-01-01T00:00:40Z"})
         await asyncio.sleep(1)
-        assert await rig.condition(ARMED) == ("True", "Watching")
+        assert rig.state(ARMED) == ("True", "Watching")
 
 
 @pytest.mark.contract("F12.1")
 async def test_an_entry_that_cannot_match_is_reported_and_the_others_work(rig):
-    await rig.add(killIfCommands=["java", "/opt/Trader Workstation/tws", "Web Content"])
+    rig.create(killIfCommands=["java", "/opt/Trader Workstation/tws", "Web Content"])
     async with rig.manager():
         await asyncio.sleep(60)
         async with agent_on(rig) as programs:
-            assert await rig.condition(ARMED) == ("True", "Watching")
+            assert rig.state(ARMED) == ("True", "Watching")
             for entry in ("/opt/risk/", "excel ", "risk-*", "python3 risk.py", "java -jar risk"):
-                await rig.edit(killIfCommands=["java", entry])
+                rig.edit(killIfCommands=["java", entry])
                 await asyncio.sleep(1)
-                assert await rig.condition(ARMED) == ("False", "UnmatchableEntry"), entry
-                assert "killIfCommands[1]" in await rig.message(ARMED)
+                assert rig.state(ARMED) == ("False", "UnmatchableEntry"), entry
+                assert "killIfCommands[1]" in rig.condition(ARMED)["message"]
             programs.add("java")
             assert await state(rig, 60) == ("Inactive", None)
 
 
 async def test_lost_access_raises_both_alarms_and_only_one_once_the_host_is_back(rig):
-    await rig.add(killIfCommands=["java"], kubeconfigSecretRef={"name": "missing"})
+    rig.create(killIfCommands=["java"], kubeconfigSecretRef={"name": "missing"})
     async with rig.manager() as running:
         await asyncio.sleep(60)
         assert len(alarms(running)) == 2
-        await rig.turn(on=False)
+        rig.active(False)
         await asyncio.sleep(400)
         assert alarms(running) == ['fivespot_machines_without_access{namespace="default",reason="SecretNotFound"} 1.0']
 
@@ -237,101 +236,101 @@ async def test_lost_access_raises_both_alarms_and_only_one_once_the_host_is_back
 @pytest.mark.contract("F14")
 @pytest.mark.parametrize("missed", [True, False], ids=["it opened before the request", "it opens after the request"])
 async def test_after_an_outage_only_a_close_that_this_manager_has_seen_counts(rig, missed):
-    await rig.add(killIfCommands=["java"], emergencyReclaim={"until": "NextOpening"}, gracefulShutdownTimeout="1h")
+    rig.create(killIfCommands=["java"], emergencyReclaim={"until": "NextOpening"}, gracefulShutdownTimeout="1h")
     async with rig.manager():
         await asyncio.sleep(60)
-        await rig.turn(on=False)
+        rig.active(False)
         await asyncio.sleep(5)
-    await rig.turn(on=missed)
-    await rig.patch_node(REQUEST)
+    rig.active(missed)
+    rig.patch_node(**REQUEST)
     async with rig.manager():
         assert await state(rig, 120) == ("Inactive", None)
-        await rig.turn(on=True)
+        rig.active(True)
         assert await state(rig, 60) == (("Inactive", None) if missed else ("Active", "up"))
 
 
 @pytest.mark.contract("F12")
 async def test_a_refusal_to_arm_is_reported_and_retried(rig):
-    refused = rig.requests(fault=Fail(403), resource="configmaps")
-    await rig.add(killIfCommands=["java"])
+    refused = rig.probe.requests(fault=Fail(403), resource="configmaps")
+    rig.create(killIfCommands=["java"])
     async with rig.manager():
         await asyncio.sleep(120)
-        assert await rig.condition(ARMED) == ("False", "ArmingFailed")
+        assert rig.state(ARMED) == ("False", "ArmingFailed")
         assert len(refused.sent) < 15
         refused.fault = None
         await asyncio.sleep(31)
-        assert await settings_of(rig, await node_name(rig)) == ("java",)
+        assert settings_of(rig, node_name(rig)) == ("java",)
 
 
 @pytest.mark.contract("F12")
 async def test_a_list_that_cannot_be_taken_back_is_reported_until_it_is(rig):
-    refused = rig.requests(fault=Fail(403), verb="delete")
-    await rig.add(killIfCommands=["java"])
+    refused = rig.probe.requests(fault=Fail(403), verb="delete")
+    rig.create(killIfCommands=["java"])
     async with rig.manager():
         await asyncio.sleep(60)
-        await rig.edit(killIfCommands=None)
+        rig.edit(killIfCommands=None)
         await asyncio.sleep(1)
-        assert await rig.condition(ARMED) == ("False", "ArmingFailed")
+        assert rig.state(ARMED) == ("False", "ArmingFailed")
         refused.fault = None
         await asyncio.sleep(31)
-        assert (await settings_of(rig, await node_name(rig)), await rig.condition(ARMED)) == (None, None)
+        assert (settings_of(rig, node_name(rig)), rig.state(ARMED)) == (None, None)
 
 
 @pytest.mark.contract("F12")
 async def test_a_deleted_node_is_not_armed_until_it_has_registered_again(rig):
-    await rig.add(killIfCommands=["java"])
+    rig.create(killIfCommands=["java"])
     async with rig.manager():
         await asyncio.sleep(60)
         async with agent_on(rig) as programs:
-            node = await rig.client.get(NODES, Key("", await node_name(rig)))
+            node = await rig.client.get(NODES, Key("", node_name(rig)))
             await rig.client.delete(NODES, node.key, uid=node.head.uid)
             await asyncio.sleep(1)
-            assert await rig.condition(ARMED) is None
+            assert rig.state(ARMED) is None
             await rig.client.create(NODES, {"metadata": {"name": node.head.name}})
             await asyncio.sleep(5)
-            assert await rig.condition(ARMED) == ("True", "Watching")
+            assert rig.state(ARMED) == ("True", "Watching")
             programs.add("java")
             assert await state(rig, 90) == ("Inactive", None)
 
 
 @pytest.mark.contract("F12")
 async def test_a_restart_leaves_the_condition_as_it_is(rig):
-    await rig.add(killIfCommands=["java"])
+    rig.create(killIfCommands=["java"])
     async with rig.manager():
         await asyncio.sleep(60)
         async with agent_on(rig):
-            before = await rig.find(SCHEDULED_MACHINES)
+            before = rig.find()
     async with rig.manager():
         await asyncio.sleep(60)
-    assert await rig.find(SCHEDULED_MACHINES) == before
+    assert rig.find() == before
 
 
 @pytest.mark.contract("F12")
 async def test_without_access_it_is_not_armed_and_a_request_of_that_time_counts_afterwards(rig):
-    await rig.add(killIfCommands=["java"])
+    rig.create(killIfCommands=["java"])
     async with rig.manager():
         await asyncio.sleep(60)
         async with agent_on(rig) as programs:
-            await rig.put_secret("prod-kubeconfig", "nonsense")
+            put_secret(rig, "prod-kubeconfig", "nonsense")
             await asyncio.sleep(1)
             programs.add("java")
             assert await state(rig, 60) == ("Active", "up")
-            assert await rig.condition(ARMED) == ("False", "NoAccess")
-            await rig.put_secret("prod-kubeconfig", kubeconfig())
+            assert rig.state(ARMED) == ("False", "NoAccess")
+            put_secret(rig, "prod-kubeconfig", kubeconfig())
             assert await state(rig, 30) == ("Inactive", None)
 
 
 @pytest.mark.contract("F13")
 async def test_anything_may_ask_with_the_value_true_and_an_agent_armed_by_hand_is_left_alone(rig):
-    await rig.add(kubeconfigSecretRef={"name": "prod-kubeconfig"}, **SLOW)
+    rig.create(kubeconfigSecretRef={"name": "prod-kubeconfig"}, **SLOW)
     async with rig.manager() as running:
         await asyncio.sleep(60)
-        await rig.patch_node({"metadata": {"labels": {agent.ARMED: "enabled"}, "annotations": {agent.REQUESTED: "1"}}})
+        rig.patch_node(metadata={"labels": {agent.ARMED: "enabled"}, "annotations": {agent.REQUESTED: "1"}})
         assert await state(rig, 60) == ("Active", "up")
-        assert agent.ARMED in (await rig.node())["metadata"]["labels"]
-        await rig.patch_node(REQUEST)
+        assert agent.ARMED in rig.node()["metadata"]["labels"]
+        rig.patch_node(**REQUEST)
         assert await state(rig, 30) == ("Inactive", None)
-        message = (await rig.status())["message"]
+        message = rig.status["message"]
         assert "badge" in message
         assert "\x1b" not in message
         assert metrics(running)['fivespot_emergency_drain_duration_seconds_count{outcome="success"}'] == 1
@@ -340,48 +339,48 @@ async def test_anything_may_ask_with_the_value_true_and_an_agent_armed_by_hand_i
 @pytest.mark.contract("F13")
 @pytest.mark.parametrize("waited", [10, 400], ids=["in grace", "in the drain"])
 async def test_it_cuts_a_slow_shutdown_short(rig, waited):
-    await rig.add(killIfCommands=["java"], **SLOW)
+    rig.create(killIfCommands=["java"], **SLOW)
     async with rig.manager():
         await asyncio.sleep(60)
         await add_job(rig)
-        await rig.edit(enabled=False)
+        rig.edit(enabled=False)
         assert (await state(rig, waited))[0] == "ShuttingDown"
-        await rig.patch_node(REQUEST)
+        rig.patch_node(**REQUEST)
         assert await state(rig, 70) == ("Disabled", None)
-        await rig.edit(enabled=True)
+        rig.edit(enabled=True)
         assert await state(rig, 60) == ("Inactive", None)
 
 
 @pytest.mark.contract("F13")
 async def test_the_kill_switch_outranks_it_and_does_not_end_it(rig):
-    await rig.add(killIfCommands=["java"], **SLOW)
+    rig.create(killIfCommands=["java"], **SLOW)
     async with rig.manager():
         await asyncio.sleep(60)
         await add_job(rig)
-        await rig.patch_node(REQUEST)
+        rig.patch_node(**REQUEST)
         await asyncio.sleep(1)
-        await rig.edit(killSwitch=True)
+        rig.edit(killSwitch=True)
         assert await state(rig, 15) == ("Terminated", None)
-        await rig.edit(killSwitch=False)
+        rig.edit(killSwitch=False)
         assert await state(rig, 60) == ("Inactive", None)
 
 
 @pytest.mark.contract("F14")
 async def test_the_next_opening_ends_it_if_the_spec_says_so_and_loops_are_reported(rig):
-    await rig.add(killIfCommands=["java"], emergencyReclaim={"until": "NextOpening"}, **SLOW)
+    rig.create(killIfCommands=["java"], emergencyReclaim={"until": "NextOpening"}, **SLOW)
     async with rig.manager() as running:
         for _ in range(3):
             assert await state(rig, 60) == ("Active", "up")
             assert "RapidReReclaim" not in await warnings(rig)
-            await rig.patch_node(REQUEST)
+            rig.patch_node(**REQUEST)
             assert await state(rig, 60) == ("Inactive", None)
-            await rig.turn(on=False)
+            rig.active(False)
             assert await state(rig, 30) == ("Inactive", None)
-            await rig.turn(on=True)
+            rig.active(True)
         assert "RapidReReclaim" in await warnings(rig)
         assert metrics(running)['fivespot_rapid_re_reclaims_total{name="web",namespace="default"}'] == 1
         await asyncio.sleep(60)
-        await rig.turn(on=False)
+        rig.active(False)
         assert await state(rig, 60) == ("ShuttingDown", "up"), "the next close has its grace again"
         obj = await rig.client.get(SCHEDULED_MACHINES, Key("default", "web"))
         await rig.client.delete(SCHEDULED_MACHINES, obj.key, uid=obj.head.uid)
@@ -411,37 +410,37 @@ class Crash:
 @pytest.mark.contract("F15")
 @pytest.mark.parametrize("writes", range(11))
 async def test_it_survives_a_crash_after_every_write(rig, fivespot_cluster, writes):
-    await rig.add(killIfCommands=["java"], **SLOW)
+    rig.create(killIfCommands=["java"], **SLOW)
     crash = Crash(-1)
-    rig.requests(fault=crash)
+    rig.probe.requests(fault=crash)
     fivespot_cluster.faults.add(Rule(OfManager(crash)))
     async with rig.manager() as running:
         await asyncio.sleep(60)
         await add_job(rig)
-        node, crash.left = await node_name(rig), writes
-        await rig.patch_node(REQUEST)
+        node, crash.left = node_name(rig), writes
+        rig.patch_node(**REQUEST)
         await asyncio.wait_for(crash.due.wait(), 100)
         await running.kill()
     crash.left = -1
     async with rig.manager():
         assert await state(rig, 90) == ("Inactive", None)
-    assert (await rig.find(NODES, node, ""), await settings_of(rig, node)) == (None, None)
+    assert (rig.of(NODES, node).find(), settings_of(rig, node)) == (None, None)
 
 
 @pytest.mark.contract("F15")
 async def test_a_request_stays_until_it_is_recorded_and_is_gone_before_it_can_be_ended(rig, fivespot_cluster):
-    await rig.add(killIfCommands=["java"], **SLOW)
+    rig.create(killIfCommands=["java"], **SLOW)
     async with rig.manager():
         await asyncio.sleep(60)
         await add_job(rig)
         fivespot_cluster.faults.add(Rule(Fail(403), verb="patch", resource="scheduledmachines", times=12))
-        await rig.patch_node(REQUEST)
+        rig.patch_node(**REQUEST)
         assert await state(rig, 1) == ("Active", "up")
         assert "cannot be recorded" in (await warnings(rig))["ReconcileFailed"]
         await fivespot_cluster.until(lambda: is_going(rig), within=600)
         await asyncio.sleep(1)
-        await rig.annotate({ANNOTATION_EMERGENCY: None})
-        await rig.edit(nodeDrainTimeout="1m")
+        rig.annotate({ANNOTATION_EMERGENCY: None})
+        rig.edit(nodeDrainTimeout="1m")
         assert await state(rig, 200) == ("Active", "up")
 
 
@@ -467,7 +466,7 @@ async def test_a_node_that_outlived_its_machine_takes_the_next_one_away_only_by_
     name, host = "desk", {"providerID": "ssh://desk"}
     await rig.client.create(NODES, {"metadata": {"name": name}, "spec": host})
     infrastructure = {"apiVersion": KUBEADM.machine.api_version, "kind": KUBEADM.machine.kind}
-    await rig.add(
+    rig.create(
         killIfCommands=["java"], infrastructureSpec={**infrastructure, "spec": {**host, "node": {"create": False}}}
     )
     where = {"name": agent.config_map_name(name), "namespace": agent.NAMESPACE}
@@ -481,7 +480,7 @@ async def test_a_node_that_outlived_its_machine_takes_the_next_one_away_only_by_
         async with rig.manager():
             assert await state(rig, 90) == (("Inactive", None) if running else ("Active", "up"))
             if not running:
-                assert agent.REQUESTED not in (await rig.node())["metadata"]["annotations"]
+                assert agent.REQUESTED not in rig.node()["metadata"]["annotations"]
                 programs.add("java")
                 assert await state(rig, 90) == ("Inactive", None)
 
@@ -489,12 +488,12 @@ async def test_a_node_that_outlived_its_machine_takes_the_next_one_away_only_by_
 @pytest.mark.contract("F12")
 @pytest.mark.parametrize("change", [None, "match_commands = ["], ids=["no settings", "bad settings"])
 async def test_settings_that_were_lost_while_the_agent_was_away_come_back(rig, change):
-    await rig.add(killIfCommands=["java"])
+    rig.create(killIfCommands=["java"])
     async with rig.manager():
         await asyncio.sleep(60)
         async with agent_on(rig):
-            assert await rig.condition(ARMED) == ("True", "Watching")
-        key = Key(agent.NAMESPACE, agent.config_map_name(await node_name(rig)))
+            assert rig.state(ARMED) == ("True", "Watching")
+        key = Key(agent.NAMESPACE, agent.config_map_name(node_name(rig)))
         await rig.client.patch(MAPS, key, merge_patch({"data": {"reclaim.toml": change}}))
         async with agent_on(rig) as programs:
             programs.add("java")
@@ -509,35 +508,35 @@ def unprotected(running):
 @pytest.mark.parametrize(("namespaces", "reason"), [((), "UnsupportedFields"), (("default",), "NoAccess")])
 async def test_a_host_without_access_raises_the_alarm_while_it_is_lent(fivespot_cluster, namespaces, reason):
     async with workload_rig(fivespot_cluster, rule=False) as rig:
-        await rig.add("desk", killIfArguments=["risk.py"])
-        await rig.add("plain", kubeconfigSecretRef={"name": "prod-kubeconfig"})
-        await rig.add(killIfCommands=["java"])
-        await rig.install_rule()
+        rig.named("desk").create(killIfArguments=["risk.py"])
+        rig.named("plain").create(kubeconfigSecretRef={"name": "prod-kubeconfig"})
+        rig.create(killIfCommands=["java"])
+        await install_rule(rig)
         async with rig.manager(namespaces=namespaces) as running:
             await asyncio.sleep(60)
-            assert await rig.condition("ChildClusterReachable") == (("False", "NotAdmitted") if namespaces else None)
+            assert rig.state("ChildClusterReachable") == (("False", "NotAdmitted") if namespaces else None)
             series = [f'name="{name}",namespace="default",reason="{reason}"}} 1.0' for name in ("desk", "web")]
             assert sorted(unprotected(running)) == series
-            await rig.edit(killIfCommands=None)
+            rig.edit(killIfCommands=None)
             await asyncio.sleep(1)
             assert unprotected(running) == series[:1]
-            await rig.turn(on=False)
+            rig.active(False)
             await asyncio.sleep(400)
             assert unprotected(running) == []
 
 
 @pytest.mark.contract("F12.1", "F12.2")
 async def test_a_ready_machine_whose_node_is_not_found_raises_the_alarm_after_a_minute(rig):
-    await rig.add(killIfCommands=["java"])
+    rig.create(killIfCommands=["java"])
     async with rig.manager() as running:
         await asyncio.sleep(60)
         await rig.system.cluster_api.stop()
-        node = (await rig.node())["metadata"]
+        node = rig.node()["metadata"]
         await rig.client.delete(NODES, Key("", node["name"]), uid=node["uid"])
         await asyncio.sleep(55)
-        assert (await rig.condition(ARMED), unprotected(running)) == (None, [])
+        assert (rig.state(ARMED), unprotected(running)) == (None, [])
         await asyncio.sleep(10)
         assert unprotected(running) == ['name="web",namespace="default",reason="NodeNotFound"} 1.0']
     async with rig.manager():
         await asyncio.sleep(10)
-        assert await rig.condition(ARMED) == ("False", "NodeNotFound")
+        assert rig.state(ARMED) == ("False", "NodeNotFound")

@@ -14,7 +14,7 @@ from fivespot.runtime import merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Fail, Reset, Rule
 from simulation.fleet import SCHEDULED_MACHINES
-from unit.controllers.one_machine import KEY, One, one_machine
+from support.rig import KEY, Rig, one_machine
 
 FORCED: Any = {"settings": {"force_finalizer_on_timeout": True}, "nodeDrainTimeout": "1s"}
 OVERDUE_AFTER = 600 + 2 * 1
@@ -28,15 +28,15 @@ class Hang:
         return await handler(request)
 
 
-async def end(one: One, cause: str) -> None:
+def end(rig: Rig, cause: str) -> None:
     if cause == "schedule":
-        await one.turn(on=False)
+        rig.active(False)
     elif cause == "disabled":
-        await one.edit(enabled=False)
+        rig.edit(enabled=False)
     elif cause == "killed":
-        await one.edit(killSwitch=True)
+        rig.edit(killSwitch=True)
     else:
-        await one.delete()
+        rig.delete()
 
 
 @pytest.mark.contract("B3.3")
@@ -44,13 +44,13 @@ async def end(one: One, cause: str) -> None:
 async def test_requests_that_hang_do_not_hold_back_a_forced_finalizer(
     fivespot_cluster: EmbeddedCluster, verbs: tuple[str, ...]
 ) -> None:
-    async with one_machine(fivespot_cluster, **FORCED) as (one, _):
+    async with one_machine(fivespot_cluster, **FORCED) as rig:
         for verb in verbs:
-            one.fail(Hang(), verb, "machines")
-        await one.edit(killSwitch="patch" in verbs)
-        await one.delete()
+            rig.fail(Hang(), verb, "machines")
+        rig.edit(killSwitch="patch" in verbs)
+        rig.delete()
         await asyncio.sleep(OVERDUE_AFTER + 200)
-        assert await one.find(SCHEDULED_MACHINES) is None
+        assert rig.find() is None
 
 
 @pytest.mark.contract("B3.3")
@@ -58,25 +58,25 @@ async def test_requests_that_hang_do_not_hold_back_a_forced_finalizer(
 async def test_leftovers_that_cannot_be_deleted_do_not_hold_back_a_forced_finalizer(
     fivespot_cluster: EmbeddedCluster, fault: Fail | Hang
 ) -> None:
-    async with one_machine(fivespot_cluster, on=False, **FORCED) as (one, _):
-        one.fail(Fail(403), "create", "machines")
-        one.fail(fault, "delete", one.system.family.bootstrap.plural)
-        await one.turn(on=True)
+    async with one_machine(fivespot_cluster, on=False, **FORCED) as rig:
+        rig.fail(Fail(403), "create", "machines")
+        rig.fail(fault, "delete", rig.system.family.bootstrap.plural)
+        rig.active(True)
         await asyncio.sleep(5)
-        await one.delete()
+        rig.delete()
         await asyncio.sleep(OVERDUE_AFTER - 30)
-        assert await one.find(SCHEDULED_MACHINES) is not None
+        assert rig.find() is not None
         await asyncio.sleep(230)
-        assert await one.find(SCHEDULED_MACHINES) is None
+        assert rig.find() is None
 
 
 @pytest.mark.contract("B1.14")
 async def test_a_preparation_that_hangs_delays_the_kill_switch_by_seconds(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster) as (one, _):
-        one.fail(Hang(), "patch", "machines")
-        await one.edit(killSwitch=True)
+    async with one_machine(fivespot_cluster) as rig:
+        rig.fail(Hang(), "patch", "machines")
+        rig.edit(killSwitch=True)
         await asyncio.sleep(11)
-        assert not await one.is_up()
+        assert not rig.is_up
 
 
 @pytest.mark.contract("B1.14", "B3.1")
@@ -84,17 +84,17 @@ async def test_a_preparation_that_hangs_delays_the_kill_switch_by_seconds(fivesp
 async def test_a_finalizer_that_cannot_be_added_holds_back_creations_only(
     fivespot_cluster: EmbeddedCluster, cause: str, code: int
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="1m") as (one, _):
-        one.fail(Fail(code), "patch", "scheduledmachines")
-        await one.cluster.client.patch(SCHEDULED_MACHINES, KEY, merge_patch({"metadata": {"finalizers": None}}))
-        await end(one, cause)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="1m") as rig:
+        rig.fail(Fail(code), "patch", "scheduledmachines")
+        await rig.client.patch(SCHEDULED_MACHINES, KEY, merge_patch({"metadata": {"finalizers": None}}))
+        end(rig, cause)
         await asyncio.sleep(180)
-        assert await one.machine() is None
-        assert "patch scheduledmachines" in (await one.status())["message"]
-        await one.turn(on=True)
-        await one.edit(killSwitch=False, enabled=True)
+        assert rig.find_machine() is None
+        assert "patch scheduledmachines" in rig.status["message"]
+        rig.active(True)
+        rig.edit(killSwitch=False, enabled=True)
         await asyncio.sleep(60)
-        assert await one.find(one.system.family.bootstrap) is None
+        assert rig.child(rig.system.family.bootstrap) is None
 
 
 @pytest.mark.contract("B1.16", "B4.6")
@@ -102,39 +102,39 @@ async def test_a_finalizer_that_cannot_be_added_holds_back_creations_only(
 async def test_retries_of_a_deletion_by_schedule_write_no_status(
     fivespot_cluster: EmbeddedCluster, fault: Fail | Hang
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
-        tries = one.fail(fault, "delete", "machines")
-        await one.turn(on=False)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
+        tries = rig.fail(fault, "delete", "machines")
+        rig.active(False)
         await asyncio.sleep(70)
-        before, version = tries.count, (await one.body())["metadata"]["resourceVersion"]
+        before, version = tries.count, rig.get()["metadata"]["resourceVersion"]
         await asyncio.sleep(220)
         assert tries.count > before
-        assert (await one.body())["metadata"]["resourceVersion"] == version
+        assert rig.get()["metadata"]["resourceVersion"] == version
         fivespot_cluster.faults.clear()
         await asyncio.sleep(400)
-        assert (await one.status())["phase"] == "Inactive"
+        assert rig.status["phase"] == "Inactive"
 
 
 @pytest.mark.contract("B4.6")
 async def test_retries_of_a_creation_that_hangs_write_no_status(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        tries = one.fail(Hang(), "create", "machines")
-        await one.turn(on=True)
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        tries = rig.fail(Hang(), "create", "machines")
+        rig.active(True)
         await asyncio.sleep(70)
-        before, version = tries.count, (await one.body())["metadata"]["resourceVersion"]
+        before, version = tries.count, rig.get()["metadata"]["resourceVersion"]
         await asyncio.sleep(240)
         assert tries.count > before
-        assert (await one.body())["metadata"]["resourceVersion"] == version
+        assert rig.get()["metadata"]["resourceVersion"] == version
 
 
 @pytest.mark.contract("B1.16")
 async def test_a_refused_preparation_does_not_reset_the_back_off_of_a_refused_deletion(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster) as (one, _):
-        one.fail(Fail(403), "patch", "machines")
-        tries = one.fail(Fail(403), "delete", "machines")
-        await one.edit(killSwitch=True)
+    async with one_machine(fivespot_cluster) as rig:
+        rig.fail(Fail(403), "patch", "machines")
+        tries = rig.fail(Fail(403), "delete", "machines")
+        rig.edit(killSwitch=True)
         await asyncio.sleep(600)
         assert tries.count <= 6
 
@@ -144,11 +144,11 @@ async def test_a_refused_preparation_does_not_reset_the_back_off_of_a_refused_de
 async def test_a_schedule_that_does_not_decide_causes_no_tries_by_flapping(
     fivespot_cluster: EmbeddedCluster, cause: str
 ) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
-        tries = one.fail(Fail(403), "delete", "machines")
-        await end(one, cause)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
+        tries = rig.fail(Fail(403), "delete", "machines")
+        end(rig, cause)
         for flip in range(14):
-            await one.turn(on=bool(flip % 2))
+            rig.active(bool(flip % 2))
             await asyncio.sleep(11)
         assert tries.count <= 3
 
@@ -172,13 +172,13 @@ async def test_a_machine_that_lost_its_taints_is_deleted_though_the_first_try_fa
             return await (Reset(after=True).apply(request, handler) if step == "create" else handler(request))
 
     taints = [{"key": "example.com/spot", "effect": "NoSchedule"}]
-    async with one_machine(fivespot_cluster, on=False, nodeTaints=taints) as (one, _):
-        one.fail(DropTaints(), "create", "machines")
+    async with one_machine(fivespot_cluster, on=False, nodeTaints=taints) as rig:
+        rig.fail(DropTaints(), "create", "machines")
         if step == "delete":
             fivespot_cluster.faults.add(Rule(Fail(500), verb="delete", resource="machines", times=1))
-        await one.turn(on=True)
+        rig.active(True)
         await asyncio.sleep(120)
-        machine = await one.machine()
+        machine = rig.find_machine()
         assert machine is not None
-        assert machine.decode()["spec"].get("taints")
-        assert (await one.status())["replacements"]["count"] == 1
+        assert machine["spec"].get("taints")
+        assert rig.status["replacements"]["count"] == 1

@@ -13,7 +13,7 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
 from simulation.fleet import add_machine
-from unit.controllers.one_machine import One, one_machine
+from support.rig import Rig, one_machine
 
 pytestmark = pytest.mark.contract("B5.5")
 
@@ -22,7 +22,7 @@ LONG = 900.0
 
 
 async def leave(
-    one: One, resource: Resource, name: str = "late", spec: dict[str, Any] | None = None, **metadata: Any
+    rig: Rig, resource: Resource, name: str = "late", spec: dict[str, Any] | None = None, **metadata: Any
 ) -> Key:
     """Create a child as a stale leader does after its ScheduledMachine was removed."""
     given: dict[str, Any] = {
@@ -32,126 +32,126 @@ async def leave(
         "annotations": {names.ANNOTATION_UID: GONE},
     }
     body = {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": {**given, **metadata}}
-    await one.cluster.client.create(resource, {**body, "spec": spec or {}})
+    await rig.client.create(resource, {**body, "spec": spec or {}})
     return Key("default", name)
 
 
-def children(one: One) -> tuple[Resource, Resource]:
-    return one.system.family.bootstrap, one.system.family.machine
+def children(rig: Rig) -> tuple[Resource, Resource]:
+    return rig.system.family.bootstrap, rig.system.family.machine
 
 
 async def test_what_was_created_too_late_is_deleted_and_frees_its_name(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster) as (one, _):
-        keys = [(kind, await leave(one, kind)) for kind in children(one)]
-        await add_machine(one.system, "late", "web", kind="ManualSchedule")
+    async with one_machine(fivespot_cluster) as rig:
+        keys = [(kind, await leave(rig, kind)) for kind in children(rig)]
+        await add_machine(rig.system, "late", "web", kind="ManualSchedule")
         await asyncio.sleep(LONG)
         for kind, key in keys:
-            found = await one.find(kind, key)
+            found = rig.of(kind, key.name, key.namespace).find()
             assert found is not None, "the new machine has its own"
-            assert found.head.annotations[names.ANNOTATION_UID] != GONE
-        assert await one.find(MACHINES, Key("default", "late")) is not None
+            assert found["metadata"]["annotations"][names.ANNOTATION_UID] != GONE
+        assert rig.of(MACHINES, "late").find() is not None
 
 
 async def test_kinds_that_no_machine_names_any_more_are_searched_too(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        await one.delete()
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        rig.delete()
         await asyncio.sleep(30)
-        keys = [(kind, await leave(one, kind)) for kind in children(one)]
+        keys = [(kind, await leave(rig, kind)) for kind in children(rig)]
         await asyncio.sleep(100)
-        assert all([await one.find(kind, key) for kind, key in keys]), "they are young"
+        assert all(rig.of(kind, key.name, key.namespace).find() for kind, key in keys), "they are young"
         await asyncio.sleep(LONG)
-        assert not any([await one.find(kind, key) for kind, key in keys])
+        assert not any(rig.of(kind, key.name, key.namespace).find() for kind, key in keys)
 
 
 async def test_what_may_still_be_wanted_is_left_alone(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        bootstrap, infrastructure = children(one)
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        bootstrap, infrastructure = children(rig)
         group, kind = infrastructure.group, infrastructure.kind
         spec = {
             "clusterName": "prod",
             "bootstrap": {"dataSecretName": "given"},
             "infrastructureRef": {"apiGroup": group, "kind": kind, "name": "owned"},
         }
-        machine = await leave(one, MACHINES, "owned", spec, annotations={}, labels={names.LABEL_CLUSTER: "prod"})
-        owner = await one.cluster.client.get(MACHINES, machine)
+        machine = await leave(rig, MACHINES, "owned", spec, annotations={}, labels={names.LABEL_CLUSTER: "prod"})
+        owner = await rig.client.get(MACHINES, machine)
         reference = {"apiVersion": MACHINES.api_version, "kind": "Machine", "name": "owned", "uid": owner.head.uid}
         kept = [
-            (bootstrap, await leave(one, bootstrap, "owned", ownerReferences=[reference])),
-            (infrastructure, await leave(one, infrastructure, "owned")),
-            (infrastructure, await leave(one, infrastructure, "foreign", annotations={})),
-            (infrastructure, await leave(one, infrastructure, "copied", labels={names.LABEL_MACHINE: "other"})),
+            (bootstrap, await leave(rig, bootstrap, "owned", ownerReferences=[reference])),
+            (infrastructure, await leave(rig, infrastructure, "owned")),
+            (infrastructure, await leave(rig, infrastructure, "foreign", annotations={})),
+            (infrastructure, await leave(rig, infrastructure, "copied", labels={names.LABEL_MACHINE: "other"})),
             (
                 infrastructure,
                 await leave(
-                    one, infrastructure, "p", annotations={names.ANNOTATION_UID: GONE, names.ANNOTATION_PAUSED: ""}
+                    rig, infrastructure, "p", annotations={names.ANNOTATION_UID: GONE, names.ANNOTATION_PAUSED: ""}
                 ),
             ),
         ]
         await asyncio.sleep(2 * LONG)
-        assert all([await one.find(kind, key) for kind, key in kept])
+        assert all(rig.of(kind, key.name, key.namespace).find() for kind, key in kept)
 
 
 async def test_nothing_is_deleted_while_its_cluster_is_paused(fivespot_cluster: EmbeddedCluster) -> None:
     """It may be on the way to another management cluster."""
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        _, infrastructure = children(one)
-        key = await leave(one, infrastructure)
-        await one.pause_cluster(on=True)
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        _, infrastructure = children(rig)
+        key = await leave(rig, infrastructure)
+        rig.pause_cluster(on=True)
         await asyncio.sleep(2 * LONG)
-        assert await one.find(infrastructure, key) is not None
-        await one.pause_cluster(on=False)
+        assert rig.of(infrastructure, key.name, key.namespace).find() is not None
+        rig.pause_cluster(on=False)
         await asyncio.sleep(LONG)
-        assert await one.find(infrastructure, key) is None
+        assert rig.of(infrastructure, key.name, key.namespace).find() is None
 
 
 @pytest.mark.parametrize("fault", [Fail(403), Fail(500), Fail(404, "text")], ids=["403", "500", "404"])
 async def test_nothing_is_deleted_while_the_server_does_not_confirm_it(
     fivespot_cluster: EmbeddedCluster, fault: Fail
 ) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        _, infrastructure = children(one)
-        key = await leave(one, infrastructure)
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        _, infrastructure = children(rig)
+        key = await leave(rig, infrastructure)
         fivespot_cluster.faults.add(Rule(fault, verb="get", resource="scheduledmachines", name="late"))
         await asyncio.sleep(2 * LONG)
-        assert await one.find(infrastructure, key) is not None
+        assert rig.of(infrastructure, key.name, key.namespace).find() is not None
 
 
 async def test_nothing_is_deleted_while_it_is_unknown_whether_its_cluster_is_paused(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, running):
-        await running.kill()
-        _, infrastructure = children(one)
-        key = await leave(one, infrastructure)
-        await one.pause_cluster(on=True)
-        one.fail(Fail(403), "", "clusters")
-        async with one.system.manager():
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        await rig.running.kill()
+        _, infrastructure = children(rig)
+        key = await leave(rig, infrastructure)
+        rig.pause_cluster(on=True)
+        rig.fail(Fail(403), "", "clusters")
+        async with rig.system.manager():
             await asyncio.sleep(LONG)
-        assert await one.find(infrastructure, key) is not None
+        assert rig.of(infrastructure, key.name, key.namespace).find() is not None
 
 
 async def test_a_dry_run_deletes_nothing(fivespot_cluster: EmbeddedCluster) -> None:
     from fivespot.runtime.manager import ControllerSettings  # noqa: PLC0415
 
-    async with one_machine(fivespot_cluster, on=False) as (one, running):
-        await running.kill()
-        _, infrastructure = children(one)
-        key = await leave(one, infrastructure)
-        async with one.system.manager(controllers=ControllerSettings(dry_run=True, instance="dry")):
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        await rig.running.kill()
+        _, infrastructure = children(rig)
+        key = await leave(rig, infrastructure)
+        async with rig.system.manager(controllers=ControllerSettings(dry_run=True, instance="dry")):
             await asyncio.sleep(LONG)
         with pytest.raises(NotFoundError):
-            await one.cluster.client.get(infrastructure, Key("default", "other"))
-        assert await one.find(infrastructure, key) is not None
+            await rig.client.get(infrastructure, Key("default", "other"))
+        assert rig.of(infrastructure, key.name, key.namespace).find() is not None
 
 
 async def test_a_machine_whose_scheduled_machine_is_gone_is_deleted(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        kind = one.system.family.machine
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        kind = rig.system.family.machine
         reference = {"apiGroup": kind.group, "kind": kind.kind, "name": "late"}
         spec = {"clusterName": "other", "bootstrap": {"dataSecretName": "given"}, "infrastructureRef": reference}
         # The garbage collector leaves alone an object whose owner is of a kind that it does not know.
         owner = {"apiVersion": "example.com/v1", "kind": "ScheduledMachine", "name": "late", "uid": GONE}
-        await leave(one, MACHINES, spec=spec, ownerReferences=[owner])
-        deletions = one.watch("delete", "machines")
+        await leave(rig, MACHINES, spec=spec, ownerReferences=[owner])
+        deletions = rig.watch("delete", "machines")
         await asyncio.sleep(LONG)
         assert deletions.sent

@@ -13,7 +13,7 @@ from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.testing.faults import Fail
 from simulation.fleet import SWITCHES
-from unit.controllers.one_machine import KEY, one_machine
+from support.rig import KEY, one_machine
 from unit.controllers.scheduledmachine.build import BLIND, UP, condition, judged, steps
 from unit.controllers.scheduledmachine.decide.test_handback import (
     GONE,
@@ -54,19 +54,19 @@ def test_a_drain_that_was_only_planned_keeps_no_machine_down():
 @pytest.mark.contract("B11.5")
 @pytest.mark.virtual_time
 async def test_a_machine_that_went_early_stays_down_although_its_status_cannot_be_written(fivespot_cluster):
-    async with one_machine(fivespot_cluster, handback={"deadline": "0s"}) as (one, _):
-        client, until = one.cluster.client, rfc3339(one.cluster.clock.now() + 20 * MINUTE)
+    async with one_machine(fivespot_cluster, handback={"deadline": "0s"}) as rig:
+        client, until = rig.client, rfc3339(rig.cluster.clock.now() + 20 * MINUTE)
         await client.patch(
             SWITCHES, KEY, merge_patch({"spec": {"overrides": [{"name": "night", "active": True, "until": until}]}})
         )
-        await one.turn(on=False)
+        rig.active(False)
         await asyncio.sleep(60)
-        one.fail(Fail(403), "patch", "scheduledmachines/status")
+        rig.fail(Fail(403), "patch", "scheduledmachines/status")
         await asyncio.sleep(14 * 60)
-        assert await one.machine() is None
-        await one.turn(on=True)
+        assert rig.find_machine() is None
+        rig.active(True)
         await asyncio.sleep(4 * 60)
-        assert await one.machine() is None
+        assert rig.find_machine() is None
 
 
 @pytest.mark.contract("B11.2", "B11.4")

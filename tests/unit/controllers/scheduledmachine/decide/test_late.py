@@ -13,7 +13,8 @@ from fivespot.controllers.scheduledmachine import Known
 from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import replace
 from fivespot.testing.faults import Fail
-from unit.controllers.one_machine import KEY, SCHEDULED_MACHINES, one_machine
+from simulation.fleet import SCHEDULED_MACHINES
+from support.rig import KEY, one_machine
 from unit.controllers.scheduledmachine.build import (
     CLUSTER,
     DOWN,
@@ -141,31 +142,31 @@ def series(running):
 @pytest.mark.contract("B12.1")
 @pytest.mark.virtual_time
 async def test_a_late_machine_has_one_warning_and_a_series_while_it_is_late(fivespot_cluster):
-    async with one_machine(fivespot_cluster, handback={"deadline": "10m"}) as (one, running):
+    async with one_machine(fivespot_cluster, handback={"deadline": "10m"}) as rig:
         annotate = {"metadata": {"annotations": {HOLD: ""}}}
-        await one.cluster.client.patch(SCHEDULED_MACHINES, KEY, merge_patch(annotate))
-        await one.turn(on=False)
+        await rig.client.patch(SCHEDULED_MACHINES, KEY, merge_patch(annotate))
+        rig.active(False)
         await asyncio.sleep(595)
-        assert series(running) == []
+        assert series(rig.running) == []
         await asyncio.sleep(10)
-        assert series(running) == ['fivespot_machine_late{name="web",namespace="default",reason="HeldPastClose"} 1.0']
-        await asyncio.sleep(timedelta(hours=1).total_seconds())
-        assert [(event["type"], event.get("series")) for event in await one.events("HeldPastClose")] == [
-            ("Warning", None)
+        assert series(rig.running) == [
+            'fivespot_machine_late{name="web",namespace="default",reason="HeldPastClose"} 1.0'
         ]
-        await one.cluster.client.patch(SCHEDULED_MACHINES, KEY, merge_patch({"metadata": {"annotations": None}}))
+        await asyncio.sleep(timedelta(hours=1).total_seconds())
+        assert [(event["type"], event.get("series")) for event in rig.events("HeldPastClose")] == [("Warning", None)]
+        await rig.client.patch(SCHEDULED_MACHINES, KEY, merge_patch({"metadata": {"annotations": None}}))
         await asyncio.sleep(120)
-        assert (series(running), await one.condition("Late")) == ([], {})
+        assert (series(rig.running), rig.condition("Late")) == ([], {})
 
 
 @pytest.mark.contract("B12.4")
 @pytest.mark.virtual_time
 async def test_a_deletion_that_is_refused_becomes_overdue_on_time(fivespot_cluster):
-    async with one_machine(fivespot_cluster, handback={"deadline": "10m"}) as (one, _):
-        one.fail(Fail(403), "delete", "machines")
-        await one.turn(on=False)
+    async with one_machine(fivespot_cluster, handback={"deadline": "10m"}) as rig:
+        rig.fail(Fail(403), "delete", "machines")
+        rig.active(False)
         await asyncio.sleep(605)
-        assert (await one.condition("Late"))["reason"] == "HandbackOverdue"
+        assert rig.condition("Late")["reason"] == "HandbackOverdue"
 
 
 @pytest.mark.contract("B12.2")

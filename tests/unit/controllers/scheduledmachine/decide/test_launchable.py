@@ -19,7 +19,7 @@ from fivespot.ui.rows import machine_row
 from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import judge
 from simulation.fleet import SCHEDULED_MACHINES, add_machine, add_schedule, add_switch
-from unit.controllers.one_machine import KEY, One, one_machine
+from support.rig import KEY, in_memory, one_machine
 
 KUBEADM = KindFamily(bootstrap_kind="KubeadmConfig", prunes=True)
 TAINTS = [{"key": "example.com/lent", "value": "yes", "effect": "NoSchedule"}, {"key": "b", "effect": "NoExecute"}]
@@ -37,7 +37,7 @@ async def with_kubeadm(cluster, *, on, **spec):
         await add_machine(system, "web", "web", kind="ManualSchedule", **spec)
         async with system.manager():
             await asyncio.sleep(10)
-            yield One(system)
+            yield in_memory(system)
 
 
 def dry_runs(passing):
@@ -55,29 +55,29 @@ def dry_runs(passing):
     ],
 )
 async def test_a_mistake_shows_while_the_schedule_is_closed(fivespot_cluster, spec, reason):
-    async with one_machine(fivespot_cluster, on=False, **spec) as (one, running):
-        launchable, client = await one.condition("Launchable"), one.cluster.client
+    async with one_machine(fivespot_cluster, on=False, **spec) as rig:
+        launchable, client = rig.condition("Launchable"), rig.client
         assert (launchable["status"], launchable["reason"]) == ("False", reason)
-        assert (await one.condition("Ready"))["status"] == "True"
-        assert [event["type"] for event in await one.events("NotLaunchable")] == ["Warning"]
-        explanation = explain(await judge(client, one.cluster.clock, KEY))
+        assert rig.condition("Ready")["status"] == "True"
+        assert [event["type"] for event in rig.events("NotLaunchable")] == ["Warning"]
+        explanation = explain(await judge(client, rig.cluster.clock, KEY))
         assert launchable["message"] in explanation.headline
         assert explanation.remedies
         assert machine_row(await client.get(SCHEDULED_MACHINES, KEY)).obstacle
         series = f'fivespot_machines_not_launchable{{namespace="default",reason="{reason}"}} 1'
-        assert series in running.manager.context.metrics.render().decode()
+        assert series in rig.running.manager.context.metrics.render().decode()
 
 
 @pytest.mark.contract("B10.1")
 async def test_an_unknown_field_is_named_and_the_machine_still_starts(fivespot_cluster):
     spec = {"machineTemplate": {"version": "v1.34.4"}, **infrastructure(preStartCommands=["x"])}
-    async with with_kubeadm(fivespot_cluster, on=True, **spec) as one:
-        launchable = await one.condition("Launchable")
-        assert (launchable["reason"], (await one.status())["ready"]) == ("UnknownFields", True)
-        assert "spec.preStartCommands" in (await one.events("NotLaunchable"))[0]["note"]
-        await one.edit(infrastructureSpec={"spec": {"preStartCommands": None}})
+    async with with_kubeadm(fivespot_cluster, on=True, **spec) as rig:
+        launchable = rig.condition("Launchable")
+        assert (launchable["reason"], rig.status["ready"]) == ("UnknownFields", True)
+        assert "spec.preStartCommands" in rig.events("NotLaunchable")[0]["note"]
+        rig.edit(infrastructureSpec={"spec": {"preStartCommands": None}})
         await asyncio.sleep(1)
-        assert (await one.condition("Launchable"))["status"] == "True"
+        assert rig.condition("Launchable")["status"] == "True"
 
 
 @pytest.mark.contract("B10.2")
@@ -88,16 +88,16 @@ async def test_dry_runs_come_once_for_a_spec_and_once_ahead_of_an_opening_and_no
         window = {"days": ["mon-sun"], "start": f"{opening:%H:%M}", "end": f"{opening + timedelta(hours=1):%H:%M}"}
         await add_schedule(system, "hours", windows=[window])
         await add_machine(system, "web", "hours")
-        one = One(system)
-        sent = [one.watch("create", kind) for kind in ("machines", "simulatedbootstraps", "simulatedmachines")]
-        writes, counts = one.watch("patch", "scheduledmachines/status"), []
+        rig = in_memory(system)
+        sent = [rig.watch("create", kind) for kind in ("machines", "simulatedbootstraps", "simulatedmachines")]
+        writes, counts = rig.watch("patch", "scheduledmachines/status"), []
         for minutes in (1, 5, 15, 60):
             async with system.manager():
                 await asyncio.sleep(60 * minutes)
             counts.append(([len(dry_runs(each)) for each in sent], len(writes.sent)))
         assert [runs for runs, _ in counts] == [[1] * 3, [1] * 3, [2] * 3, [2] * 3]
         assert counts[0][1] == counts[2][1], "a result that stays the same is not written"
-        assert (await one.status())["ready"] is True
+        assert rig.status["ready"] is True
 
 
 @pytest.mark.contract("B10.2")
@@ -107,43 +107,43 @@ async def test_a_check_delays_no_opening_and_is_repeated_until_it_passes(fivespo
         async def apply(self, request, handler):
             return await (fault.apply(request, handler) if request.parameter("fieldValidation") else handler(request))
 
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        one.cluster.faults.add(Rule(OfChecks(), verb="create", resource="machines"))
-        await one.edit(machineTemplate={"version": "v1.34.4"})
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        rig.cluster.faults.add(Rule(OfChecks(), verb="create", resource="machines"))
+        rig.edit(machineTemplate={"version": "v1.34.4"})
         await asyncio.sleep(1)
-        await one.turn(on=True)
+        rig.active(True)
         await asyncio.sleep(1)
-        assert await one.is_up()
+        assert rig.is_up
         await asyncio.sleep(60)
-        assert (await one.condition("Launchable"))["status"] == status
-        one.cluster.faults.clear()
+        assert rig.condition("Launchable")["status"] == status
+        rig.cluster.faults.clear()
         await asyncio.sleep(600)
-        assert (await one.condition("Launchable"))["status"] == "True"
+        assert rig.condition("Launchable")["status"] == "True"
 
 
 @pytest.mark.contract("B10.2")
 async def test_a_clock_that_is_set_back_delays_no_repeated_check(fivespot_cluster, monkeypatch):
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        one.fail(Fail(403), "create", "machines")
-        await one.edit(machineTemplate={"version": "v1.34.4"})
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        rig.fail(Fail(403), "create", "machines")
+        rig.edit(machineTemplate={"version": "v1.34.4"})
         await asyncio.sleep(60)
-        assert (await one.condition("Launchable"))["status"] == "False"
-        one.cluster.faults.clear()
+        assert rig.condition("Launchable")["status"] == "False"
+        rig.cluster.faults.clear()
         now = LoopClock.now
         monkeypatch.setattr(LoopClock, "now", lambda clock: now(clock) - timedelta(hours=2))
         await asyncio.sleep(600)
-        assert (await one.condition("Launchable"))["status"] == "True"
+        assert rig.condition("Launchable")["status"] == "True"
 
 
 @pytest.mark.contract("B2.4")
 async def test_kubeadm_gets_the_version_of_the_cluster_or_no_machine(fivespot_cluster):
-    async with with_kubeadm(fivespot_cluster, on=True, nodeTaints=TAINTS) as one:
-        assert ((await one.status())["phase"], await one.machine()) == ("Error", None)
-        assert (await one.condition("Launchable"))["reason"] == "VersionInvalid"
+    async with with_kubeadm(fivespot_cluster, on=True, nodeTaints=TAINTS) as rig:
+        assert (rig.status["phase"], rig.find_machine()) == ("Error", None)
+        assert rig.condition("Launchable")["reason"] == "VersionInvalid"
         topology = merge_patch({"spec": {"topology": {"version": "v1.34.4"}}})
-        await one.cluster.client.patch(CLUSTERS, Key("default", "prod"), topology)
+        await rig.client.patch(CLUSTERS, Key("default", "prod"), topology)
         await asyncio.sleep(5)
-        spec = (await one.machine()).decode()["spec"]
+        spec = rig.machine()["spec"]
         assert (spec["version"], spec.get("taints")) == ("v1.34.4", None)
 
 

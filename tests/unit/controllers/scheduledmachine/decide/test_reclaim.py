@@ -12,7 +12,8 @@ from fivespot.controllers.scheduledmachine import DeleteMachine, is_limited
 from fivespot.lending.controls import Want
 from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import replace
-from unit.controllers.one_machine import KEY, SCHEDULED_MACHINES, one_machine
+from simulation.fleet import SCHEDULED_MACHINES
+from support.rig import KEY, one_machine
 from unit.controllers.scheduledmachine.build import (
     BLIND,
     CLUSTER,
@@ -35,18 +36,18 @@ def asked(also=(), **reclaim):
 @pytest.mark.contract("B13.1")
 @pytest.mark.virtual_time
 async def test_a_reclaimed_machine_goes_and_comes_back_by_itself(fivespot_cluster):
-    async with one_machine(fivespot_cluster) as (one, _):
-        reclaim = Reclaim("ana", one.cluster.clock.now() + timedelta(hours=1), "year-end run")
+    async with one_machine(fivespot_cluster) as rig:
+        reclaim = Reclaim("ana", rig.cluster.clock.now() + timedelta(hours=1), "year-end run")
         annotate = {"metadata": {"annotations": {ANNOTATION_RECLAIM: reclaim.encode()}}}
-        await one.cluster.client.patch(SCHEDULED_MACHINES, KEY, merge_patch(annotate))
+        await rig.client.patch(SCHEDULED_MACHINES, KEY, merge_patch(annotate))
         await asyncio.sleep(290)
-        assert await one.is_up()
+        assert rig.is_up
         await asyncio.sleep(3300)
-        assert (await one.machine(), (await one.status())["phase"]) == (None, "Inactive")
-        assert any("ana" in event["note"] and "year-end" in event["note"] for event in await one.events("Reclaimed"))
+        assert (rig.find_machine(), rig.status["phase"]) == (None, "Inactive")
+        assert any("ana" in event["note"] and "year-end" in event["note"] for event in rig.events("Reclaimed"))
         await asyncio.sleep(15)
-        assert await one.is_up()
-        assert len(await one.events("ReclaimEnded")) == 1
+        assert rig.is_up
+        assert len(rig.events("ReclaimEnded")) == 1
 
 
 @pytest.mark.contract("B13.1")

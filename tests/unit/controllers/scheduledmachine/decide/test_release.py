@@ -13,7 +13,7 @@ from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
 from fivespot.testing.system import EmbeddedSystem
 from simulation.fleet import add_machine, add_switch
-from unit.controllers.one_machine import KEY, One, one_machine
+from support.rig import KEY, in_memory, is_deleting, one_machine, uid
 
 SECRETS = Resource("", "v1", "secrets", "Secret")
 AT_ONCE = {"gracefulShutdownTimeout": "0s"}
@@ -31,42 +31,42 @@ def bootstrap(**script):
     return {"bootstrapSpec": template(SIMULATED.bootstrap, **script)}
 
 
-async def nothing_left(one):
-    return [await one.find(kind) for kind in (MACHINES, SIMULATED.bootstrap, SIMULATED.machine)] == [None] * 3
+def nothing_left(rig):
+    return [rig.child(kind) for kind in (MACHINES, SIMULATED.bootstrap, SIMULATED.machine)] == [None] * 3
 
 
 @pytest.mark.contract("B9.1")
 @pytest.mark.parametrize("cause", ["schedule", "kill switch", "deletion", "deletion of the Machine"])
 async def test_a_machine_that_never_had_bootstrap_data_is_released(fivespot_cluster, cause):
-    async with one_machine(fivespot_cluster, **AT_ONCE, **bootstrap(create="Never"), **infrastructure()) as (one, _):
-        first = await one.find(SIMULATED.machine)
-        assert first.head.finalizers
+    async with one_machine(fivespot_cluster, **AT_ONCE, **bootstrap(create="Never"), **infrastructure()) as rig:
+        first = rig.child(SIMULATED.machine)
+        assert first["metadata"]["finalizers"]
         if cause == "schedule":
-            await one.turn(on=False)
+            rig.active(False)
         elif cause == "kill switch":
-            await one.edit(killSwitch=True)
+            rig.edit(killSwitch=True)
         elif cause == "deletion":
-            await one.delete()
+            rig.delete()
         else:
-            await one.cluster.client.delete(MACHINES, KEY, uid=(await one.machine()).head.uid)
+            await rig.client.delete(MACHINES, KEY, uid=uid(rig.machine()))
         await asyncio.sleep(5)
-        assert await nothing_left(one)
+        assert nothing_left(rig)
 
 
 @pytest.mark.contract("B9.1")
 async def test_no_bootstrap_data_are_named_while_a_provider_could_still_claim_a_host(fivespot_cluster):
-    async with one_machine(fivespot_cluster, **AT_ONCE, **bootstrap(create="Never"), **infrastructure()) as (one, _):
+    async with one_machine(fivespot_cluster, **AT_ONCE, **bootstrap(create="Never"), **infrastructure()) as rig:
         pause = {"metadata": {"annotations": {names.ANNOTATION_PAUSED: ""}}}
-        await one.cluster.client.patch(MACHINES, KEY, merge_patch(pause))
-        await one.edit(killSwitch=True)
+        await rig.client.patch(MACHINES, KEY, merge_patch(pause))
+        rig.edit(killSwitch=True)
         await asyncio.sleep(60)
-        machine = await one.machine()
-        assert (machine.head.deleting, (await one.find(SIMULATED.machine)).head.deleting) == (True, False)
-        assert "dataSecretName" not in machine.decode()["spec"]["bootstrap"]
+        machine = rig.find_machine()
+        assert (is_deleting(machine), is_deleting(rig.child(SIMULATED.machine))) == (True, False)
+        assert "dataSecretName" not in machine["spec"]["bootstrap"]
         resume = {"metadata": {"annotations": {names.ANNOTATION_PAUSED: None}}}
-        await one.cluster.client.patch(MACHINES, KEY, merge_patch(resume))
+        await rig.client.patch(MACHINES, KEY, merge_patch(resume))
         await asyncio.sleep(5)
-        assert await nothing_left(one)
+        assert nothing_left(rig)
 
 
 @pytest.mark.contract("B9.1")
@@ -75,9 +75,9 @@ async def test_a_remote_machine_without_bootstrap_data_is_released_although_its_
 ):
     family = SIMULATED_REMOTE
     async with EmbeddedSystem(fivespot_cluster, family=family) as system, system.manager():
-        one, secret = One(system), {"apiVersion": "v1", "kind": "Secret"}
+        rig, secret = in_memory(system), {"apiVersion": "v1", "kind": "Secret"}
         await system.add_cluster("default")
-        await one.cluster.client.create(SECRETS, {**secret, "metadata": {"name": "ssh", "namespace": "default"}})
+        await rig.client.create(SECRETS, {**secret, "metadata": {"name": "ssh", "namespace": "default"}})
         await add_switch(system, "web", enabled=True)
         parts = {
             "bootstrapSpec": template(family.bootstrap, create="Never"),
@@ -85,91 +85,91 @@ async def test_a_remote_machine_without_bootstrap_data_is_released_although_its_
         }
         await add_machine(system, "web", "web", kind="ManualSchedule", **AT_ONCE, **parts)
         await asyncio.sleep(1400)
-        await one.turn(on=False)
+        rig.active(False)
         await asyncio.sleep(5)
-        assert (await one.status())["phase"] == "Inactive"
+        assert rig.status["phase"] == "Inactive"
 
 
 @pytest.mark.contract("B9.4")
 async def test_the_kill_switch_does_not_hide_a_stalled_deletion(fivespot_cluster):
-    async with one_machine(fivespot_cluster, **AT_ONCE, **infrastructure(delete="Fail")) as (one, _):
-        await one.turn(on=False)
+    async with one_machine(fivespot_cluster, **AT_ONCE, **infrastructure(delete="Fail")) as rig:
+        rig.active(False)
         await asyncio.sleep(200)
-        before = await one.condition("Stalled")
+        before = rig.condition("Stalled")
         assert before["reason"] == "DeletionStalled"
-        await one.edit(killSwitch=True)
+        rig.edit(killSwitch=True)
         await asyncio.sleep(5)
-        after = await one.condition("Stalled")
+        after = rig.condition("Stalled")
         assert after == {**before, "observedGeneration": before["observedGeneration"] + 1}
-        assert "machine.cluster.x-k8s.io/exclude-node-draining" in (await one.machine()).head.annotations
+        assert "machine.cluster.x-k8s.io/exclude-node-draining" in rig.machine()["metadata"]["annotations"]
 
 
 @pytest.mark.contract("B9.2")
 @pytest.mark.parametrize("wanted", [True, False])
 async def test_an_infrastructure_object_that_never_had_a_machine_is_released(fivespot_cluster, wanted):
-    async with one_machine(fivespot_cluster, on=False, **infrastructure()) as (one, _):
+    async with one_machine(fivespot_cluster, on=False, **infrastructure()) as rig:
         metadata = {
             "name": KEY.name,
             "namespace": KEY.namespace,
             "labels": {names.LABEL_MACHINE: KEY.name},
-            "annotations": {names.ANNOTATION_UID: (await one.body())["metadata"]["uid"]},
+            "annotations": {names.ANNOTATION_UID: rig.get()["metadata"]["uid"]},
             "finalizers": [f"{SIMULATED.machine.qualified}/simulated"],
         }
         body = {**infrastructure()["infrastructureSpec"], "metadata": metadata}
-        stuck = await one.cluster.client.create(SIMULATED.machine, body)
-        patches = one.watch("patch", SIMULATED.machine.plural)
-        await one.turn(on=wanted)
+        stuck = await rig.client.create(SIMULATED.machine, body)
+        patches = rig.watch("patch", SIMULATED.machine.plural)
+        rig.active(wanted)
         await asyncio.sleep(60)
-        status, now = await one.status(), await one.find(SIMULATED.machine)
+        status, now = rig.status, rig.child(SIMULATED.machine)
         assert (status["phase"], status["ready"]) == ("Active" if wanted else "Inactive", wanted)
-        assert now is None or now.head.uid != stuck.head.uid
+        assert now is None or uid(now) != stuck.head.uid
         assert "replacements" not in status
         assert patches.sent == [], "the provider removes its own finalizer"
 
 
 @pytest.mark.contract("B9.3")
 async def test_a_provider_that_needs_a_person_is_reported_within_two_minutes_and_no_longer(fivespot_cluster):
-    async with one_machine(fivespot_cluster, **AT_ONCE, **infrastructure(credentials=False)) as (one, _):
+    async with one_machine(fivespot_cluster, **AT_ONCE, **infrastructure(credentials=False)) as rig:
         for reason, command in (("ProvisioningStalled", "describe"), ("DeletionStalled", "edit")):
             await asyncio.sleep(55 if reason == "ProvisioningStalled" else 115)
-            stalled = await one.condition("Stalled")
+            stalled = rig.condition("Stalled")
             assert stalled["reason"] == reason
             assert "SSH key does not exist" in stalled["message"]
             assert f"kubectl -n default {command} {SIMULATED.machine.qualified} web" in stalled["message"]
-            assert [event["type"] for event in await one.events(reason)] == ["Warning"]
-            await one.turn(on=False)
-        await one.cluster.client.patch(SIMULATED.machine, KEY, merge_patch({"spec": {"credentials": True}}))
+            assert [event["type"] for event in rig.events(reason)] == ["Warning"]
+            rig.active(False)
+        await rig.client.patch(SIMULATED.machine, KEY, merge_patch({"spec": {"credentials": True}}))
         await asyncio.sleep(5)
-        assert await nothing_left(one)
-        assert await one.condition("Stalled") == {}
+        assert nothing_left(rig)
+        assert rig.condition("Stalled") == {}
 
 
 @pytest.mark.contract("B9.3", "B2.4")
 async def test_an_edit_replaces_a_machine_that_is_stalled_before_it_started(fivespot_cluster):
-    async with one_machine(fivespot_cluster, **bootstrap(needsVersion=True), **infrastructure()) as (one, _):
+    async with one_machine(fivespot_cluster, **bootstrap(needsVersion=True), **infrastructure()) as rig:
         await asyncio.sleep(55)
-        assert (await one.condition("Stalled"))["reason"] == "ProvisioningStalled"
-        await one.edit(machineTemplate={"version": "v1.34.4"})
+        assert rig.condition("Stalled")["reason"] == "ProvisioningStalled"
+        rig.edit(machineTemplate={"version": "v1.34.4"})
         await asyncio.sleep(5)
-        assert (await one.status())["ready"] is True
+        assert rig.status["ready"] is True
 
 
 @pytest.mark.contract("B9.3")
 async def test_a_slow_provider_is_not_stalled(fivespot_cluster):
     slow = infrastructure(createAfterSeconds=300, deleteAfterSeconds=300)
-    async with one_machine(fivespot_cluster, **AT_ONCE, **slow) as (one, _):
+    async with one_machine(fivespot_cluster, **AT_ONCE, **slow) as rig:
         await asyncio.sleep(300)
-        await one.turn(on=False)
+        rig.active(False)
         await asyncio.sleep(360)
-        assert await nothing_left(one)
-        assert await one.events("ProvisioningStalled") + await one.events("DeletionStalled") == []
+        assert nothing_left(rig)
+        assert rig.events("ProvisioningStalled") + rig.events("DeletionStalled") == []
 
 
 @pytest.mark.contract("B4.8")
 async def test_a_complaint_shows_no_value_of_the_spec(fivespot_cluster):
-    async with one_machine(fivespot_cluster, **infrastructure(create="Fail", failure="hunter22")) as (one, _):
+    async with one_machine(fivespot_cluster, **infrastructure(create="Fail", failure="hunter22")) as rig:
         await asyncio.sleep(55)
-        message = (await one.condition("Stalled"))["message"]
+        message = rig.condition("Stalled")["message"]
         assert "(hidden)" in message
         assert "hunter22" not in message
 
@@ -180,30 +180,30 @@ async def test_an_infrastructure_object_that_comes_late_wakes_the_machine(fivesp
         async def apply(self, request, handler):
             return await (handler(request) if request.parameter("dryRun") else Fail(500).apply(request, handler))
 
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        one.cluster.faults.add(Rule(RealOnly(), verb="create", resource=SIMULATED.machine.plural))
-        await one.turn(on=True)
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        rig.cluster.faults.add(Rule(RealOnly(), verb="create", resource=SIMULATED.machine.plural))
+        rig.active(True)
         await asyncio.sleep(1)
-        machine = await one.machine()
-        one.cluster.faults.clear()
+        machine = rig.find_machine()
+        rig.cluster.faults.clear()
         await asyncio.sleep(10)
-        assert (await one.status())["ready"] is True, "Cluster API would look again after 30 s"
-        assert (await one.machine()).head.uid == machine.head.uid
+        assert rig.status["ready"] is True, "Cluster API would look again after 30 s"
+        assert uid(rig.machine()) == uid(machine)
 
 
 @pytest.mark.contract("B2.5")
 @pytest.mark.parametrize(("before", "after"), [(300, 90), (7200, 0), (0, 90)])
 async def test_an_edited_drain_timeout_reaches_the_machine_before_its_deletion(fivespot_cluster, before, after):
     slow = infrastructure(deleteAfterSeconds=60)
-    async with one_machine(fivespot_cluster, nodeDrainTimeout=f"{before}s", **AT_ONCE, **slow) as (one, _):
+    async with one_machine(fivespot_cluster, nodeDrainTimeout=f"{before}s", **AT_ONCE, **slow) as rig:
         seen = []
 
         async def look():
-            seen.append((await one.machine()).decode())
+            seen.append(rig.machine())
 
-        one.before("delete", "machines", look)
-        await one.edit(nodeDrainTimeout=f"{after}s", enabled=False)
+        rig.before("delete", "machines", look)
+        rig.edit(nodeDrainTimeout=f"{after}s", enabled=False)
         await asyncio.sleep(10)
         excluded = "machine.cluster.x-k8s.io/exclude-node-draining" in seen[0]["metadata"]["annotations"]
         assert (0 if excluded else seen[0]["spec"]["deletion"]["nodeDrainTimeoutSeconds"]) == after
-        assert (f"{after} s" if after else "without drain") in (await one.status())["message"]
+        assert (f"{after} s" if after else "without drain") in rig.status["message"]

@@ -17,7 +17,7 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.system import EmbeddedSystem
 from simulation.fleet import SCHEDULED_MACHINES, add_machine, add_switch, turn
-from unit.controllers.one_machine import One, one_machine
+from support.rig import Rig, is_deleting, one_machine, uid
 from unit.controllers.scheduledmachine.limits.test_holds import lease
 
 pytestmark = pytest.mark.contract("B8.4")
@@ -33,42 +33,42 @@ async def reason(system: EmbeddedSystem, name: str) -> tuple[str, str]:
     return status["phase"], ready["reason"]
 
 
-async def flap(one: One, times: int) -> int:
+async def flap(rig: Rig, times: int) -> int:
     """Turn the schedule on and off; the number of different Machines that were seen."""
     seen: set[str] = set()
     for _ in range(times):
         for on in (True, False):
-            await one.turn(on=on)
+            rig.active(on)
             await asyncio.sleep(90)
-            found = await one.machine()
+            found = rig.find_machine()
             if found is not None:
-                seen.add(found.head.uid)
+                seen.add(uid(found))
     return len(seen)
 
 
 async def test_flapping_makes_no_more_machines_than_allowed_in_an_hour(fivespot_cluster: EmbeddedCluster) -> None:
     limits = {"activations": ActivationLimits(per_machine=3)}
-    async with one_machine(fivespot_cluster, on=False, settings=limits, gracefulShutdownTimeout="0s") as (one, _):
-        assert await flap(one, 10) == 3
-        await one.turn(on=True)
+    async with one_machine(fivespot_cluster, on=False, settings=limits, gracefulShutdownTimeout="0s") as rig:
+        assert await flap(rig, 10) == 3
+        rig.active(True)
         await asyncio.sleep(60)
-        assert await reason(one.system, "web") == ("Pending", "ActivationRateLimited")
-        assert "3 activations an hour (--max-activations-per-hour)" in (await one.status())["message"]
+        assert await reason(rig.system, "web") == ("Pending", "ActivationRateLimited")
+        assert "3 activations an hour (--max-activations-per-hour)" in rig.status["message"]
         await asyncio.sleep(3600)
-        assert (await one.status())["phase"] == "Active", "it is made when its hour has passed"
+        assert rig.status["phase"] == "Active", "it is made when its hour has passed"
 
 
 async def test_the_limit_outlasts_a_restart_as_far_as_objects_show(fivespot_cluster: EmbeddedCluster) -> None:
     limits = {"activations": ActivationLimits(per_machine=1)}
-    async with one_machine(fivespot_cluster, settings=limits, gracefulShutdownTimeout="0s") as (one, running):
-        await one.turn(on=False)
+    async with one_machine(fivespot_cluster, settings=limits, gracefulShutdownTimeout="0s") as rig:
+        rig.active(False)
         await asyncio.sleep(120)
-        assert await one.machine() is None
-        await running.kill()
-        async with one.manager(**limits):
-            await one.turn(on=True)
+        assert rig.find_machine() is None
+        await rig.running.kill()
+        async with rig.manager(machine_settings=MachineSettings(**limits)):
+            rig.active(True)
             await asyncio.sleep(120)
-            assert await reason(one.system, "web") == ("Pending", "ActivationRateLimited")
+            assert await reason(rig.system, "web") == ("Pending", "ActivationRateLimited")
 
 
 async def test_a_namespace_has_no_more_machines_than_allowed(fivespot_cluster: EmbeddedCluster) -> None:
@@ -93,15 +93,15 @@ async def test_a_namespace_has_no_more_machines_than_allowed(fivespot_cluster: E
 
 async def test_grace_is_at_least_the_administrators(fivespot_cluster: EmbeddedCluster) -> None:
     settings = {"shortest_grace": timedelta(minutes=10)}
-    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as (one, _):
-        await one.turn(on=False)
+    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as rig:
+        rig.active(False)
         await asyncio.sleep(590)
-        found = await one.machine()
+        found = rig.find_machine()
         assert found is not None
-        assert not found.head.deleting
-        assert "--shortest-grace" in (await one.status())["message"]
+        assert not is_deleting(found)
+        assert "--shortest-grace" in rig.status["message"]
         await asyncio.sleep(60)
-        assert await one.machine() is None
+        assert rig.find_machine() is None
 
 
 async def test_a_stop_holds_everything_but_the_kill_switch_and_ends(fivespot_cluster: EmbeddedCluster) -> None:

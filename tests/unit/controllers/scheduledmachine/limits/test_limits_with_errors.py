@@ -8,11 +8,12 @@ from dataclasses import dataclass
 import pytest
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
+from fivespot.controllers.scheduledmachine import MachineSettings
 from fivespot.controllers.scheduledmachine.settings import ActivationLimits
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Fail, Fault, Latency, Refuse, Reset, Rule
 from simulation.fleet import add_machine, counts
-from unit.controllers.one_machine import OfManager, One, one_machine
+from support.rig import OfManager, Rig, one_machine
 
 
 @dataclass
@@ -26,9 +27,9 @@ class Afterwards:
         return await Fail(self.code).apply(request, handler)
 
 
-async def add_two(one: One) -> None:
+async def add_two(rig: Rig) -> None:
     for name in ("second", "third"):
-        await add_machine(one.system, name, "web", kind="ManualSchedule", gracefulShutdownTimeout="0s")
+        await add_machine(rig.system, name, "web", kind="ManualSchedule", gracefulShutdownTimeout="0s")
     await asyncio.sleep(5)
 
 
@@ -38,24 +39,24 @@ async def test_a_deletion_that_took_effect_despite_an_error_uses_its_turn(
     fivespot_cluster: EmbeddedCluster, code: int
 ) -> None:
     settings = {"max_deletions_per_minute": 1}
-    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as (one, _):
-        await add_two(one)
-        one.fail(Afterwards(code), "delete", "machines")
-        await one.turn(on=False)
+    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as rig:
+        await add_two(rig)
+        rig.fail(Afterwards(code), "delete", "machines")
+        rig.active(False)
         await asyncio.sleep(50)
-        assert await counts(one.system) == 2
+        assert await counts(rig.system) == 2
 
 
 @pytest.mark.contract("B8.3")
 async def test_the_next_leader_counts_the_deletion_of_the_last_one(fivespot_cluster: EmbeddedCluster) -> None:
     settings = {"max_deletions_per_minute": 1}
-    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as (one, first):
-        await add_two(one)
-        await one.turn(on=False)
+    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as rig:
+        await add_two(rig)
+        rig.active(False)
         await asyncio.sleep(5)
-        await first.kill()
-        deletions = one.watch("delete", "machines")
-        async with one.manager(**settings):
+        await rig.running.kill()
+        deletions = rig.watch("delete", "machines")
+        async with rig.manager(machine_settings=MachineSettings(**settings)):
             await asyncio.sleep(45)
             assert not deletions.sent
             await asyncio.sleep(45)
@@ -65,25 +66,25 @@ async def test_the_next_leader_counts_the_deletion_of_the_last_one(fivespot_clus
 @pytest.mark.contract("B8.4")
 async def test_a_creation_that_took_effect_despite_an_error_is_an_activation(fivespot_cluster: EmbeddedCluster) -> None:
     settings = {"activations": ActivationLimits(per_namespace=1)}
-    async with one_machine(fivespot_cluster, on=False, settings=settings) as (one, _):
-        one.fail(Afterwards(502), "create", "machines")
-        await one.turn(on=True)
+    async with one_machine(fivespot_cluster, on=False, settings=settings) as rig:
+        rig.fail(Afterwards(502), "create", "machines")
+        rig.active(True)
         await asyncio.sleep(5)
-        await add_two(one)
-        assert await counts(one.system) == 1
+        await add_two(rig)
+        assert await counts(rig.system) == 1
 
 
 @pytest.mark.contract("B8.4")
 @pytest.mark.parametrize("fault", [Refuse(), Reset(), Fail(504)], ids=["refused", "reset", "504"])
 async def test_creations_without_effect_use_no_activation(fivespot_cluster: EmbeddedCluster, fault: Fault) -> None:
     settings = {"activations": ActivationLimits(per_machine=2)}
-    async with one_machine(fivespot_cluster, on=False, settings=settings) as (one, _):
-        one.fail(fault, "create", "machines")
-        await one.turn(on=True)
+    async with one_machine(fivespot_cluster, on=False, settings=settings) as rig:
+        rig.fail(fault, "create", "machines")
+        rig.active(True)
         await asyncio.sleep(20)
         fivespot_cluster.faults.clear()
         await asyncio.sleep(40)
-        assert await one.is_up()
+        assert rig.is_up
 
 
 @pytest.mark.contract("B8.4")
@@ -94,12 +95,12 @@ async def test_the_activation_of_a_refused_machine_goes_to_one_that_waits(fivesp
             return await Fail(403).apply(request, handler)
 
     settings = {"activations": ActivationLimits(per_namespace=1)}
-    async with one_machine(fivespot_cluster, on=False, settings=settings) as (one, _):
-        await add_two(one)
+    async with one_machine(fivespot_cluster, on=False, settings=settings) as rig:
+        await add_two(rig)
         fivespot_cluster.faults.add(Rule(SlowRefusal(), verb="create", resource="machines", times=2))
-        await one.turn(on=True)
+        rig.active(True)
         await asyncio.sleep(10)
-        assert await counts(one.system) == 1
+        assert await counts(rig.system) == 1
 
 
 @pytest.mark.contract("B8.3")
@@ -108,11 +109,11 @@ async def test_a_machine_whose_requests_hang_does_not_keep_the_only_turn(
     fivespot_cluster: EmbeddedCluster, verb: str, resource: str
 ) -> None:
     settings = {"max_deletions_per_minute": 1}
-    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as (one, _):
-        await add_two(one)
+    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as rig:
+        await add_two(rig)
         fivespot_cluster.faults.add(Rule(OfManager(Latency(36_000)), verb=verb, resource=resource, name="web"))
-        await one.edit(enabled=False)
+        rig.edit(enabled=False)
         await asyncio.sleep(5)
-        await one.turn(on=False)
+        rig.active(False)
         await asyncio.sleep(400)
-        assert await counts(one.system) <= 1
+        assert await counts(rig.system) <= 1

@@ -17,7 +17,7 @@ from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
 from fivespot.testing.system import EmbeddedSystem
 from simulation.fleet import SWITCHES, add_machine, add_switch
-from unit.controllers.one_machine import KEY, OfManager, One, one_machine
+from support.rig import KEY, OfManager, Rig, in_memory, one_machine
 
 pytestmark = pytest.mark.contract("B8.5")
 
@@ -36,18 +36,18 @@ class Outage:
 
 
 @asynccontextmanager
-async def with_outage(cluster: EmbeddedCluster, plural: str) -> AsyncIterator[tuple[One, Outage]]:
+async def with_outage(cluster: EmbeddedCluster, plural: str) -> AsyncIterator[tuple[Rig, Outage]]:
     outage = Outage()
     cluster.faults.add(*(Rule(OfManager(outage), verb=verb, resource=plural) for verb in ("list", "watch")))
-    async with one_machine(cluster, gracefulShutdownTimeout="0s") as (one, _):
-        yield one, outage
+    async with one_machine(cluster, gracefulShutdownTimeout="0s") as rig:
+        yield rig, outage
 
 
-async def assert_unknown(one: One, before: dict[str, object]) -> None:
-    status, condition = await one.status(), await one.condition("MachineReady")
+def assert_unknown(rig: Rig, before: dict[str, object]) -> None:
+    status, condition = rig.status, rig.condition("MachineReady")
     assert (condition["status"], condition["reason"]) == ("Unknown", "MachineUnreadable")
     assert "machines.cluster.x-k8s.io" in condition["message"]
-    assert (await one.condition("Ready"))["status"] == "Unknown"
+    assert rig.condition("Ready")["status"] == "Unknown"
     assert "ready" not in status
     for field in ("phase", "machineRef", "nodeRef", "providerID"):
         assert status[field] == before[field]
@@ -57,22 +57,22 @@ async def assert_unknown(one: One, before: dict[str, object]) -> None:
 async def test_readiness_is_unknown_while_machines_cannot_be_watched(
     fivespot_cluster: EmbeddedCluster, code: int
 ) -> None:
-    async with with_outage(fivespot_cluster, "machines") as (one, outage):
-        before, writes = await one.status(), one.watch("patch", "scheduledmachines/status")
+    async with with_outage(fivespot_cluster, "machines") as (rig, outage):
+        before, writes = rig.status, rig.watch("patch", "scheduledmachines/status")
         outage.code = code
         await asyncio.sleep(61)
-        await assert_unknown(one, before)
+        assert_unknown(rig, before)
         await asyncio.sleep(600)
         outage.code = 0
         await asyncio.sleep(60)
-        assert (await one.status())["ready"] is True
-        assert (await one.condition("Ready"))["status"] == "True"
+        assert rig.status["ready"] is True
+        assert rig.condition("Ready")["status"] == "True"
         assert len(writes.sent) == 2
 
 
 async def test_a_short_outage_of_the_watch_writes_nothing(fivespot_cluster: EmbeddedCluster) -> None:
-    async with with_outage(fivespot_cluster, "machines") as (one, outage):
-        writes = one.watch("patch", "scheduledmachines/status")
+    async with with_outage(fivespot_cluster, "machines") as (rig, outage):
+        writes = rig.watch("patch", "scheduledmachines/status")
         outage.code = 500
         await asyncio.sleep(20)
         outage.code = 0
@@ -83,14 +83,14 @@ async def test_a_short_outage_of_the_watch_writes_nothing(fivespot_cluster: Embe
 async def test_a_manager_that_cannot_list_machines_does_not_say_that_there_is_none(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with one_machine(fivespot_cluster) as (one, running):
-        before = await one.status()
-        await running.kill()
+    async with one_machine(fivespot_cluster) as rig:
+        before = rig.status
+        await rig.running.kill()
         for verb in ("list", "watch"):
-            one.fail(Fail(500), verb, "machines")
-        async with one.manager():
+            rig.fail(Fail(500), verb, "machines")
+        async with rig.manager():
             await asyncio.sleep(60)
-            await assert_unknown(one, before)
+            assert_unknown(rig, before)
 
 
 @pytest.mark.contract("B1.14", "B2.2", "B6.2")
@@ -108,31 +108,31 @@ async def test_a_manager_that_cannot_list_machines_does_not_say_that_there_is_no
 async def test_a_machine_that_changed_unseen_is_taken_back_unless_it_is_paused_or_foreign(
     fivespot_cluster: EmbeddedCluster, spec: dict[str, bool], unseen: dict[str, object], stays: bool
 ) -> None:
-    async with with_outage(fivespot_cluster, "machines") as (one, outage):
+    async with with_outage(fivespot_cluster, "machines") as (rig, outage):
         outage.code = 500
         await asyncio.sleep(10)
-        await one.cluster.client.patch(MACHINES, KEY, merge_patch({"metadata": unseen}))
-        await one.edit(**spec)
+        await rig.client.patch(MACHINES, KEY, merge_patch({"metadata": unseen}))
+        rig.edit(**spec)
         await asyncio.sleep(60)
-        assert await one.is_up() is stays
+        assert rig.is_up is stays
 
 
 @pytest.mark.contract("B6.2")
 async def test_nothing_is_deleted_while_a_pause_of_the_cluster_could_not_be_seen(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
-    async with with_outage(fivespot_cluster, "clusters") as (one, outage):
+    async with with_outage(fivespot_cluster, "clusters") as (rig, outage):
         outage.code = 500
         await asyncio.sleep(61)
-        await one.pause_cluster(on=True)
-        await one.turn(on=False)
+        rig.pause_cluster(on=True)
+        rig.active(False)
         await asyncio.sleep(60)
-        assert await one.is_up()
-        assert "Clusters cannot be read" in (await one.status())["message"]
-        await one.pause_cluster(on=False)
+        assert rig.is_up
+        assert "Clusters cannot be read" in rig.status["message"]
+        rig.pause_cluster(on=False)
         outage.code = 0
         await asyncio.sleep(60)
-        assert not await one.is_up()
+        assert not rig.is_up
 
 
 @pytest.mark.parametrize("plural", ["", "manualschedules", "clusters", "machines"])
@@ -151,13 +151,13 @@ async def test_a_namespace_that_cannot_be_read_any_more_holds_up_no_other(
         derived = {"metadata": {"name": "derived"}, "spec": {"base": {"kind": SWITCHES.kind, "name": "web"}}}
         body = {"apiVersion": SWITCHES.api_version, "kind": SWITCHES.kind, **derived}
         await fivespot_cluster.client.create(SWITCHES, body, namespace="default")
-        one = One(system)
+        rig = in_memory(system)
         async with system.manager(controllers=ControllerSettings(namespaces=("default", "other"))):
             await asyncio.sleep(60)
             outage.code = 403
             await asyncio.sleep(120)
-            assert (await one.condition("Ready"))["status"] == "True"
+            assert rig.condition("Ready")["status"] == "True"
             for on in (False, True):
-                await one.turn(on=on)
+                rig.active(on)
                 await asyncio.sleep(60)
-                assert await one.is_up() is on
+                assert rig.is_up is on

@@ -13,7 +13,7 @@ from fivespot.controllers.scheduledmachine.observe.spec import read_spec
 from fivespot.runtime.objects import members
 from fivespot.testing.cluster import EmbeddedCluster
 from simulation.fleet import SCHEDULED_MACHINES
-from unit.controllers.one_machine import KEY, One, one_machine
+from support.rig import KEY, Rig, one_machine
 
 pytestmark = pytest.mark.contract("B1.17")
 
@@ -21,39 +21,39 @@ DEEP = {"spec": {"x": msgspec.Raw(b"[" * 1600 + b"]" * 1600)}}
 PROBLEM = "spec.bootstrapSpec: must not be nested more than 100 levels deep"
 
 
-async def status_of(one: One) -> Any:
-    return json.loads(members((await one.cluster.client.get(SCHEDULED_MACHINES, KEY)).raw)["status"])
+async def status_of(rig: Rig) -> Any:
+    return json.loads(members((await rig.client.get(SCHEDULED_MACHINES, KEY)).raw)["status"])
 
 
 async def test_a_deep_spec_is_reported_and_works_once_it_is_corrected(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        await one.edit(bootstrapSpec=DEEP)
-        await one.turn(on=True)
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        rig.edit(bootstrapSpec=DEEP)
+        rig.active(True)
         await asyncio.sleep(60)
-        status = await status_of(one)
+        status = await status_of(rig)
         assert (status["phase"], status["message"]) == ("Error", PROBLEM)
-        assert await one.events("ReferencesInvalid")
-        assert await one.machine() is None
-        await one.edit(bootstrapSpec={"spec": {"x": None}})
+        assert rig.events("ReferencesInvalid")
+        assert rig.find_machine() is None
+        rig.edit(bootstrapSpec={"spec": {"x": None}})
         await asyncio.sleep(60)
-        assert await one.machine() is not None
+        assert rig.find_machine() is not None
 
 
 @pytest.mark.parametrize("cause", ["schedule", "kill switch", "deletion"])
 async def test_the_machine_of_a_deep_spec_is_still_taken_back(fivespot_cluster: EmbeddedCluster, cause: str) -> None:
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as (one, _):
-        await one.edit(infrastructureSpec=DEEP)
+    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
+        rig.edit(infrastructureSpec=DEEP)
         await asyncio.sleep(10)
-        assert await one.machine() is not None
+        assert rig.find_machine() is not None
         if cause == "schedule":
-            await one.turn(on=False)
+            rig.active(False)
         elif cause == "kill switch":
-            await one.edit(killSwitch=True)
+            rig.edit(killSwitch=True)
         else:
-            await one.delete()
+            rig.delete()
         await asyncio.sleep(120)
-        assert await one.machine() is None
-        assert (await one.find(SCHEDULED_MACHINES) is None) is (cause == "deletion")
+        assert rig.find_machine() is None
+        assert (rig.find() is None) is (cause == "deletion")
 
 
 @pytest.mark.parametrize(("levels", "refused"), [(100, False), (101, True), (5000, True)])

@@ -31,7 +31,7 @@ from fivespot.runtime.errors import StatusCause, api_error
 from fivespot.runtime.objects import FULL, Key, decode_head
 from fivespot.testing.cluster import EmbeddedCluster
 from simulation.fleet import add_machine
-from unit.controllers.one_machine import one_machine
+from support.rig import one_machine
 
 COUNT = 60
 COMMANDS = [f"line {number} {'x' * 40}" for number in range(26_500)]
@@ -152,14 +152,14 @@ async def test_a_new_leader_parses_one_large_spec_per_turn_of_the_loop(
             asyncio.get_running_loop().call_soon(order.append, "turn")
         return read_spec(body)
 
-    async with one_machine(fivespot_cluster, on=False) as (one, running):
-        await running.kill()
-        kind = one.system.family.bootstrap
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        await rig.running.kill()
+        kind = rig.system.family.bootstrap
         large = {"apiVersion": kind.api_version, "kind": kind.kind, "spec": {"x": "x" * 100_000}}
         for number in range(4):
-            await add_machine(one.system, f"m{number}", "web", kind="ManualSchedule", bootstrapSpec=large)
+            await add_machine(rig.system, f"m{number}", "web", kind="ManualSchedule", bootstrapSpec=large)
         monkeypatch.setattr("fivespot.controllers.scheduledmachine.observe.snapshot_source.read_spec", recorded)
-        async with one.manager():
+        async with rig.manager():
             await asyncio.sleep(30)
     assert order == ["parse", "turn"] * 4
 
@@ -182,14 +182,14 @@ async def test_a_spec_of_many_tiny_values_gets_its_machine_without_being_decoded
         return read_spec(body)
 
     monkeypatch.setattr("fivespot.controllers.scheduledmachine.observe.snapshot_source.read_spec", recorded)
-    async with one_machine(fivespot_cluster, on=False) as (one, _):
-        await one.edit(bootstrapSpec={"spec": {"x": [0] * 6000}})
-        await one.turn(on=True)
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        rig.edit(bootstrapSpec={"spec": {"x": [0] * 6000}})
+        rig.active(True)
         await asyncio.sleep(5)
-        assert (await one.condition("UpToDate"))["status"] == "True"
-        await one.edit(bootstrapSpec={"spec": {"x": [0] * 5999 + [1]}})
+        assert rig.condition("UpToDate")["status"] == "True"
+        rig.edit(bootstrapSpec={"spec": {"x": [0] * 5999 + [1]}})
         await asyncio.sleep(5)
-        assert (await one.condition("UpToDate"))["status"] == "False"
+        assert rig.condition("UpToDate")["status"] == "False"
     assert max(sizes) < 5000
 
 
