@@ -25,6 +25,8 @@ from support.environment import Environment
 from support.log_folder import log_folder, worker_name
 from support.rig import Rig
 
+pytest.register_assert_rewrite("e2e.cases")
+
 _RUNS = pytest.StashKey[dict[str, "Future[None]"]]()
 _SECONDS = 300.0
 """Time limit for a test and the start of its environment. The first of tests that run together includes all of them."""

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from controlplane import select
-from e2e.test_real_node import SWITCH, logs_kept, until
+from e2e.real_hosts import SWITCH, logs_kept, until
 from fivespot.contract import agent
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY
 from harness import MANAGER_USER

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from controlplane import select
-from e2e.test_real_node import SWITCH, history, logs_kept, processes, until
+from e2e.real_hosts import SWITCH, history, logs_kept, processes, until
 from fivespot.runtime.objects import parse_rfc3339, rfc3339
 from harness import MANAGER_USER
 from support.rig import Rig

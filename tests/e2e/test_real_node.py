@@ -1,19 +1,16 @@
 """A test host joins with a real kubeadm and kubelet, runs a Pod, is handed back and joins again."""
 
-import json
 import re
 import subprocess
-from contextlib import contextmanager, suppress
-from functools import partial
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
 from controlplane import select
+from e2e.real_hosts import SWITCH, TAINT, history, logs_kept, processes, until
 from harness import MANAGER_USER
 from harness.manager import REPOSITORY
-from harness.wait import eventually
-from support.log_folder import log_folder
 from support.rig import Rig
 from testhosts import KUBELET, NAMESPACE, HostCluster
 
@@ -24,8 +21,6 @@ pytestmark = [
     pytest.mark.usefixtures("hosts_available"),
 ]
 
-TAINT = {"key": "example.com/lent", "value": "nights", "effect": "NoSchedule"}
-SWITCH = {"apiVersion": "spotschedules.5spot.finos.org/v1alpha1", "kind": "ManualSchedule"}
 BUDGET = {
     "apiVersion": "policy/v1",
     "kind": "PodDisruptionBudget",
@@ -34,8 +29,6 @@ BUDGET = {
 }
 SELF_CHANGING = {"ns_last_pid", "perf_event_max_sample_rate", "tainted"}
 """Writable settings that the kernel changes on its own."""
-
-until = partial(eventually, timeout=120, poll=0.25)
 
 
 def test_a_host_joins_works_is_handed_back_and_joins_again():
@@ -103,16 +96,6 @@ def test_a_host_joins_works_is_handed_back_and_joins_again():
     assert machine_state() == before
 
 
-@contextmanager
-def logs_kept(cluster, manager):
-    try:
-        yield
-    except BaseException:
-        folder = cluster.plane.copy_logs(log_folder() / "real-node")
-        (folder / "manager.log").write_bytes(manager.log.read_bytes())
-        raise
-
-
 def running_pod(api):
     """The Pod that is ready and not being deleted, if any."""
     for pod in api.list("v1", "Pod", NAMESPACE):
@@ -120,18 +103,6 @@ def running_pod(api):
         if conditions.get("Ready") == "True" and "deletionTimestamp" not in pod["metadata"]:
             return pod
     return None
-
-
-def history(api, plural, since):
-    """Every state that an object of a kind has had since a resourceVersion."""
-    query = {"watch": "true", "resourceVersion": since, "timeoutSeconds": "2"}
-    events = [json.loads(line) for line in api.request("GET", f"/api/v1/{plural}", query=query)["text"].splitlines()]
-    return [event["object"] for event in events]
-
-
-def processes(host):
-    """The programs that run on the host; `sleep` is that of Pods."""
-    return set(host.run("busybox ps -o comm").split())
 
 
 def writable_file_systems(host):

@@ -7,12 +7,11 @@ from functools import partial
 import pytest
 
 from controlplane import select
+from e2e.real_hosts import SWITCH, TAINT, logs_kept, processes
 from fivespot.api import names
 from harness import FLEET_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess
 from harness.wait import eventually
 from testhosts import NAMESPACE, HostCluster
-
-from .test_real_node import SWITCH, TAINT, logs_kept, processes
 
 pytestmark = [
     pytest.mark.server,

@@ -11,7 +11,7 @@ import pytest
 from controlplane import Api, ApiError, ControlPlane
 from fivespot.providers.sdk import Context, Verdict
 from fivespot.providers.sdk.decider import Decider
-from unit.providers.sdk.test_spec_types import FIELDS, PROVIDER
+from unit.providers.sdk.typed_spec import FIELDS, PROVIDER
 
 REFUSED: dict[str, Any] = {
     "instant": "2027-02-30T06:00:00Z",

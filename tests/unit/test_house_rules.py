@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from support.house_rules import seam_violations, yields_inside_scopes
+from support.house_rules import imported_tests, seam_violations, yields_inside_scopes
 
 ROOT = Path(__file__).resolve().parents[2]
 PRODUCT = ROOT / "fivespot"
@@ -70,6 +70,23 @@ def test_no_traceback_is_left_to_a_renderer_that_may_print_local_variables() -> 
     """They may hold credentials: log ``exception=traceback_text(error)`` instead."""
     folders = (PRODUCT / "runtime", PRODUCT / "controllers", PRODUCT / "providers")
     assert not [str(path) for path in sources(*folders) if "log.exception(" in path.read_text()]
+
+
+def test_no_test_imports_another() -> None:
+    """What tests share belongs in a module beside them, or in ``tests/support``."""
+    texts = {path: path.read_text() for path in sources(ROOT / "tests", ROOT / "tools", ROOT / "benchmarks")}
+    # Parsing every file would take seconds.
+    suspect = re.compile(r"import .*\btest_|from .*\btest_|^\s+test_\w+(?: as \w+)?,$", re.MULTILINE)
+    found = {str(path.relative_to(ROOT)): imported_tests(text) for path, text in texts.items() if suspect.search(text)}
+    assert not {path: names for path, names in found.items() if names}
+
+
+@pytest.mark.parametrize(
+    "line", ["from .test_a import b", "from . import test_a", "from unit.test_a import b", "import unit.test_a as a"]
+)
+def test_the_import_rule_finds(line: str) -> None:
+    assert imported_tests(line)
+    assert not imported_tests(line.replace("test_a", "latest_a"))
 
 
 def test_no_file_is_too_long_to_read() -> None:

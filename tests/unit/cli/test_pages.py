@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from fivespot.cli.main import cli
-from unit.cli.why.test_text import GRACE
+from unit.cli.why.judgements import GRACE
 
 ROOT = Path(__file__).resolve().parents[3]
 _CONSOLE = re.compile(r"^```console\n\$ fivespot (.*?)\n(.*?)^```$", re.MULTILINE | re.DOTALL)

@@ -9,7 +9,7 @@ from unittest.mock import patch
 from fivespot.schedule import Timeline, Zone, evaluate, read_schedule
 from fivespot.schedule.grammar import DAY
 from fivespot.schedule.search import Search
-from unit.schedule.test_rules import MONDAY, open_times, window, z
+from unit.schedule.windows import MONDAY, open_times, window, z
 
 
 def test_a_schedule_that_never_opens_has_no_transition_at_the_end_of_its_validity() -> None:

@@ -16,7 +16,7 @@ from fivespot.cli.why.ask import WhyQuery
 from fivespot.schedule import load_zone
 from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import Evaluated
-from unit.cli.why.test_text import GRACE, grace, judgement
+from unit.cli.why.judgements import GRACE, grace, judgement
 from unit.controllers.scheduledmachine.build import BLIND, ready_machine, snapshot
 
 Run = Callable[..., Result]

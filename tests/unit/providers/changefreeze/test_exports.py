@@ -11,9 +11,7 @@ import pytest
 from fivespot.providers.sdk import Context
 from harness.feeds import config_map, event, feed, recurring
 from unit.cli.timeline.samples import run, shown
-
-from .test_feeds import AT, DECIDER, decided
-from .test_timelines import documents, inactive
+from unit.providers.changefreeze.cases import AT, DECIDER, decided, documents, inactive
 
 pytestmark = pytest.mark.contract("C4")
 

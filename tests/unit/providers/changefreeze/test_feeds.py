@@ -6,27 +6,23 @@ import random
 from datetime import UTC, datetime, timedelta
 from importlib import import_module
 from itertools import takewhile
-from typing import Any, TypeVar
+from typing import TypeVar
 
 import pytest
 
-from fivespot.providers.changefreeze.provider import PROVIDER
 from fivespot.providers.sdk import Context, Verdict
-from fivespot.providers.sdk.decider import Decider, DecisionFailure
+from fivespot.providers.sdk.decider import DecisionFailure
 from fivespot.schedule import load_zone
 from fivespot.schedule.freeze import sweep, values
 from fivespot.schedule.freeze.feed import cached_feed, read_feed
 from fivespot.schedule.work import Steps, Work
 from harness.feeds import HOSTILE, NEVER, event, feed, recurring, vtimezone
-
-from .test_timelines import CASES
+from unit.providers.changefreeze.cases import AT, CASES, DECIDER, decided
 
 pytestmark = pytest.mark.contract("C4")
 
 T = TypeVar("T")
-AT = datetime(2027, 1, 4, 12, 30, tzinfo=UTC)
 HOUR = timedelta(hours=1)
-DECIDER = Decider(PROVIDER)
 ZONE = load_zone("UTC")
 
 
@@ -37,10 +33,6 @@ def finish(steps: Steps[T]) -> T:
     except StopIteration as stop:
         result: T = stop.value
         return result
-
-
-def decided(text: str) -> Any:
-    return DECIDER.decide_now(DECIDER.prepare("", 1, {"calendar": text}), AT, Context("ns", "freeze"))
 
 
 def random_rule(rng: random.Random) -> str:

@@ -12,10 +12,10 @@ from fivespot.providers.sdk.context import SCHEDULES, Index
 from fivespot.providers.sdk.controller import _ProviderController
 from fivespot.providers.sdk.dependencies import Dependencies
 from fivespot.runtime import Key, Resource
-from unit.runtime.reconcile.test_controller import running
+from unit.providers.sdk.gauges import BELL, BELLS, GAUGES, GaugeSpec, World, rings
+from unit.runtime.reconcile.fakes import running
 
 from .stage import Stage, at, on_stage, schedules_of
-from .test_reconciler import BELL, BELLS, GAUGES, GaugeSpec, World, rings
 
 pytestmark = pytest.mark.virtual_time
 

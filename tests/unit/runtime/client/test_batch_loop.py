@@ -14,9 +14,8 @@ from fivespot.runtime.client.batch_loop import BatchLoop
 from fivespot.runtime.errors import NotLeaderError
 from harness.wait import eventually_async
 from support.faulty_servers import Exchange, serving
-
-from .test_http1 import GET, OK, connected
-from .test_permit import Permit, ok, served, transport_to, write
+from unit.runtime.client.connections import GET, OK, connected
+from unit.runtime.client.permits import Permit, ok, served, transport_to, write
 
 
 @dataclass

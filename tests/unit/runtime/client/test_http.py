@@ -28,24 +28,10 @@ from fivespot.runtime.errors import (
 )
 from fivespot.runtime.objects import Key, Resource
 from support.faulty_servers import Exchange, FixedRandom, ManualClock, Responder, WireServer, serving, status_body
+from unit.runtime.client.connections import LIMITS, Tokens
 
 PODS = Resource("", "v1", "pods", "Pod")
-LIMITS = Limits(connect=5, read=5, total=10)
 EVENT = b'{"type":"ADDED","object":{"metadata":{"name":"%s"}}}\n'
-
-
-class Tokens:
-    """A source of credentials: each load shows the next token, the last one for ever."""
-
-    def __init__(self, server: str, *tokens: str) -> None:
-        self._server = server
-        self._tokens = list(tokens)
-        self.loads = 0
-
-    async def __call__(self, now: datetime) -> Access:
-        self.loads += 1
-        token = self._tokens.pop(0) if len(self._tokens) > 1 else self._tokens[0]
-        return Access(self._server, authorization=token and f"Bearer {token}")
 
 
 @asynccontextmanager

@@ -11,41 +11,17 @@ import weakref
 import zlib
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from datetime import datetime
 from typing import Any
 
 import pytest
 import trustme
 
-from fivespot.runtime.client import HttpTransport, Limits, Request
-from fivespot.runtime.client.auth import Access, Credentials
+from fivespot.runtime.client import Limits, Request
 from fivespot.runtime.client.tls_layers import TlsLayers
-from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.errors import BrokenStreamError, ConnectError, DeadlineError, ProtocolError, TransportError
 from harness.wait import eventually_async
-from support.faulty_servers import Exchange, ManualClock, Responder, serving
-
-LIMITS = Limits(connect=5, read=5, total=10)
-GET = Request("GET", "/x", LIMITS)
-
-
-@asynccontextmanager
-async def transport_to(url: str, *, compress: bool = False, **access: object) -> AsyncIterator[HttpTransport]:
-    async def load(now: datetime) -> Access:
-        return Access(url, **access)  # type: ignore[arg-type]
-
-    credentials = Credentials(load, clock=ManualClock(), offload=InlineOffload())
-    transport = HttpTransport(credentials, user_agent="tests", compress=compress)
-    try:
-        yield transport
-    finally:
-        await transport.close()
-
-
-@asynccontextmanager
-async def connected(respond: Responder, **options: object) -> AsyncIterator[HttpTransport]:
-    async with serving(respond) as wire, transport_to(wire.url, **options) as transport:  # type: ignore[arg-type]
-        yield transport
+from support.faulty_servers import Exchange, Responder, serving
+from unit.runtime.client.connections import GET, LIMITS, OK, connected, transport_to
 
 
 def raw(*parts: bytes) -> Responder:
@@ -55,9 +31,6 @@ def raw(*parts: bytes) -> Responder:
             await asyncio.sleep(0.01)
 
     return respond
-
-
-OK = b"HTTP/1.1 200 OK\r\n"
 
 
 @pytest.mark.parametrize(

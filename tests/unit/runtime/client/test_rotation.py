@@ -9,7 +9,7 @@ from fivespot.runtime.client.auth import Credentials
 from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.objects import Resource
 from support.faulty_servers import Exchange, FixedRandom, ManualClock, serving
-from unit.runtime.client.test_http import LIMITS, Tokens
+from unit.runtime.client.connections import LIMITS, Tokens
 
 PODS = Resource("", "v1", "pods", "Pod")
 _WATCHES = 20

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any
 
 from fivespot.runtime.cache import InformerStatus
@@ -21,7 +22,7 @@ from fivespot.runtime.objects import (
     Object,
     Resource,
 )
-from fivespot.runtime.reconcile import DONE, Result
+from fivespot.runtime.reconcile import DONE, Controller, Result
 
 WIDGETS = Resource("example.com", "v1", "widgets", "Widget")
 WIDGET = WIDGETS.group_kind
@@ -197,3 +198,15 @@ class RecordingMetrics:
 
     def workers(self, count: int, /) -> None:
         self.capacity = count
+
+
+@contextlib.asynccontextmanager
+async def running(controller: Controller) -> AsyncIterator[asyncio.Task[None]]:
+    task = asyncio.create_task(controller.run())
+    await asyncio.sleep(0.001)
+    try:
+        yield task
+    finally:
+        task.cancel()
+        with contextlib.suppress(asyncio.CancelledError):
+            await task

@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import math
 import random
-from collections.abc import AsyncIterator, MutableMapping
+from collections.abc import MutableMapping
 from typing import Any
 
 import pytest
@@ -26,6 +26,7 @@ from fivespot.runtime.errors import (
 from fivespot.runtime.objects import Change, ChangeType, Key, KindAbsent, KindUnknown, current_writer
 from fivespot.runtime.reconcile import DONE, Controller, Result, reconcile_id
 from fivespot.runtime.workqueue import Backoff
+from unit.runtime.reconcile.fakes import running
 
 from .fakes import WIDGET, FakeInformer, FakeKinds, RecordingMetrics, Runs, make_object
 
@@ -38,18 +39,6 @@ A = Key("ns", "a")
 def make(runs: Any, **changed: Any) -> Controller:
     settings: dict[str, Any] = {"workers": 2, "backoff": BACKOFF} | changed
     return Controller("widgets", runs, clock=SystemClock(), rng=random.Random(3), **settings)
-
-
-@contextlib.asynccontextmanager
-async def running(controller: Controller) -> AsyncIterator[asyncio.Task[None]]:
-    task = asyncio.create_task(controller.run())
-    await asyncio.sleep(0.001)
-    try:
-        yield task
-    finally:
-        task.cancel()
-        with contextlib.suppress(asyncio.CancelledError):
-            await task
 
 
 class Script:

@@ -15,7 +15,7 @@ from fivespot.testing.faults import Fail
 from simulation.fleet import SWITCHES
 from support.rig import KEY, one_machine
 from unit.controllers.scheduledmachine.build import BLIND, UP, condition, judged, steps
-from unit.controllers.scheduledmachine.decide.test_handback import (
+from unit.controllers.scheduledmachine.decide.deadlines import (
     GONE,
     MINUTE,
     closing,

@@ -28,7 +28,7 @@ from unit.controllers.scheduledmachine.build import (
     snapshot,
     spec,
 )
-from unit.controllers.scheduledmachine.decide.test_handback import GONE, HOLD, MINUTE, closing, draining, later, lent
+from unit.controllers.scheduledmachine.decide.deadlines import GONE, HOLD, MINUTE, closing, draining, later, lent
 
 NOT_READY = ready_machine(ready=False)
 

@@ -26,7 +26,7 @@ from unit.controllers.scheduledmachine.build import (
     spec,
     steps,
 )
-from unit.controllers.scheduledmachine.decide.test_handback import HOLD, MINUTE, later, minute
+from unit.controllers.scheduledmachine.decide.deadlines import HOLD, MINUTE, later, minute
 
 
 def asked(also=(), **reclaim):

@@ -18,7 +18,7 @@ from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.system import EmbeddedSystem
 from simulation.fleet import SCHEDULED_MACHINES, add_machine, add_switch, turn
 from support.rig import Rig, is_deleting, one_machine, uid
-from unit.controllers.scheduledmachine.limits.test_holds import lease
+from unit.controllers.scheduledmachine.limits.leases import lease
 
 pytestmark = pytest.mark.contract("B8.4")
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from datetime import timedelta
 from typing import Any
 
@@ -15,7 +14,7 @@ from fivespot.controllers.scheduledmachine.limits.restrictions import Restrictio
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, CreationDelay, Snapshot
 from fivespot.controllers.scheduledmachine.observe.spec import SpecView
 from fivespot.controllers.scheduledmachine.report.status import build_status
-from fivespot.runtime import Object, find_condition
+from fivespot.runtime import find_condition
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     DOWN,
@@ -30,6 +29,7 @@ from unit.controllers.scheduledmachine.build import (
     spec,
     stored_status,
 )
+from unit.controllers.scheduledmachine.limits.leases import lease
 
 pytestmark = pytest.mark.contract("B8.4")
 
@@ -127,23 +127,6 @@ def test_grace_is_at_least_the_administrators(own: int, floor: int, kept: int) -
 
 
 # What feeds them ----------------------------------------------------------------------------------------------------
-
-
-def lease(stop: str | None = None, **metadata: Any) -> Object:
-    annotations = {} if stop is None else {names.ANNOTATION_STOP: stop}
-    body = {
-        "apiVersion": "coordination.k8s.io/v1",
-        "kind": "Lease",
-        "metadata": {
-            "name": "5spot-leader",
-            "namespace": "5spot-system",
-            "resourceVersion": "5",
-            "uid": "u",
-            "annotations": annotations,
-            **metadata,
-        },
-    }
-    return Object.parse(json.dumps(body).encode())
 
 
 def test_the_annotation_stops_and_its_removal_ends_the_stop() -> None:
