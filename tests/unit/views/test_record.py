@@ -24,6 +24,7 @@ from fivespot.testing.virtual_time import VirtualTimeLoop
 from fivespot.ui.rows import machine_row
 from fivespot.views.summaries import summarize_machine
 from simulation.fleet import SCHEDULED_MACHINES
+from support.rig import in_memory
 from support.situations import NAME, SITUATIONS, bring_about
 
 RECORD = Path(__file__).with_name("record.yaml")
@@ -44,7 +45,7 @@ def rig():
         )
         runner.run(stack.enter_async_context(system))
         runner.run(bring_about(system))
-        yield Terminal(runner, system, "default")
+        yield in_memory(system, runner=runner)
         runner.run(stack.aclose())
 
 
