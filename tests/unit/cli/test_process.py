@@ -67,7 +67,7 @@ async def test_what_was_asked_for_reaches_the_controllers() -> None:
 async def test_the_machine_controller_gets_its_own_settings(monkeypatch: pytest.MonkeyPatch) -> None:
     given: list[MachineSettings] = []
 
-    def build_instead(context: Any, *, settings: MachineSettings, holds: Any) -> Any:
+    def build_instead(context: Any, *, settings: MachineSettings, restrictions: Any) -> Any:
         given.append(settings)
 
     monkeypatch.setattr("fivespot.cli.process.build", build_instead)
