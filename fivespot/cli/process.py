@@ -7,14 +7,13 @@ import os
 import socket
 import sys
 from dataclasses import replace
-from datetime import timedelta
 from functools import partial
 
 import structlog
 
 from fivespot import __version__
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import ActivationLimits, MachineSettings, PolicyCheck, Restrictions, build
+from fivespot.controllers.scheduledmachine import PolicyCheck, Restrictions, build
 from fivespot.providers.registry import SHIPPED, shipped_controller
 from fivespot.providers.sdk import build_controller
 from fivespot.runtime import (
@@ -141,7 +140,7 @@ def assemble(
         manager.add(controller_factory(name, options, restrictions))
     for provider in options.providers:
         manager.add(partial(build_controller, provider))
-    if options.workload_namespaces:
+    if options.machine_settings.workload_namespaces:
         _add_workload_access(manager, options)
     if options.ui:
         from .ui.runnable import add_ui  # noqa: PLC0415 - the web UI is optional, and takes more than 1 MiB
@@ -154,10 +153,10 @@ def _add_workload_access(manager: Manager, options: ManagerOptions) -> None:
     from fivespot.controllers import workload  # noqa: PLC0415 - a manager without access does not load it
 
     settings = workload.WorkloadSettings(
-        namespaces=options.workload_namespaces,
+        namespaces=tuple(sorted(options.machine_settings.workload_namespaces)),
         servers=options.workload_servers,
         kata_namespaces=options.kata_namespaces or (names.SYSTEM_NAMESPACE,),
-        capi_version=options.capi_version,
+        capi_version=options.machine_settings.capi_version,
     )
     workload.add_controllers(manager, settings)
 
@@ -216,29 +215,12 @@ def controller_factory(
             scheduledcapacity.build,
             groups=options.capacity_groups,
             restrictions=restrictions,
-            ready_timeout=timedelta(seconds=options.ready_timeout),
+            ready_timeout=options.machine_settings.ready_timeout,
         )
     if name == "scheduledmachineset":
         from fivespot.controllers import scheduledmachineset  # noqa: PLC0415 - as above
 
         return partial(
-            scheduledmachineset.build, restrictions=restrictions, ready_timeout=timedelta(seconds=options.ready_timeout)
+            scheduledmachineset.build, restrictions=restrictions, ready_timeout=options.machine_settings.ready_timeout
         )
-    return partial(build, settings=machine_settings(options), restrictions=restrictions)
-
-
-def machine_settings(options: ManagerOptions) -> MachineSettings:
-    """The settings of the machine controller that the command line chose."""
-    return MachineSettings(
-        capi_version=options.capi_version,
-        force_finalizer_on_timeout=options.force_finalizer_on_timeout,
-        max_deletions_per_minute=options.max_deletions_per_minute,
-        shortest_grace=timedelta(seconds=options.shortest_grace),
-        ready_timeout=timedelta(seconds=options.ready_timeout),
-        workload_namespaces=frozenset(options.workload_namespaces),
-        activations=ActivationLimits(
-            per_machine=options.max_activations_per_hour,
-            per_namespace=options.max_namespace_activations_per_hour,
-            machines=options.max_machines_per_namespace,
-        ),
-    )
+    return partial(build, settings=options.machine_settings, restrictions=restrictions)

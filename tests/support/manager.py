@@ -17,7 +17,7 @@ from typing import Any
 
 from controlplane import ControlPlane
 from fivespot.cli.options import CONTROLLERS, ManagerOptions
-from fivespot.cli.process import assemble, controller_factory, machine_settings
+from fivespot.cli.process import assemble, controller_factory
 from fivespot.controllers import scheduledmachine
 from fivespot.controllers.scheduledmachine import Timings
 from fivespot.runtime import SystemClock, connect
@@ -75,7 +75,7 @@ async def _run(
         )
         for name in CONTROLLERS:
             if name == "scheduledmachine":
-                manager.add(partial(scheduledmachine.build, timings=timings, settings=machine_settings(options)))
+                manager.add(partial(scheduledmachine.build, timings=timings, settings=options.machine_settings))
             else:
                 manager.add(controller_factory(name, options))
         running = asyncio.create_task(manager.run(stop))
@@ -105,9 +105,6 @@ def _options(namespaces: Sequence[str] | None, changes: dict[str, Any]) -> Manag
         "lease_renew_deadline": 10.0,
         "lease_retry_period": 2.0,
         "dry_run": False,
-        "force_finalizer_on_timeout": False,
-        "max_deletions_per_minute": None,
-        "capi_version": None,
         "instance_id": 0,
         "pod_name": "in-process",
         "event_loop": "asyncio",

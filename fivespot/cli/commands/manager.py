@@ -1,4 +1,8 @@
-"""``fivespot manager``: its flags and environment variables."""
+"""``fivespot manager``: its flags and environment variables.
+
+A flag is declared here, with its default, its help and the reader of its value. The value goes to the field of its name
+in the settings of the part that uses it; ``ManagerOptions.parse`` makes those.
+"""
 
 from __future__ import annotations
 
@@ -10,10 +14,13 @@ import click
 
 from fivespot import settings
 from fivespot.api.names import CAPACITY_GROUPS
+from fivespot.cli import flag_values
 from fivespot.providers.settings import ProviderSettings
 from fivespot.settings import Setting
 
 from .shared import exchange_data_option, provider_option
+
+_Decorator = Callable[[Callable[..., None]], Callable[..., None]]
 
 
 class _Text(click.types.StringParamType):
@@ -39,8 +46,16 @@ def _setting(name: str, setting: Setting[Any]) -> dict[str, Any]:
     return {"type": kind, "envvar": setting.variable, "default": setting.default}
 
 
-def _limit(flag: str, text: str, default: int | None = None) -> Callable[[Callable[..., None]], Callable[..., None]]:
-    return click.option(flag, type=click.IntRange(min=1), default=default, metavar="N", help=text)
+def _read_by(reader: Callable[[Any, str], object]) -> Callable[[click.Context, click.Parameter, Any], object]:
+    return lambda context, flag, text: text if context.resilient_parsing else reader(text, flag.opts[0])
+
+
+def _list(flag: str, metavar: str, reader: Callable[[Any, str], object], **more: Any) -> _Decorator:
+    return click.option(flag, multiple=True, metavar=f"{metavar},...", callback=_read_by(reader), **more)
+
+
+def _limit(*names: str, **more: Any) -> _Decorator:
+    return click.option(*names, type=click.IntRange(min=1), metavar="N", **more)
 
 
 def _stderr_is_terminal() -> bool:
@@ -60,56 +75,64 @@ def _log_format() -> Literal["json", "text"]:
     "These run only where they are named: scheduledcapacity, scheduledmachineset.",
 )
 @provider_option(help="A provider of your own, such as my_package:WEEKS; may be given several times.")
-@click.option("--namespaces", multiple=True, metavar="NAME,...", help="Namespaces to watch; default all.")
-@click.option(
+@_list("--namespaces", "NAME", flag_values.namespaces, help="Namespaces to watch; default all.")
+@_list(
     "--calendar-namespaces",
-    multiple=True,
-    metavar="NAME,...",
+    "NAME",
+    flag_values.namespaces,
     help="Namespaces whose labelled ConfigMaps ChangeFreezeSchedules may read (needs a Role in each); default none.",
 )
-@click.option(
+@_list(
     "--workload-namespaces",
-    multiple=True,
-    metavar="NAME,...",
+    "NAME",
+    flag_values.namespaces,
     help="Namespaces whose ScheduledMachines may reach their workload cluster, for killIfCommands, kata and edits of "
     "nodeTaints (needs a Role on Secrets and an admission policy in each); default none.",
 )
-@click.option(
+@_list(
     "--workload-servers",
-    multiple=True,
-    metavar="URL,...",
+    "URL",
+    flag_values.servers,
     help="Servers that a tenant's kubeconfig may name besides the endpoint of its Cluster.",
 )
-@click.option(
+@_list(
     "--kata-namespaces",
-    multiple=True,
-    metavar="NAME,...",
+    "NAME",
+    flag_values.namespaces,
     help="Namespaces of workload clusters that spec.kata may read from; default 5spot-system.",
 )
 @exchange_data_option
 @click.option("--kubeconfig", metavar="FILE", help="Default: in-cluster credentials, or KUBECONFIG.")
 @click.option("--context", metavar="NAME", help="Context of the kubeconfig; default its current one.")
 @click.option("--dry-run", is_flag=True, help="Compute all decisions and write nothing; see the log and /debug/plans.")
-@_limit("--max-deletions-per-minute", "Limit on deletions of machines by schedule; default none.")
+@_limit("--max-deletions-per-minute", help="Limit on deletions of machines by schedule; default none.")
 @click.option(
     "--shortest-grace",
     default="0s",
+    callback=_read_by(flag_values.duration),
     metavar="DURATION",
     help="Grace of machines that ask for less, such as 5m; kill switches and deletions know no grace.",
 )
 @click.option(
     "--ready-timeout",
     default="30m",
+    callback=_read_by(flag_values.positive_duration),
     metavar="DURATION",
     help="Time after which a machine that is wanted and not ready is Late, unless it has a spec.readyTimeout.",
 )
 @_limit(
-    "--max-activations-per-hour", "Limit on machines created for one ScheduledMachine within an hour; default none."
+    "--max-activations-per-hour",
+    "per_machine",
+    help="Limit on machines created for one ScheduledMachine within an hour; default none.",
 )
 @_limit(
-    "--max-namespace-activations-per-hour", "Limit on machines created in one namespace within an hour; default none."
+    "--max-namespace-activations-per-hour",
+    "per_namespace",
+    help="Limit on machines created in one namespace within an hour; default none.",
 )
-@_limit("--max-machines-per-namespace", "Limit on machines that a namespace has at a time; default none.")
+@_limit(
+    "--max-machines-per-namespace", "machines", help="Limit on machines that a namespace has at a time; default none."
+)
 @click.option(
     "--require-admission-policy",
     is_flag=True,
@@ -121,11 +144,11 @@ def _log_format() -> Literal["json", "text"]:
     envvar="FORCE_FINALIZER_ON_TIMEOUT",
     help="Remove the finalizer of a deleted ScheduledMachine even if its machine was not removed in time.",
 )
-@click.option(
+@_list(
     "--capacity-groups",
-    multiple=True,
+    "GROUP",
+    flag_values.words,
     default=CAPACITY_GROUPS,
-    metavar="GROUP,...",
     help="API groups of the objects that ScheduledCapacities may create (spec.target).",
 )
 @click.option(
@@ -160,7 +183,7 @@ def _log_format() -> Literal["json", "text"]:
 )
 @_limit(
     "--max-queries-per-namespace",
-    "Limit on different queries of the PrometheusSchedules of one namespace.",
+    help="Limit on different queries of the PrometheusSchedules of one namespace.",
     default=ProviderSettings().max_queries_per_namespace,
 )
 @click.option("--bind-address", metavar="IP", help="Default: all addresses in a cluster, else 127.0.0.1.")
@@ -211,14 +234,41 @@ def _log_format() -> Literal["json", "text"]:
     show_default=False,
     help="Default derived from --controllers.",
 )
-@click.option("--lease-namespace", **_setting("name", settings.LEASE_NAMESPACE), metavar="NAME")
-@click.option("--lease-duration-secs", "lease_duration", **_setting("seconds", settings.LEASE_DURATION))
 @click.option(
-    "--lease-renew-deadline-secs", "lease_renew_deadline", **_setting("seconds", settings.LEASE_RENEW_DEADLINE)
+    "--lease-namespace", **_setting("name", settings.LEASE_NAMESPACE), metavar="NAME", help="Namespace of the Lease."
 )
-@click.option("--lease-retry-period-secs", "lease_retry_period", **_setting("seconds", settings.LEASE_RETRY_PERIOD))
-@click.option("--instance-id", type=click.IntRange(min=0), envvar="OPERATOR_INSTANCE_ID", default=0)
-@click.option("--instance-count", type=click.IntRange(min=1), envvar="OPERATOR_INSTANCE_COUNT", default=1)
+@click.option(
+    "--lease-duration-secs",
+    "lease_duration",
+    **_setting("seconds", settings.LEASE_DURATION),
+    help="How long a standby waits after the last renewal.",
+)
+@click.option(
+    "--lease-renew-deadline-secs",
+    "lease_renew_deadline",
+    **_setting("seconds", settings.LEASE_RENEW_DEADLINE),
+    help="How long the leader works without a renewal; less than the duration.",
+)
+@click.option(
+    "--lease-retry-period-secs",
+    "lease_retry_period",
+    **_setting("seconds", settings.LEASE_RETRY_PERIOD),
+    help="Time between two attempts on the Lease; less than the deadline.",
+)
+@click.option(
+    "--instance-id",
+    type=click.IntRange(min=0),
+    envvar="OPERATOR_INSTANCE_ID",
+    default=0,
+    help="A label of fivespot_controller_info.",
+)
+@click.option(
+    "--instance-count",
+    type=click.IntRange(min=1),
+    envvar="OPERATOR_INSTANCE_COUNT",
+    default=1,
+    help="Must be 1; use leader election for more replicas.",
+)
 @click.option(
     "--event-loop",
     **_setting("loop", settings.EVENT_LOOP),
@@ -226,7 +276,13 @@ def _log_format() -> Literal["json", "text"]:
     help="asyncio handles bursts of requests in batches; uvloop does not, and needs the package of that name; "
     "auto uses uvloop where it is installed.",
 )
-@click.option("--capi-machine-api-version", envvar="CAPI_MACHINE_API_VERSION", hidden=True)
+@click.option(
+    "--capi-machine-api-version",
+    "capi_version",
+    callback=_read_by(flag_values.api_version),
+    envvar="CAPI_MACHINE_API_VERSION",
+    hidden=True,
+)
 @click.option("--pod-name", **_setting("name", settings.POD_NAME), hidden=True)
 def manager(**given: Any) -> None:
     """Run controllers against a cluster.

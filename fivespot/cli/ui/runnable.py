@@ -22,7 +22,7 @@ def add_ui(manager: Manager, options: ManagerOptions) -> None:
         certificate=ServingCertificate(options.ui_cert_dir, flags=("--ui", "--ui-cert-dir"), name="fivespot-ui"),
         providers=options.providers,
         provider_settings=options.provider_settings,
-        capi_version=options.capi_version,
+        capi_version=options.machine_settings.capi_version,
         metrics=context.metrics,
     )
     page = WebUi(context.cache, client, context.offload, ReviewedViewers(client, context.clock), settings)

@@ -18,7 +18,7 @@ from fivespot.cli.cluster.flags import (
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.console import colours, echo_json, progress, text_width
-from fivespot.cli.options import api_version
+from fivespot.cli.flag_values import api_version
 from fivespot.runtime import ApiError, ConfigError
 from fivespot.schedule import Zone
 

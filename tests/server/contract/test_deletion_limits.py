@@ -9,7 +9,7 @@ import pytest
 
 from controlplane import ControlPlane, cluster_api_crds, free_ports, stand_in_crds
 from controlplane.audit import select
-from fivespot.controllers.scheduledmachine import Timings
+from fivespot.controllers.scheduledmachine import MachineSettings, Timings
 from harness import MANAGER_USER, ManagerProcess, install
 from harness.providers import ProviderKind
 from support import cluster_objects, eventually, make_namespace
@@ -73,7 +73,9 @@ def test_a_deletion_that_takes_too_long_is_said_once_and_forced_only_when_asked(
         patient.let_machine_go()
         eventually(lambda: patient.find() is None, what="the deletion ends")
         patient.wait_gone()
-    with manager_in_process(plane, timings, metrics_port=port, force_finalizer_on_timeout=True):
+    with manager_in_process(
+        plane, timings, metrics_port=port, machine_settings=MachineSettings(force_finalizer_on_timeout=True)
+    ):
         mark = plane.audit_log.mark()
         forced.delete()
         forced.wait_phase("ShuttingDown", "NodeDraining")

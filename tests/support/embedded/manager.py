@@ -17,7 +17,7 @@ import msgspec
 import support.manager
 from fivespot.cli.commands.manager import manager as command
 from fivespot.cli.options import ManagerOptions
-from fivespot.cli.process import assemble, machine_settings
+from fivespot.cli.process import assemble
 from fivespot.controllers import scheduledmachine
 from fivespot.controllers.scheduledmachine import Timings
 from fivespot.runtime import Clock, SystemClock
@@ -140,7 +140,7 @@ class EmbeddedManager:
             offload=InlineOffload(),
         )
         if others != self._options.controllers:
-            manager.add(partial(scheduledmachine.build, timings=timings, settings=machine_settings(self._options)))
+            manager.add(partial(scheduledmachine.build, timings=timings, settings=self._options.machine_settings))
         # No ports, since a blocking request from the test's thread would deadlock; and no GC tuning.
         manager.serving = None
         manager.settings = replace(manager.settings, tune_collector=False, look_interval=LOOK_SECONDS)

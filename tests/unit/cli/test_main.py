@@ -6,6 +6,8 @@ import os
 import re
 import subprocess
 import sys
+from datetime import timedelta
+from operator import attrgetter
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +21,8 @@ from fivespot.cli.hosts.columns import FIELDS
 from fivespot.cli.main import cli, complain, main
 from fivespot.cli.options import FLEET_CONTROLLERS, ManagerOptions
 from fivespot.cli.report.rows import GROUPS
+from fivespot.controllers.scheduledmachine.settings import ActivationLimits, MachineSettings
+from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime import ConfigError
 from fivespot.runtime.errors import StopError
 from fivespot.schedule.zones import TZDATA_RELEASE
@@ -57,10 +61,10 @@ def test_defaults_match_5_spot(monkeypatch: pytest.MonkeyPatch) -> None:
     assert (options.metrics_port, options.health_port) == (8080, 8081)
     assert (options.lease_duration, options.lease_renew_deadline, options.lease_retry_period) == (15, 10, 2)
     assert (options.lease_name, options.lease_namespace) == ("5spot-leader", "5spot-system")
-    assert (options.leader_election, options.dry_run, options.force_finalizer_on_timeout) == (None, False, False)
+    assert (options.leader_election, options.dry_run) == (None, False)
     assert (options.log_format, options.verbose, options.event_loop) == ("json", 0, "asyncio")
     assert (options.bind_address, options.namespaces) == (None, None)
-    assert (options.max_deletions_per_minute, options.capi_version) == (None, None)
+    assert (options.machine_settings, options.provider_settings) == (MachineSettings(), ProviderSettings())
     assert options.instance_id == 0
 
 
@@ -79,8 +83,8 @@ def test_defaults_match_5_spot(monkeypatch: pytest.MonkeyPatch) -> None:
         ("LEASE_DURATION_SECONDS", "30", "lease_duration", 30),
         ("LEASE_RENEW_DEADLINE_SECONDS", "20", "lease_renew_deadline", 20),
         ("LEASE_RETRY_PERIOD_SECONDS", "4", "lease_retry_period", 4),
-        ("FORCE_FINALIZER_ON_TIMEOUT", "1", "force_finalizer_on_timeout", True),
-        ("CAPI_MACHINE_API_VERSION", "v1beta1", "capi_version", "v1beta1"),
+        ("FORCE_FINALIZER_ON_TIMEOUT", "1", "machine_settings.force_finalizer_on_timeout", True),
+        ("CAPI_MACHINE_API_VERSION", "v1beta1", "machine_settings.capi_version", "v1beta1"),
         ("OPERATOR_INSTANCE_ID", "3", "instance_id", 3),
         ("OPERATOR_INSTANCE_COUNT", "1", "instance_id", 0),
     ],
@@ -88,7 +92,19 @@ def test_defaults_match_5_spot(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_every_variable_of_5_spot_is_read(
     monkeypatch: pytest.MonkeyPatch, variable: str, value: str, field: str, expected: Any
 ) -> None:
-    assert getattr(parse(monkeypatch, **{variable: value}), field) == expected
+    assert attrgetter(field)(parse(monkeypatch, **{variable: value})) == expected
+
+
+def test_each_flag_of_the_machine_controller_reaches_its_settings(monkeypatch: pytest.MonkeyPatch) -> None:
+    flags = """--shortest-grace 5m --ready-timeout 1h --max-deletions-per-minute 6 --workload-namespaces b,a
+        --max-activations-per-hour 1 --max-namespace-activations-per-hour 2 --max-machines-per-namespace 3"""
+    assert parse(monkeypatch, *flags.split()).machine_settings == MachineSettings(
+        max_deletions_per_minute=6,
+        shortest_grace=timedelta(minutes=5),
+        ready_timeout=timedelta(hours=1),
+        activations=ActivationLimits(per_machine=1, per_namespace=2, machines=3),
+        workload_namespaces=frozenset("ab"),
+    )
 
 
 def test_a_flag_wins_over_its_variable(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -138,6 +154,7 @@ def test_two_free_ports_do_not_clash(monkeypatch: pytest.MonkeyPatch) -> None:
     [
         (["--shortest-grace", "5 min"], "--shortest-grace: '5 min' is not a duration"),
         (["--shortest-grace", "25h"], "--shortest-grace: '25h' is longer than a day"),
+        (["--ready-timeout", "0s"], "--ready-timeout: must be longer than 0s"),
         (["--instance-count", "2"], "--instance-count above 1 is not supported yet, use leader election"),
         (["--metrics-port", "8081"], "--metrics-port and --health-port are both 8081"),
         (["--controllers", "zzz"], "unknown kind 'zzz'"),
@@ -257,6 +274,8 @@ def test_logs_are_text_on_a_terminal_and_json_elsewhere(
 def test_the_help_of_no_command_imports_an_implementation() -> None:
     code = """
 import sys
+from datetime import timedelta
+from operator import attrgetter
 from click.testing import CliRunner
 from fivespot.cli.main import cli
 for command in [[], ["override", "set"], *([name] for name in cli.list_commands(None))]:

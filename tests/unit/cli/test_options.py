@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fivespot.cli import options
+from fivespot.cli import flag_values, options
 from fivespot.runtime import ConfigError
 
 
@@ -40,16 +40,16 @@ def test_an_unknown_controller_like_no_other_gets_no_guess() -> None:
 
 
 @pytest.mark.parametrize(
-    ("given_", "chosen"), [((), None), ((" ",), None), (("b,a", "a"), ("a", "b")), (("team-7",), ("team-7",))]
+    ("given_", "chosen"), [((), ()), ((" ",), ()), (("b,a", "a"), ("a", "b")), (("team-7",), ("team-7",))]
 )
-def test_namespaces_default_to_all(given_: tuple[str, ...], chosen: tuple[str, ...] | None) -> None:
-    assert options.namespaces(given_) == chosen
+def test_namespaces_are_named_once_and_sorted(given_: tuple[str, ...], chosen: tuple[str, ...]) -> None:
+    assert flag_values.namespaces(given_, "--namespaces") == chosen
 
 
 @pytest.mark.parametrize("name", ["Prod", "a.b", "-a", "a-", "a_b", "x" * 64, "ä"])
 def test_what_cannot_be_a_namespace_is_quoted(name: str) -> None:
     with pytest.raises(ConfigError, match=f"--namespaces: '{name}'"):
-        options.namespaces([name])
+        flag_values.namespaces([name], "--namespaces")
 
 
 @pytest.mark.parametrize(
@@ -57,14 +57,14 @@ def test_what_cannot_be_a_namespace_is_quoted(name: str) -> None:
     [(None, None), ("", None), ("v1beta2", "v1beta2"), ("cluster.x-k8s.io/v1beta1", "v1beta1"), ("v1", "v1")],
 )
 def test_the_version_of_cluster_api_may_come_with_its_group(text: str | None, version: str | None) -> None:
-    assert options.api_version(text) == version
+    assert flag_values.api_version(text) == version
 
 
 @given(st.from_regex(r"[a-z0-9/.-]+", fullmatch=True))
 def test_any_text_is_a_version_or_refused_with_its_variable(text: str) -> None:
     refusal, version = "", None
     try:
-        version = options.api_version(text)
+        version = flag_values.api_version(text)
     except ConfigError as error:
         refusal = str(error)
     assert "CAPI_MACHINE_API_VERSION" in refusal or version is None or version.startswith("v")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import random
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from functools import partial
 from typing import Any, cast
 
@@ -13,7 +13,6 @@ import pytest
 from fivespot.cli.options import ManagerOptions
 from fivespot.cli.process import assemble
 from fivespot.controllers.scheduledmachine import MachineSettings
-from fivespot.controllers.scheduledmachine.settings import ActivationLimits
 from fivespot.runtime import ConfigError, Connection, Manager
 from fivespot.runtime.client import HttpTransport, Request, Response
 from fivespot.runtime.client.batch_loop import BatchLoop
@@ -24,8 +23,7 @@ OPTIONS = ManagerOptions(
     controllers=("scheduledmachine", "timebasedspotschedule"), namespaces=None, kubeconfig=None, context=None,
     bind_address=None, metrics_port=0, health_port=0, log_format="json", verbose=0, leader_election=True,
     lease_name="5spot-leader", lease_namespace="5spot-system", lease_duration=15, lease_renew_deadline=10,
-    lease_retry_period=2, dry_run=False, force_finalizer_on_timeout=True, max_deletions_per_minute=6,
-    capi_version="v1beta1", instance_id=4, pod_name="pod-1", event_loop="asyncio",
+    lease_retry_period=2, dry_run=False, instance_id=4, pod_name="pod-1", event_loop="asyncio",
 )  # fmt: skip
 
 
@@ -71,22 +69,11 @@ async def test_the_machine_controller_gets_its_own_settings(monkeypatch: pytest.
         given.append(settings)
 
     monkeypatch.setattr("fivespot.cli.process.build", build_instead)
-    manager, _ = build(
-        shortest_grace=300,
-        max_activations_per_hour=1,
-        max_namespace_activations_per_hour=2,
-        max_machines_per_namespace=3,
-    )
+    wanted = MachineSettings(max_deletions_per_minute=6)
+    manager, _ = build(machine_settings=wanted)
     for factory in manager._factories:
         if isinstance(factory, partial) and factory.func is build_instead:
             factory(manager.context)
-    wanted = MachineSettings(
-        capi_version="v1beta1",
-        force_finalizer_on_timeout=True,
-        max_deletions_per_minute=6,
-        shortest_grace=timedelta(minutes=5),
-        activations=ActivationLimits(per_machine=1, per_namespace=2, machines=3),
-    )
     assert given == [wanted]
 
 
