@@ -22,6 +22,7 @@ from fivespot.runtime.objects import rfc3339
 from fivespot.testing.faults import Cut, Fail, Latency, Reset, Rule
 from support.capacities import MAX_SIZE, MIN_SIZE, POOLS, RANGES, VM_POOLS, owning, pool, pool_crd, scaling
 from support.machines import machine
+from support.rig import is_deleting
 
 from .pools import TIDES, replicas_of, running, shown, world
 
@@ -378,6 +379,17 @@ async def test_of_two_capacities_for_one_target_the_older_decides_until_it_is_de
         rig.delete()
         await asyncio.sleep(1)
         assert replicas_of(rig) == 9
+
+
+@pytest.mark.contract("E4")
+async def test_an_older_capacity_that_only_a_finalizer_keeps_is_no_rival():
+    async with running() as rig:
+        rig.patch(metadata={"finalizers": ["example.com/backup"]})
+        rig.api.create(scaling("another", target="pool", capacity={"activeValue": 9}))
+        await asyncio.sleep(1)
+        rig.delete()
+        await asyncio.sleep(POLL)
+        assert (is_deleting(rig.get()), replicas_of(rig)) == (True, 9)
 
 
 @pytest.mark.contract("E11")

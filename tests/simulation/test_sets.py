@@ -115,6 +115,17 @@ async def test_a_truncated_list_takes_hosts_down_with_grace_and_within_the_limit
         assert (list(members(rig)), list(rig.probe.machines), rig.probe.cut_short) == (["a"], ["a"], [])
 
 
+@pytest.mark.contract("D4")
+async def test_a_member_that_is_reclaimed_just_before_its_deletion_stays(rig):
+    rig.create(hosts=hosts("ab"))
+    await asyncio.sleep(120)
+    reclaim = {ANNOTATION_RECLAIM: "{}"}
+    race = rig.before("delete", "scheduledmachines", lambda: change(rig, "b", annotations=reclaim), manager="fleet")
+    rig.edit(hosts=hosts("a"))
+    await asyncio.sleep(300)
+    assert (race.done, sorted(members(rig)), trouble(rig)) == (True, ["a", "b"], {"b": "MemberKept"})
+
+
 @pytest.mark.contract("D3")
 async def test_a_list_that_returns_within_grace_touches_no_machine(rig):
     rig.create(hosts=hosts("abc"))

@@ -32,6 +32,11 @@ def contract_rows(text: str | None = None) -> dict[str, Row]:
     return rows
 
 
+def rule_texts() -> dict[str, str]:
+    """Return the wording of every rule by its id."""
+    return {match["id"]: match["rule"] for match in _ROW.finditer(PAGE.read_text())}
+
+
 def contract_problems(rows: Mapping[str, Row], tests: Mapping[str, Sequence[str]]) -> Iterator[str]:
     """Compare the page with the tests that carry each id; yield one sentence for each disagreement."""
     for row in rows.values():

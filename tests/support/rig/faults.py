@@ -29,13 +29,14 @@ class OfManager:
 
 @dataclass
 class Before:
-    """Something that happens just before a request of the manager arrives, once."""
+    """Something that happens just before a request of a manager arrives, once."""
 
     act: Callable[[], Any]
+    manager: str = AGENT
     done: bool = False
 
     async def apply(self, request: ApiRequest, handler: Handler) -> ApiResponse:
-        if not self.done and request.header("user-agent").startswith(AGENT):
+        if not self.done and request.header("user-agent").startswith(self.manager):
             self.done = True
             if inspect.isawaitable(acting := self.act()):
                 await acting

@@ -25,7 +25,7 @@ from support.cluster import unique_name
 from support.environment import POLL, Environment
 from support.machines import MACHINE, SCHEDULE, machine, reference
 
-from .faults import Before, OfManager, Passing
+from .faults import AGENT, Before, OfManager, Passing
 from .handle import Handle, Json, Kind, condition_in, is_deleting, uid, version_and_kind
 
 T = TypeVar("T")
@@ -289,8 +289,8 @@ class Rig(Handle):
     def fail(self, fault: Fault, verb: str, resource: str) -> OfManager:
         return self._meet(OfManager(fault), verb, resource)
 
-    def before(self, verb: str, resource: str, act: Callable[[], Any]) -> Before:
-        return self._meet(Before(act), verb, resource)
+    def before(self, verb: str, resource: str, act: Callable[[], Any], manager: str = AGENT) -> Before:
+        return self._meet(Before(act, manager), verb, resource)
 
     def watch(self, verb: str, resource: str) -> Passing:
         return self._meet(Passing(), verb, resource)

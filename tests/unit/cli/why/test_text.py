@@ -86,7 +86,7 @@ def test_json_says_the_same_with_names_that_stay() -> None:
     assert found["schedule"]["nextTransition"] == "2026-11-30T17:00:00Z"
     assert found["state"]["reason"] == "GracePeriodActive"
     assert [entry["at"] for entry in found["next"]] == ["2026-11-30T09:01:00Z", "2026-11-30T17:00:00Z"]
-    assert (found["reported"], found["notRead"], found["remedies"]) == (None, [], found["remedies"])
+    assert (found["reported"], found["notRead"], found["remedies"]) == (None, [], [])
     assert {"due", "also", "headline"} <= set(found)
 
 

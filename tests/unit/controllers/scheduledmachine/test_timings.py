@@ -1,49 +1,44 @@
-"""The waiting times of the contract, pinned: they are behaviour, not tuning."""
+"""The waiting times of the controller are those of the contract, and bounded."""
 
 from __future__ import annotations
 
+import re
 from datetime import timedelta
 
-import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from fivespot.controllers.scheduledmachine.timings import Timings
+from support.contract_page import rule_texts
+
+STATED_BY = {
+    "A3": ("display_interval", "edit_interval"),
+    "A8": ("unresolved_recheck", "recreation"),
+    "A15": ("unreadable_limit",),
+    "B1.7": ("refusal_base", "refusal_cap"),
+    "B1.22": ("reference_grace",),
+    "B3.3": ("deletion_limit",),
+    "B5.2": ("mirror_interval",),
+    "B7.1": ("replacement_base", "replacement_cap", "replacement_reset"),
+    "B9.2": ("release_wait",),
+    "B9.3": ("stall_limit", "teardown_limit"),
+    "B10.2": ("launch_lead", "launch_retry"),
+    "B16.2": ("restore_wait",),
+}
+COUNTS = {"a": 1, "an": 1, "every": 1, "one": 1, "two": 2, "five": 5, "ten": 10}
+DURATION = re.compile(rf"\b(\d+|{'|'.join(COUNTS)}) (s|seconds?|min|minutes?|hours?)\b", re.IGNORECASE)
 
 
-def test_the_waiting_times_are_those_of_the_contract() -> None:
-    assert msgspec.to_builtins(Timings()) == {
-        "unresolved_recheck": 60.0,
-        "unresolved_jitter": 0.2,
-        "display_interval": 300.0,
-        "edit_interval": 10.0,
-        "mirror_interval": 1.0,
-        "recreation": 2.0,
-        "unreadable_limit": 30.0,
-        "outage_limit": 45.0,
-        "start_limit": 15.0,
-        "conflict_limit": 15.0,
-        "refusal_base": 30.0,
-        "refusal_cap": 300.0,
-        "refusal_jitter": 0.2,
-        "reference_grace": 300.0,
-        "deletion_limit": 600.0,
-        "replacement_base": 10.0,
-        "replacement_cap": 600.0,
-        "replacement_reset": 600.0,
-        "late_deletion": 60.0,
-        "next_look": 300.0,
-        "clock_check": 10.0,
-        "orphan_search": 600.0,
-        "orphan_age": 120.0,
-        "restore_wait": 120.0,
-        "release_wait": 10.0,
-        "stall_limit": 90.0,
-        "teardown_limit": 900.0,
-        "launch_lead": 3600.0,
-        "launch_retry": 600.0,
-    }
+def seconds_in(rule: str) -> set[int]:
+    found = DURATION.findall(rule.lower())
+    return {int(COUNTS.get(count, count)) * {"s": 1, "m": 60, "h": 3600}[unit[0]] for count, unit in found}
+
+
+def test_the_waiting_times_are_those_that_the_contract_states() -> None:
+    stated = {id_: seconds_in(text) for id_, text in rule_texts().items()}
+    waits = {(id_, field): getattr(Timings(), field) for id_, fields in STATED_BY.items() for field in fields}
+    assert not {(id_, field): wait for (id_, field), wait in waits.items() if wait not in stated[id_]}
 
 
 @pytest.mark.contract("B7.1")

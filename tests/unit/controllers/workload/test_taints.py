@@ -2,11 +2,15 @@
 
 import asyncio
 import json
+from unittest.mock import patch
 
 import pytest
 
 from fivespot.api import names
+from fivespot.runtime.client.dry_run import DryRunTransport
+from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.faults import Fail
+from support.rig import KEY
 from support.workload import workload_rig
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("F6")]
@@ -55,6 +59,21 @@ async def test_a_taint_that_the_node_registered_with_is_ours_though_the_spec_was
     rig.edit(nodeTaints=[GPU])
     async with rig.manager():
         assert await taints(rig) == [GPU]
+
+
+@pytest.mark.contract("B8.1")
+async def test_a_dry_run_does_not_even_try_to_change_a_node(rig):
+    rig.create(nodeTaints=[LENT])
+    async with rig.manager():
+        await asyncio.sleep(60)
+    rig.edit(nodeTaints=[GPU])
+    # The transport would refuse the write, which must not be needed.
+    with patch.object(DryRunTransport, "request", autospec=True, side_effect=DryRunTransport.request) as tried:
+        async with rig.manager(controllers=ControllerSettings(dry_run=True)):
+            await asyncio.sleep(60)
+            assert rig.probe.access.node_of(KEY) is not None
+    assert {call.args[1].method for call in tried.call_args_list} == {"GET"}
+    assert await taints(rig) == [LENT]
 
 
 async def test_a_foreign_taint_of_the_same_key_and_effect_is_neither_changed_nor_removed(rig):

@@ -270,13 +270,29 @@ class Account(CustomResource):
 WHOLE = {"user": "ann", "password": "x", "port": 5432, "tls": True, "mode": "ro", "since": "2026-01-01T00:00:00Z"}
 
 
-async def convert_account(function, **obj):
+async def convert_account(function, part="spec", **obj):
     webhooks = Webhooks("accounts.example.com")
     webhooks.convert(Resource("example.com", "v1", "accounts", "Account"), Account, to="v2")(function)
     obj = {"apiVersion": "example.com/v1", "kind": "Account", **obj}
     review = {"request": {"uid": "1", "desiredAPIVersion": "example.com/v2", "objects": [obj]}}
     response = json.loads(await webhooks.review("/convert", encode_json(review)))["response"]
-    return response["convertedObjects"][0].get("spec") if "convertedObjects" in response else response["result"]
+    return response["convertedObjects"][0].get(part) if "convertedObjects" in response else response["result"]
+
+
+class Opening(Model):
+    phase: str = "Opened"
+
+
+class NewAccount(Account):
+    status: Opening = Field(default=Opening())
+
+
+async def test_a_conversion_invents_no_status() -> None:
+    def renew(account):
+        return NewAccount(spec=account.spec, status=Opening(phase="Moved"))
+
+    assert await convert_account(renew, "status", spec=WHOLE) is None
+    assert await convert_account(renew, "status", spec=WHOLE, status={}) == {"phase": "Moved"}
 
 
 def nest(account):

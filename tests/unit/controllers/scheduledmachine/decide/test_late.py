@@ -183,3 +183,10 @@ def test_an_emergency_is_overdue_by_its_own_drain():
     s = snapshot(UP, head=emergency, spec=spec(drain_timeout=180 * MINUTE), machine=ready_machine())
     s = later(s, 10.9, machine=draining(0))
     assert (late(s), late(later(s, 11))) == (None, "HandbackOverdue")
+
+
+@pytest.mark.contract("B12.5")
+@pytest.mark.parametrize("held", [{"head": head(annotations={HOLD: ""})}, {"stopped": "stopped"}])
+def test_what_the_kill_switch_passes_is_not_blamed_for_a_machine_that_stays(held):
+    s = later(snapshot(UP, spec=spec(kill_switch=True), machine=ready_machine(), **held), 1, machine=draining(0))
+    assert late(later(s, 120)) == "HandbackOverdue"

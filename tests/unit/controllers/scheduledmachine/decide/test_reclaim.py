@@ -7,7 +7,7 @@ from datetime import timedelta
 
 import pytest
 
-from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim, read_reclaim
+from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Reclaim, read_reclaim
 from fivespot.controllers.scheduledmachine import DeleteMachine, is_limited
 from fivespot.lending.controls import Want
 from fivespot.runtime import merge_patch
@@ -26,7 +26,7 @@ from unit.controllers.scheduledmachine.build import (
     spec,
     steps,
 )
-from unit.controllers.scheduledmachine.decide.deadlines import HOLD, MINUTE, later, minute
+from unit.controllers.scheduledmachine.decide.deadlines import HOLD, MINUTE, drains, later, lent, minute
 
 
 def asked(also=(), **reclaim):
@@ -96,3 +96,11 @@ def test_a_reclaim_that_ended_during_an_outage_is_reported_once_the_schedule_is_
     s = later(snapshot(UP, head=asked(until=minute(2)), machine=ready_machine()), 3, BLIND)
     assert judged(s)[0].quiet
     assert not judged(replace(s, unreadable_for=30.0))[0].quiet
+
+
+@pytest.mark.contract("F13")
+def test_an_emergency_has_its_minute_of_drain_although_the_deadline_would_allow_more():
+    emergency = head(annotations={ANNOTATION_EMERGENCY: "{}"})
+    for s, seconds in ((lent(DOWN, 7), 300), (lent(DOWN, 7, head=emergency), 60)):
+        plan, _ = judged(s)
+        assert (len(steps(plan, DeleteMachine)), drains(plan)) == (1, [seconds])

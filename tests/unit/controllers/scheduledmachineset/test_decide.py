@@ -1,0 +1,140 @@
+"""The steps that a set takes for each state of its members."""
+
+import json
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from fivespot.api import names
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
+from fivespot.controllers.scheduledmachineset.decide import Action, Obstacle, Snapshot, Step, decide, is_over
+from fivespot.controllers.scheduledmachineset.hosts import read_set
+from fivespot.controllers.scheduledmachineset.member import Applied, Note, read_member
+from fivespot.controllers.scheduledmachineset.writes import creation
+from fivespot.runtime import Object
+from fivespot.runtime.objects import decode_head, replace
+from simulation.lab import hosts, template
+
+NOW = datetime(2026, 3, 2, 19, tzinfo=UTC)
+DISABLED = {"enabled": False}
+
+
+def wanted(listed="ab", shared=None, **spec):
+    entries = hosts(listed) if isinstance(listed, str) else listed
+    return read_set("lab", {"template": template(**shared or {}), "hosts": entries, **spec})
+
+
+def member(name, *, of=None, spec=None, annotations=None, gated=False, down=False, deleting=False, **record):
+    """A member as the set ``of`` created it, with what has happened since; ``record`` is what the set noted on it."""
+    body = creation(of or wanted(name), Step(Action.CREATE, name, gated=gated))
+    notes = body["metadata"]["annotations"]
+    applied = Applied(**json.loads(notes[names.ANNOTATION_SET_APPLIED]) | record)
+    notes |= {names.ANNOTATION_SET_APPLIED: applied.encode(), **(annotations or {})}
+    body["metadata"] |= {"namespace": "default", "uid": name, "resourceVersion": "4", "generation": 2}
+    body["metadata"] |= {"deletionTimestamp": "2026-03-02T18:00:00Z"} if deleting else {}
+    body["spec"] |= spec or {}
+    body["status"] = {"observedGeneration": 2, "phase": "Disabled" if down else "Active"}
+    raw = json.dumps(body).encode()
+    return read_member(Object(raw, decode_head(raw)))
+
+
+def leaving(name, **changes):
+    """A member that the set has disabled, because it is off the list."""
+    return member(name, **{"spec": DISABLED, "stops": ("enabled",), "removed": "host"} | changes)
+
+
+def snapshot(spec, *members, **more):
+    return Snapshot(spec=spec, members={each.name: each for each in members}, now=NOW, **more)
+
+
+def steps(*given, **more):
+    return [f"{step.action.name} {step.name}" for step in decide(snapshot(*given, **more)).steps]
+
+
+@pytest.mark.contract("D1", "D2")
+def test_only_what_is_missing_or_changed_is_written():
+    a, b = member("a"), member("b")
+    assert steps(wanted("ab"), a) == ["CREATE b"]
+    assert decide(snapshot(wanted("ba"), a, b)).needed == ()
+    assert steps(wanted([{"name": "a"}, {"name": "b", "priority": 9}]), a, b) == ["UPDATE b"]
+    assert steps(wanted("a"), member("a", spec={"priority": 9})) == []
+
+
+@pytest.mark.contract("D3")
+def test_a_member_off_the_list_is_disabled_and_deleted_only_once_it_is_down():
+    assert decide(snapshot(wanted(""), member("a"))).steps == (Step(Action.STOP, "a", frozenset({"enabled"})),)
+    assert steps(wanted(""), leaving("a")) == []
+    assert steps(wanted(""), leaving("a", down=True)) == ["DELETE a"]
+    assert steps(wanted(""), leaving("a", down=True, deleting=True)) == []
+    assert steps(wanted("a"), leaving("a")) == ["UPDATE a"]
+    assert steps(wanted("", whenRemoved="Keep"), member("a")) == ["RELEASE a"]
+
+
+@pytest.mark.contract("D4")
+def test_somebody_elses_stop_keeps_a_member_until_it_ends():
+    assert steps(wanted(""), leaving("a", down=True, stops=())) == []
+    reclaim = {ANNOTATION_RECLAIM: Reclaim(until=NOW + timedelta(hours=2)).encode()}
+    before = snapshot(wanted(""), leaving("a", down=True, annotations=reclaim))
+    assert (decide(before).steps, decide(before).wait) == ((), 7200)
+    assert decide(replace(before, now=NOW + timedelta(hours=2))).steps == (Step(Action.DELETE, "a"),)
+
+
+@pytest.mark.contract("D9")
+def test_a_reclaimed_member_keeps_its_server_and_outlasts_its_set():
+    here, there = (wanted([{"name": "a", "hostID": server}]) for server in ("rack-1", "rack-2"))
+    reclaim = {ANNOTATION_RECLAIM: "{}"}
+    assert steps(there, member("a", of=here)) == ["UPDATE a"]
+    assert steps(there, member("a", of=here, annotations=reclaim)) == ["GATE a"]
+    ending = snapshot(here, leaving("a", of=here, down=True, removed="set", annotations=reclaim), deleting=True)
+    assert (decide(ending).steps, is_over(ending, decide(ending))) == ((), True)
+
+
+@pytest.mark.contract("D3")
+def test_a_set_that_is_deleted_creates_nothing_and_waits_for_its_machines():
+    assert steps(wanted("ab"), member("a"), deleting=True) == ["STOP a"]
+    draining = snapshot(wanted("ab"), leaving("a", removed="set"), deleting=True)
+    assert (decide(draining).needed, is_over(draining, decide(draining))) == ((), False)
+
+
+@pytest.mark.contract("D12")
+def test_a_member_of_another_cluster_is_removed_even_if_members_are_kept():
+    assert steps(wanted("a", {"clusterName": "batch"}, whenRemoved="Keep"), member("a")) == ["STOP a"]
+
+
+@pytest.mark.contract("D5")
+def test_turns_go_by_priority_and_pass_over_a_host_that_rests():
+    spec = wanted([{"name": "a"}, {"name": "b"}, {"name": "c", "priority": 80}], maxStarting=2)
+    assert [step.name for step in decide(snapshot(spec)).steps if not step.gated] == ["c", "a"]
+    waiting = [member(name, of=spec, gated=True) for name in "abc"]
+    assert steps(spec, *waiting) == ["TURN c", "TURN a"]
+    assert steps(spec, *waiting, resting={"c": 30.0}) == ["TURN a", "TURN b"]
+
+
+@pytest.mark.contract("D6")
+def test_a_refused_write_waits_and_holds_up_neither_a_stop_nor_another_host():
+    edited = wanted("ab", {"priority": 9})
+    refused = {(Action.UPDATE, "a"): Obstacle(Note("MemberRefused", "no"), due=160.0, lasting=True)}
+    members = member("a"), member("b")
+    assert steps(edited, *members, obstacles=refused, monotonic=100.0) == ["UPDATE b"]
+    assert decide(snapshot(edited, *members, obstacles=refused, monotonic=100.0)).wait == 60
+    assert steps(edited, *members, obstacles=refused, monotonic=160.0) == ["UPDATE a", "UPDATE b"]
+    assert steps(wanted("ab", {"priority": 9, **DISABLED}), *members, obstacles=refused) == ["STOP a", "STOP b"]
+
+
+@pytest.mark.contract("D7")
+def test_a_host_waits_for_the_member_that_another_set_is_removing():
+    assert steps(wanted("ab"), awaited={"a": leaving("a")}) == ["CREATE b"]
+
+
+@pytest.mark.contract("B8.4")
+@pytest.mark.parametrize(
+    ("shared", "stopped", "allowed"),
+    [
+        ({"priority": 9}, False, []),
+        (DISABLED, False, ["STOP a"]),
+        (DISABLED, True, []),
+        ({"killSwitch": True}, True, ["STOP a"]),
+    ],
+)
+def test_a_restriction_lets_stops_pass_and_the_administrators_stop_only_the_kill_switch(shared, stopped, allowed):
+    assert steps(wanted("ab", shared), member("a"), restriction="forbidden", stopped=stopped) == allowed
