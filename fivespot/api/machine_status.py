@@ -88,6 +88,17 @@ class KubeconfigReference(ApiModel):
     """Key of the kubeconfig in the Secret."""
 
 
+class RefusedRequest(ApiModel):
+    """A request that the API server refused."""
+
+    code: str | None = None
+    """MissingRight, Quota, AdmissionRule, InvalidSpec, NotServed or ChangeRefused."""
+    verb: str | None = None
+    """Verb of the request."""
+    resource: str | None = None
+    """Resource of the request, with its group."""
+
+
 class ScheduledMachineStatus(ApiModel):
     """The observed state of the machine, and the reason for it."""
 
@@ -137,6 +148,12 @@ class ScheduledMachineStatus(ApiModel):
     """True while a reclaim or the kill switch of this object also keeps other ScheduledMachines of its server down."""
     stopped_on: str | None = None
     """The server that the machine was on when that stop began. It stays blocked if the spec comes to name another."""
+    taken_back_by: str | None = None
+    """Name of the other ScheduledMachine whose reclaim or kill switch keeps this one down."""
+    stop_lease: str | None = None
+    """The Lease, as NAMESPACE/NAME, with the administrator's stop, while that keeps the machine as it is."""
+    refusal: RefusedRequest | None = None
+    """The refusal that phase Error, or else condition Launchable, reports."""
     replacements: Replacements | None = None
     """Replacements that the schedule did not ask for."""
     launch_check_hash: str | None = None

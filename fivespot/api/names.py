@@ -252,6 +252,17 @@ class Reason(StrEnum):
     KATA_PENDING = "KataPending"
 
 
+class RefusalCode(StrEnum):
+    """`status.refusal.code`: why the API server refused a request for one of a machine's objects."""
+
+    MISSING_RIGHT = "MissingRight"
+    QUOTA = "Quota"
+    ADMISSION_RULE = "AdmissionRule"
+    INVALID_SPEC = "InvalidSpec"
+    NOT_SERVED = "NotServed"
+    CHANGE_REFUSED = "ChangeRefused"
+
+
 class ProviderReason(StrEnum):
     """Ready reasons of the schedule kinds shipped here."""
 
@@ -263,3 +274,50 @@ class ProviderReason(StrEnum):
     FROZEN = "Frozen"
     NOT_FROZEN = "NotFrozen"
     FEED_UNREADABLE = "FeedUnreadable"
+
+
+class CapacityPhase(StrEnum):
+    """`status.phase` of a ScheduledCapacity: reported for people; no decision depends on it."""
+
+    PENDING = "Pending"
+    ACTIVE = "Active"
+    HANDING_BACK = "HandingBack"
+    HANDBACK_TIMED_OUT = "HandbackTimedOut"
+    INACTIVE = "Inactive"
+    DISABLED = "Disabled"
+    TERMINATED = "Terminated"
+    ERROR = "Error"
+
+
+class CapacityCondition(StrEnum):
+    """The condition types of a ScheduledCapacity, beside those that it shares with a ScheduledMachine."""
+
+    TARGET_RESOLVED = "TargetResolved"
+    CAPACITY_WRITTEN = "CapacityWritten"
+    HANDBACK_COMPLETE = "HandbackComplete"
+    HOST_GOVERNANCE_CONFLICT = "HostGovernanceConflict"
+    SIZE_KEPT = "SizeKept"
+
+
+class CapacityReason(StrEnum):
+    """The reasons of those conditions."""
+
+    # Those of 5-Spot.
+    TARGET_CRD_NOT_INSTALLED = "TargetCRDNotInstalled"
+    TARGET_NOT_OWNED = "TargetNotOwned"
+    TARGET_GROUP_NOT_ALLOWED = "TargetGroupNotAllowed"
+    TARGET_NOT_WRITABLE = "TargetNotWritable"
+    WAITING_FOR_DRAIN = "WaitingForDrain"
+    HANDBACK_TIMED_OUT = "HandbackTimedOut"
+    NO_DRAIN_SIGNAL = "NoDrainSignalConfigured"
+    ALSO_GOVERNED = "AlsoGovernedByScheduledMachine"
+    SOLE_GOVERNOR = "SoleGovernor"
+    # Ours.
+    TARGET_NOT_FOUND = "TargetNotFound"
+    TARGET_UNREACHABLE = "TargetUnreachable"
+    SCALED_BY_ANOTHER = "ScaledByAnother"
+    WRITTEN = "Written"
+    DRAINED = "Drained"
+    NO_REPLICAS = "NoReplicas"
+    REPLICAS_SHARED = "ReplicasShared"
+    REPLICAS_NOT_SHARED = "ReplicasNotShared"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from enum import StrEnum
 from typing import Annotated, Any, Final
 
 from pydantic import Field
@@ -28,53 +27,6 @@ _SEGMENT: Final = "[a-z][A-Za-z0-9]*"
 _IMMUTABLE: Final = Cel("self == oldSelf", "the target is immutable; create another ScheduledCapacity")
 
 Count = Annotated[int, Field(ge=0, le=1_000_000)]
-
-
-class CapacityPhase(StrEnum):
-    """`status.phase`: reported for people; no decision depends on it."""
-
-    PENDING = "Pending"
-    ACTIVE = "Active"
-    HANDING_BACK = "HandingBack"
-    HANDBACK_TIMED_OUT = "HandbackTimedOut"
-    INACTIVE = "Inactive"
-    DISABLED = "Disabled"
-    TERMINATED = "Terminated"
-    ERROR = "Error"
-
-
-class CapacityCondition(StrEnum):
-    """The condition types of a ScheduledCapacity, beside those that it shares with a ScheduledMachine."""
-
-    TARGET_RESOLVED = "TargetResolved"
-    CAPACITY_WRITTEN = "CapacityWritten"
-    HANDBACK_COMPLETE = "HandbackComplete"
-    HOST_GOVERNANCE_CONFLICT = "HostGovernanceConflict"
-    SIZE_KEPT = "SizeKept"
-
-
-class CapacityReason(StrEnum):
-    """The reasons of those conditions."""
-
-    # Those of 5-Spot.
-    TARGET_CRD_NOT_INSTALLED = "TargetCRDNotInstalled"
-    TARGET_NOT_OWNED = "TargetNotOwned"
-    TARGET_GROUP_NOT_ALLOWED = "TargetGroupNotAllowed"
-    TARGET_NOT_WRITABLE = "TargetNotWritable"
-    WAITING_FOR_DRAIN = "WaitingForDrain"
-    HANDBACK_TIMED_OUT = "HandbackTimedOut"
-    NO_DRAIN_SIGNAL = "NoDrainSignalConfigured"
-    ALSO_GOVERNED = "AlsoGovernedByScheduledMachine"
-    SOLE_GOVERNOR = "SoleGovernor"
-    # Ours.
-    TARGET_NOT_FOUND = "TargetNotFound"
-    TARGET_UNREACHABLE = "TargetUnreachable"
-    SCALED_BY_ANOTHER = "ScaledByAnother"
-    WRITTEN = "Written"
-    DRAINED = "Drained"
-    NO_REPLICAS = "NoReplicas"
-    REPLICAS_SHARED = "ReplicasShared"
-    REPLICAS_NOT_SHARED = "ReplicasNotShared"
 
 
 class TargetType(ApiModel):

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import shutil
 import sys
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Final, TextIO
@@ -18,7 +17,6 @@ from fivespot.runtime import ConfigError
 
 WIDEST: Final = 100
 """Columns beyond which prose is hard to read."""
-_DIGITS: Final = re.compile(r"([0-9]{1,64})")
 
 
 def colours() -> bool | None:
@@ -48,16 +46,6 @@ def warn(text: str) -> None:
 def text_width() -> int:
     """The width at which prose on standard output is wrapped."""
     return min(shutil.get_terminal_size().columns, WIDEST) if sys.stdout.isatty() else WIDEST
-
-
-def count(number: int, noun: str) -> str:
-    """Write a number with its noun: ``1 machine``, ``2 machines``."""
-    return f"{number} {noun}{'' if number == 1 else 's'}"
-
-
-def natural(names: Iterable[str]) -> list[tuple[list[str | int], str]]:
-    """Return the key by which a namespace and name, or the like, sort as people count: server-4 before server-39."""
-    return [([int(part) if odd % 2 else part for odd, part in enumerate(_DIGITS.split(name))], name) for name in names]
 
 
 def table(rows: Sequence[Sequence[str]]) -> str:

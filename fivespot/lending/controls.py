@@ -14,7 +14,9 @@ from typing import Final
 
 import msgspec
 
-from fivespot.api import Phase
+from fivespot.api import Phase, names
+
+_PATCH: Final = f"kubectl -n $namespace patch {names.PLURAL} $name --type=merge -p "
 
 
 class Want(StrEnum):
@@ -81,6 +83,7 @@ class Cause:
     :param grace: it leaves the grace period.
     :param blocks_server: it keeps every ScheduledMachine of the server down.
     :param ends: how it ends, for the manual.
+    :param undo: what ``fivespot why`` advises, and a command with ``$namespace`` and ``$name``.
     """
 
     name: str
@@ -94,6 +97,7 @@ class Cause:
     blocks_server: bool
     by_schedule: bool
     ends: str
+    undo: tuple[str, str] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -126,6 +130,7 @@ ORDER: Final[tuple[Cause | Freeze, ...]] = (
         blocks_server=True,
         by_schedule=False,
         ends="The field is cleared.",
+        undo=("the kill switch is on; to let the schedule decide", _PATCH + """'{"spec":{"killSwitch":false}}'"""),
     ),
     STOP,
     PAUSE,
@@ -154,6 +159,7 @@ ORDER: Final[tuple[Cause | Freeze, ...]] = (
         blocks_server=True,
         by_schedule=False,
         ends="At its end, or by `fivespot reclaim --end`.",
+        undo=("it is reclaimed; to end that", "fivespot reclaim $namespace/$name --end"),
     ),
     Cause(
         name="a reclaim or kill switch under another name of the server",
@@ -207,6 +213,7 @@ ORDER: Final[tuple[Cause | Freeze, ...]] = (
         blocks_server=False,
         by_schedule=False,
         ends="The field is set to true.",
+        undo=("it is disabled; to let the schedule decide", _PATCH + """'{"spec":{"enabled":true}}'"""),
     ),
     Cause(
         name="the schedule is not active",

@@ -12,7 +12,7 @@ from enum import IntEnum, StrEnum
 from typing import Final, NamedTuple
 
 from fivespot.api import ConditionType, Phase, Reason
-from fivespot.api.scheduledcapacity import CapacityCondition, CapacityPhase, CapacityReason
+from fivespot.api.names import CapacityCondition, CapacityPhase, CapacityReason
 from fivespot.contract import (
     PROVIDER_CRD_NOT_INSTALLED,
     PROVIDER_NOT_FOUND,
@@ -138,9 +138,20 @@ class Health(NamedTuple):
         return next((each for each in self.problems if each.code is code), None)
 
     @property
+    def troubles(self) -> list[Problem]:
+        """The problems that need attention."""
+        return [each for each in self.problems if each.severity >= Severity.WARNING]
+
+    @property
+    def distinct_troubles(self) -> list[Problem]:
+        """The same without repetitions: a failed creation makes a machine unlaunchable too, in the same words."""
+        first: dict[str, Problem] = {}
+        return [each for each in self.troubles if first.setdefault(each.message, each) is each]
+
+    @property
     def trouble(self) -> Problem | None:
-        """The most urgent problem that needs attention."""
-        return next((each for each in self.problems if each.severity >= Severity.WARNING), None)
+        """The most urgent one."""
+        return next(iter(self.troubles), None)
 
     @property
     def as_wanted(self) -> bool:

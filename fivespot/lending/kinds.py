@@ -9,8 +9,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Final, NamedTuple
 
-from fivespot.api import names, scheduledmachineset
-from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
+from fivespot.api import names
 from fivespot.runtime.objects import Key, Resource
 
 from .status import text_at, value_at
@@ -65,9 +64,11 @@ class LendableKind:
 
 
 MACHINES: Final = LendableKind(Resource(names.GROUP, names.VERSION, names.PLURAL, names.KIND), "sm", Children.MACHINE)
-CAPACITIES: Final = LendableKind(SCHEDULED_CAPACITIES, "scap", Children.TARGET)
+CAPACITIES: Final = LendableKind(
+    Resource(names.GROUP, "v1alpha1", "scheduledcapacities", "ScheduledCapacity"), "scap", Children.TARGET
+)
 SETS: Final = LendableKind(
-    Resource(names.GROUP, scheduledmachineset.VERSION, scheduledmachineset.PLURAL, names.SET_KIND),
+    Resource(names.GROUP, "v1alpha1", "scheduledmachinesets", names.SET_KIND),
     "sms",
     Children.MEMBERS,
     ("spec", "template", "spec", "schedule"),

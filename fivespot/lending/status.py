@@ -119,6 +119,19 @@ class Target(NamedTuple):
     ready: int | None
 
 
+class RefusedRequest(NamedTuple):
+    """``status.refusal``; ``code`` is a value of :class:`~fivespot.api.names.RefusalCode`."""
+
+    code: str
+    verb: str
+    resource: str
+
+
+def read_refusal(status: Mapping[str, Any]) -> RefusedRequest | None:
+    found = status.get("refusal")
+    return RefusedRequest(*(text_at(found, field) for field in RefusedRequest._fields)) if found else None
+
+
 class Status:
     """The status of a ScheduledMachine, a set or a capacity. What a kind does not report is absent.
 
@@ -217,6 +230,21 @@ class Status:
     @property
     def handback_deadline(self) -> datetime | None:
         return read_instant(self.raw.get("handbackDeadline"))
+
+    @property
+    def refusal(self) -> RefusedRequest | None:
+        """The request whose refusal phase Error, or else condition Launchable, reports."""
+        return read_refusal(self.raw)
+
+    @property
+    def taken_back_by(self) -> str:
+        """The other ScheduledMachine of its server whose reclaim or kill switch decides."""
+        return text_at(self.raw, "takenBackBy")
+
+    @property
+    def stop_lease(self) -> str:
+        """The Lease, as ``NAMESPACE/NAME``, whose stop keeps it as it is."""
+        return text_at(self.raw, "stopLease")
 
     @property
     def target(self) -> Target | None:

@@ -1,4 +1,4 @@
-"""The state of schedules and machines as their objects report it. Pure.
+"""The state of schedules and lendings as their objects report it. Pure.
 
 Tenants and third-party providers write these objects, so every text is shortened and freed of control characters, and
 a value of the wrong type counts as absent.
@@ -10,17 +10,18 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from itertools import islice
-from typing import Final
+from typing import Any, Final
 
-from fivespot.api import ConditionType, Phase, Reason, names
+from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import Resolved, read_provider
 from fivespot.contract.reclaim import Reclaim, read_reclaim
-from fivespot.controllers.scheduledmachine import Pause, read_pause
-from fivespot.lending.kinds import ScheduleId
-from fivespot.lending.status import read_instant, text_at, value_at
-from fivespot.runtime import Key, Object, find_condition
+from fivespot.lending.health import Code, Health, health_of
+from fivespot.lending.kinds import MACHINES, LendableKind, ScheduleId
+from fivespot.lending.pause import Pause, read_pause
+from fivespot.lending.status import Status, read_instant, text_at, value_at
+from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
-from fivespot.views.wording import verdict_word
+from fivespot.views.wording import problem_line, verdict_word
 
 PATIENCE: Final = timedelta(seconds=60)
 """The time that a working controller may take to report a change."""
@@ -35,11 +36,6 @@ _WARNINGS: Final = (
 """Conditions that ask for attention while they are True."""
 _MOST_REFERENCES: Final = 256
 _DEEPEST_REFERENCE: Final = 8
-
-
-def condition(status: object, type_: str) -> object:
-    """Return a condition of a status, to be read with :func:`text_at`; None if there is none."""
-    return find_condition(value_at(status, "conditions"), type_)
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,20 +77,20 @@ class ScheduleSummary:
 def summarize_schedule(kind: str, obj: Object) -> ScheduleSummary:
     """Read a schedule."""
     head, body = obj.head, obj.decode(truncate=True)
-    status = body.get("status")
+    status = Status(body.get("status"))
     resolution = read_provider(obj.raw, name=head.name, generation=head.generation)
-    display, warnings = resolution.display, [condition(status, type_) for type_ in _WARNINGS]
+    display, ready = resolution.display, status.condition(ConditionType.READY)
     sources = islice(_references(body.get("spec"), head.namespace, _DEEPEST_REFERENCE), _MOST_REFERENCES)
     return ScheduleSummary(
         id=ScheduleId(head.namespace, kind, head.name),
         active=resolution.active if isinstance(resolution, Resolved) else None,
-        reported=isinstance(value_at(status, "active"), bool) or condition(status, "Ready") is not None,
+        reported=isinstance(status.raw.get("active"), bool) or bool(ready),
         outdated=display.observed_generation is not None and display.observed_generation < head.generation,
         reason=display.reason,
-        message=text_at(condition(status, "Ready"), "message"),
+        message=ready.message,
         since=read_instant(display.last_transition_time),
-        next=read_instant(value_at(status, "nextTransitionTime")),
-        warnings="; ".join(text_at(each, "message") for each in warnings if text_at(each, "status") == "True"),
+        next=read_instant(status.raw.get("nextTransitionTime")),
+        warnings="; ".join(each.message for each in map(status.condition, _WARNINGS) if each.is_true),
         sources=tuple(dict.fromkeys(sources)),
     )
 
@@ -111,90 +107,97 @@ def _references(value: object, namespace: str, depth: int) -> Iterator[ScheduleI
 
 
 @dataclass(frozen=True, slots=True)
-class MachineSummary:
-    """A ScheduledMachine, without its embedded specs.
+class LendingSummary:
+    """An object of any lendable kind, without its embedded specs.
 
-    :param as_wanted: whether condition Ready is True.
-    :param failed: whether it is in Error, is stalled, or its schedule gives no verdict.
-    :param paused: whether the controller reports a pause, of whatever origin.
     :param pause: its own paused annotation, which may have expired.
-    :param obstacle: why it is not launchable, if condition Launchable is False.
     :param reclaim: its reclaim annotation, which may have expired.
-    :param taken_back: by whom, until when and why, while the controller reports that a reclaim decides.
-    :param node: the name of its node, or of the one that it had when it was reclaimed.
-    :param late: the reason of condition Late, if that is True.
-    :param lateness: the message of that condition; without ``late`` it warns of a deadline that will be missed.
-    :param drain_start: when the drain for its deadline begins.
     """
 
+    kind: LendableKind
     key: Key
     uid: str
     schedule: ScheduleId
-    phase: str
-    reason: str
-    message: str
-    as_wanted: bool
-    failed: bool
+    status: Status
+    health: Health
     kill_switch: bool
-    paused: bool
     pause: Pause | None
-    next_cleanup: datetime | None
-    obstacle: str = ""
-    reclaim: Reclaim | None = None
-    taken_back: str = ""
-    node: str = ""
-    late: str = ""
-    lateness: str = ""
-    drain_start: datetime | None = None
+    reclaim: Reclaim | None
+
+    @property
+    def name(self) -> str:
+        """``NAME`` of a machine, ``KIND/NAME`` of anything else."""
+        return self.kind.label(self.key.name)
+
+    @property
+    def path(self) -> str:
+        """The name with its namespace, as commands accept it."""
+        return f"{self.key.namespace}/{self.name}"
+
+    @property
+    def node(self) -> str:
+        """The name of its node, or of the one that it had when it was reclaimed."""
+        return self.status.node or (self.reclaim.node if self.reclaim is not None else "")
+
+    @property
+    def paused(self) -> bool:
+        """Whether the controller reports a hold, a pause or the stop."""
+        return self.health.problem(Code.HELD) is not None
+
+    @property
+    def taken_back(self) -> str:
+        """By whom, until when and why, while the controller reports that a reclaim decides."""
+        return str(self.reclaim) if self.reclaim is not None and self.status.decided_by == Reason.RECLAIMED else ""
 
     @property
     def headline(self) -> str:
-        """What is late, else the message with any reclaim, or the obstacle where nothing else is amiss."""
-        if self.lateness and not self.failed:
-            return f"{'late' if self.late else 'will be late'}: {self.lateness}"
-        if self.taken_back not in self.message:
-            return f"{self.taken_back}; {self.message}"
-        return f"not launchable: {self.obstacle}" if self.obstacle and self.as_wanted else self.message
+        """What needs attention, else what keeps it as it is, else the controller's message."""
+        message = self.status.message
+        if troubles := self.health.distinct_troubles:
+            return "; ".join(map(problem_line, troubles))
+        if self.taken_back:
+            return message if message == self.taken_back else f"{self.taken_back}; {message}"
+        held = self.health.problem(Code.HELD)
+        return held.message if held is not None and not self.kill_switch else message
 
     def reclaimed(self, now: datetime) -> Reclaim | None:
         """Return the reclaim that is in force."""
         return self.reclaim if self.reclaim is not None and self.reclaim.in_force(now) else None
 
 
-def summarize_machine(obj: Object) -> MachineSummary:
-    """Read a ScheduledMachine."""
-    body = obj.decode(truncate=True)
-    status, schedule = body.get("status"), value_at(body, "spec", "schedule")
-
-    def state_of(type_: str) -> str:
-        return text_at(condition(status, type_), "status")
-
-    phase = text_at(status, "phase")
-    launch, late = condition(status, ConditionType.LAUNCHABLE), condition(status, ConditionType.LATE)
-    reclaim = read_reclaim(obj.head.annotations)
-    wanted = text_at(condition(status, ConditionType.SCHEDULED), "reason")
-    unresolved = state_of(ConditionType.SPOT_SCHEDULE_RESOLVED) in ("False", "Unknown")
-    return MachineSummary(
+def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
+    """Read an object of a lendable kind."""
+    head, body = obj.head, obj.decode(truncate=True)
+    status = Status(body.get("status"))
+    return LendingSummary(
+        kind=kind,
         key=obj.key,
-        uid=obj.head.uid,
-        schedule=ScheduleId(obj.head.namespace, text_at(schedule, "kind"), text_at(schedule, "name")),
-        phase=phase,
-        reason=text_at(condition(status, ConditionType.READY), "reason"),
-        message=text_at(status, "message"),
-        as_wanted=state_of(ConditionType.READY) == "True",
-        failed=phase == Phase.ERROR or state_of(ConditionType.STALLED) == "True" or unresolved,
+        uid=head.uid,
+        schedule=kind.schedule_of(head.namespace, body),
+        status=status,
+        health=health_of(status, head.generation),
         kill_switch=value_at(body, "spec", "killSwitch") is True,
-        paused=state_of(ConditionType.PAUSED) == "True",
-        pause=read_pause(obj.head.annotations),
-        next_cleanup=read_instant(value_at(status, "nextCleanup")),
-        obstacle=text_at(launch, "message") if text_at(launch, "status") == "False" else "",
-        reclaim=reclaim,
-        taken_back=str(reclaim) if reclaim is not None and wanted == Reason.RECLAIMED else "",
-        node=text_at(status, "nodeRef", "name") or (reclaim.node if reclaim is not None else ""),
-        late=text_at(late, "reason") if text_at(late, "status") == "True" else "",
-        lateness=text_at(late, "message"),
-        drain_start=read_instant(value_at(status, "handbackStart")),
+        pause=read_pause(head.annotations),
+        reclaim=read_reclaim(head.annotations),
     )
+
+
+def summarize_machine(obj: Object) -> LendingSummary:
+    return summarize(MACHINES, obj)
+
+
+def health_json(health: Health) -> dict[str, Any]:
+    """Convert a verdict to plain values."""
+    problems = [
+        {
+            "code": each.code.value,
+            "severity": each.severity.name.lower(),
+            "reason": each.reason,
+            "message": each.message,
+        }
+        for each in health.problems
+    ]
+    return {"state": health.state.value, "problems": problems}
 
 
 @dataclass(frozen=True, slots=True)
@@ -213,12 +216,11 @@ class ClusterMachineSummary:
 
 def summarize_cluster_machine(obj: Object) -> ClusterMachineSummary:
     """Read a Machine at v1beta1 or v1beta2."""
-    status, owner = obj.decode(truncate=True).get("status"), obj.head.controller
-    node = text_at(status, "nodeRef", "name")
-    health = text_at(condition(status, "NodeReady") or condition(status, "NodeHealthy"), "status")
+    status, owner = Status(obj.decode(truncate=True).get("status")), obj.head.controller
+    node, health = status.node, (status.condition("NodeReady") or status.condition("NodeHealthy")).status
     return ClusterMachineSummary(
         owner=owner.uid if owner is not None else "",
-        phase="Deleting" if obj.head.deleting else text_at(status, "phase") or "Pending",
+        phase="Deleting" if obj.head.deleting else status.phase or "Pending",
         node=node,
         node_state={"True": "ready", "False": "not ready"}.get(health, "unknown") if node else "",
     )

@@ -1,12 +1,29 @@
-"""The word for a schedule's verdict, in all that people read."""
+"""Words and orders that all views share."""
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from fivespot.api.names import ProviderReason
+from fivespot.lending.health import Code, Problem
 
 _FROZEN: Final = "frozen"
+_DIGITS: Final = re.compile(r"([0-9]{1,64})")
+_NAMED: Final = 5
+_WORDS: Final = {
+    Code.LATE: ("late", "is late"),
+    Code.UNREADABLE: ("unreadable", "cannot be seen by its controller"),
+    Code.NO_VERDICT: ("no verdict", "gets no verdict from its schedule"),
+    Code.NOT_LAUNCHABLE: ("not launchable", "is not launchable"),
+    Code.WORKLOAD_ACCESS: ("workload cluster", "has trouble in its workload cluster"),
+    Code.HOSTS_IN_TROUBLE: ("hosts in trouble", "has hosts in trouble"),
+    Code.AT_RISK: ("will be late", "will be late"),
+    Code.UNKNOWN_FIELDS: ("not launchable", "is not launchable"),
+}
+"""For each problem a label, and what follows the object's name in a sentence."""
+_NO_WORDS: Final = ("", "is in trouble")
 
 
 def verdict_word(active: bool | None, reason: str, inactive: str = "inactive") -> str:
@@ -17,3 +34,32 @@ def verdict_word(active: bool | None, reason: str, inactive: str = "inactive") -
 def stable_word(word: str, inactive: str = "inactive") -> str:
     """Return the word for ``-o json``, where scripts compare it."""
     return inactive if word == _FROZEN else word
+
+
+def problem_word(code: Code) -> str:
+    """Name a problem in a word or two; "" if its message needs no introduction."""
+    return _WORDS.get(code, _NO_WORDS)[0]
+
+
+def problem_phrase(code: Code) -> str:
+    return _WORDS.get(code, _NO_WORDS)[1]
+
+
+def problem_line(problem: Problem) -> str:
+    return ": ".join(filter(None, (problem_word(problem.code), problem.message)))
+
+
+def count(number: int, noun: str) -> str:
+    """Write a number with its noun: ``1 machine``, ``2 machines``."""
+    return f"{number} {noun}{'' if number == 1 else 's'}"
+
+
+def natural(names: Iterable[str]) -> list[tuple[list[str | int], str]]:
+    """Return the key by which a namespace and name, or the like, sort as people count: server-4 before server-39."""
+    return [([int(part) if odd % 2 else part for odd, part in enumerate(_DIGITS.split(name))], name) for name in names]
+
+
+def listed(names: Sequence[str]) -> str:
+    """Write the first few of many names."""
+    shown, more = ", ".join(names[:_NAMED]), len(names) - _NAMED
+    return f"{shown} and {more} more" if more > 0 else shown

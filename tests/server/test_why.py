@@ -22,7 +22,8 @@ from fivespot.cli.why.ask import WhyQuery
 from fivespot.cli.why.render import render
 from fivespot.runtime import ConfigError, connect
 from fivespot.views.explanation.document import to_json
-from fivespot.views.explanation.explain import Explanation, Settled
+from fivespot.views.explanation.explain import Explanation
+from fivespot.views.explanation.verdict import Settled
 from harness import ManagerProcess
 from harness.providers import PROVIDER_GROUP, ProviderKind
 from support import eventually

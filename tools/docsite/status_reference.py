@@ -16,7 +16,7 @@ from pathlib import Path
 import yaml
 
 import fivespot
-from fivespot.api import names, scheduledcapacity
+from fivespot.api import names
 from fivespot.contract import late
 from fivespot.lending.controls import Want
 from fivespot.providers.registry import SHIPPED
@@ -28,6 +28,7 @@ _PACKAGE = Path(fivespot.__file__).parent
 _ANY_SCHEDULE = "Common to schedules"
 _CAMEL_CASE = re.compile("(?:[A-Z]+[a-z]+)+")
 _NOT_REASONS = frozenset({"True", "False", "Unknown", names.Phase.PENDING, *SHIPPED})
+_ENUMS = ("Reason", "ProviderReason", "ConditionType", "CapacityReason", "CapacityCondition")
 
 
 def status_reference() -> Iterator[str]:
@@ -113,10 +114,8 @@ def _strings(expression: ast.expr, constants: Mapping[str, str]) -> list[str]:
             return [text]
         case ast.Name(name) if name in constants:
             return [constants[name]]
-        case ast.Attribute(ast.Name("Reason" | "ProviderReason" | "ConditionType" as enum), member):
+        case ast.Attribute(ast.Name(enum), member) if enum in _ENUMS:
             return [getattr(names, enum)[member].value]
-        case ast.Attribute(ast.Name("CapacityReason" | "CapacityCondition" as enum), member):
-            return [getattr(scheduledcapacity, enum)[member].value]
         case ast.Attribute(ast.Name("Want"), member):
             return [Want[member].value]
         case ast.Attribute(ast.Name("late"), member) if member.isupper():

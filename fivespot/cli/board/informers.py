@@ -9,11 +9,11 @@ from typing import Any, Final
 import msgspec
 
 from fivespot.api import names
-from fivespot.cli.cluster.fleet import FLEET_KINDS
-from fivespot.cli.cluster.kinds import MACHINE, SCHEDULED_MACHINE
+from fivespot.cli.cluster.kinds import MACHINE
 from fivespot.cli.cluster.session import Session
 from fivespot.contract import clean
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
+from fivespot.lending.kinds import LENDABLE, MACHINES, OPTIONAL
 from fivespot.runtime import Cache, Change, ForbiddenError, Informer, Projection, Resource, Selector
 from fivespot.runtime.cache.dynamic_informers import DynamicInformers
 from fivespot.runtime.errors import NotServedError
@@ -75,9 +75,9 @@ class BoardInformers:
         session.refresh()
         schedules = [kind.resource for kind in await session.schedule_kinds()]
         machines = await session.resource(MACHINE)
-        fleet = [resource for resource in FLEET_KINDS if await self._may_watch(session, resource)]
-        served = [*schedules, SCHEDULED_MACHINE.resource, *fleet, *([machines] if machines is not None else [])]
-        self._informers.follow(served, closed=lambda resource: self._board.kind_removed(resource.kind))
+        lendable = [MACHINES.resource, *[each for each in OPTIONAL if await self._may_watch(session, each)]]
+        served = [*schedules, *lendable, *([machines] if machines is not None else [])]
+        self._informers.follow(served, closed=self._board.kind_removed)
 
     async def _may_watch(self, session: Session, resource: Resource) -> bool:
         """Whether an optional kind is served and granted: roles from before it existed are no cause for an alert."""
@@ -106,10 +106,8 @@ class BoardInformers:
         kept, selector = _MACHINES, EVERYTHING
         if resource.group == names.PROVIDER_GROUP:
             kept, handler = _STATUS, partial(self._board.schedule_changed, resource.kind)
-        elif resource == SCHEDULED_MACHINE.resource:
-            handler = self._board.machine_changed
-        elif resource in FLEET_KINDS:
-            handler = partial(self._board.fleet_object_changed, resource)
+        elif resource in LENDABLE:
+            handler = partial(self._board.lending_changed, LENDABLE[resource])
         else:
             kept, handler = _STATUS, self._board.cluster_machine_changed
             selector = Selector(Exists(names.LABEL_MACHINE))

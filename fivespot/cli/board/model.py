@@ -4,19 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import datetime
+from functools import partial
 
-from fivespot.cli.cluster.fleet import read_fleet_object
 from fivespot.cli.zones import in_one_zone
-from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.kinds import LENDABLE, MACHINES, LendableKind, ScheduleId
 from fivespot.runtime import Change, ChangeType, Key, Resource
 from fivespot.views.summaries import (
     ClusterMachineSummary,
-    MachineSummary,
+    LendingSummary,
     ScheduleSummary,
+    summarize,
     summarize_cluster_machine,
-    summarize_machine,
     summarize_schedule,
 )
+from fivespot.views.wording import problem_word
 
 
 class Board:
@@ -34,14 +35,14 @@ class Board:
         self._namespaces = namespaces
         self.local = local
         self.schedules: dict[ScheduleId, ScheduleSummary] = {}
-        self.machines: dict[Key, MachineSummary] = {}
-        self.fleet: dict[tuple[str, Key], MachineSummary] = {}
+        self.lendings: dict[LendableKind, dict[Key, LendingSummary]] = {kind: {} for kind in LENDABLE.values()}
+        self.machines = self.lendings[MACHINES]
         self._cluster_machines: dict[Key, ClusterMachineSummary] = {}
 
-    def name(self, key: Key) -> str:
-        return str(key) if self._namespaces else key.name
+    def name(self, namespace: str, name: str) -> str:
+        return f"{namespace}/{name}" if self._namespaces else name
 
-    def cluster_machine(self, row: MachineSummary) -> ClusterMachineSummary | None:
+    def cluster_machine(self, row: LendingSummary) -> ClusterMachineSummary | None:
         """Return the Machine that a ScheduledMachine owns."""
         found = self._cluster_machines.get(row.key)
         return found if found is not None and found.owner == row.uid else None
@@ -56,38 +57,29 @@ class Board:
         if new.reported and (old is None or (old.active, old.reason) != (new.active, new.reason)):
             self._line(kind, change.key, new.state, new.reason, new.message)
 
-    def kind_removed(self, kind: str) -> None:
-        self.schedules = {schedule: row for schedule, row in self.schedules.items() if schedule.kind != kind}
-        self.fleet = {place: row for place, row in self.fleet.items() if place[0] != kind}
+    def kind_removed(self, resource: Resource) -> None:
+        self.schedules = {schedule: row for schedule, row in self.schedules.items() if schedule.kind != resource.kind}
+        if resource in LENDABLE:
+            self.lendings[LENDABLE[resource]].clear()
 
-    def fleet_object_changed(self, resource: Resource, change: Change) -> None:
-        kind, key = resource.kind, change.key
-        old = self.fleet.pop((kind, key), None)
+    def lending_changed(self, kind: LendableKind, change: Change) -> None:
+        rows, say = self.lendings[kind], partial(self._line, kind.resource.kind, change.key)
+        old = rows.pop(change.key, None)
         if change.type is ChangeType.DELETED:
-            self._line(kind, key, "gone")
+            say("gone")
             return
-        new = self.fleet[kind, key] = read_fleet_object(resource, change.object).summary
-        if new.phase and (old is None or (old.phase, old.reason) != (new.phase, new.reason)):
-            self._line(kind, key, new.phase, new.reason, new.message)
-        if new.late and (old is None or old.late != new.late):
-            self._line(kind, key, "late", new.late, new.lateness)
-
-    def machine_changed(self, change: Change) -> None:
-        old = self.machines.pop(change.key, None)
-        if change.type is ChangeType.DELETED:
-            self._line("ScheduledMachine", change.key, "gone")
-            return
-        new = self.machines[change.key] = summarize_machine(change.object)
-        if new.phase and (old is None or (old.phase, old.reason) != (new.phase, new.reason)):
-            self._line("ScheduledMachine", change.key, new.phase, new.reason, new.message)
-        if new.obstacle and new.obstacle != new.message and (old is None or not old.obstacle):
-            self._line("ScheduledMachine", change.key, "not launchable", message=new.obstacle)
-        if new.lateness and (old is None or not old.lateness or old.late != new.late):
-            self._line("ScheduledMachine", change.key, "late" if new.late else "will be late", new.late, new.lateness)
+        new = rows[change.key] = summarize(kind, change.object)
+        status = new.status
+        if status.phase and (old is None or (old.status.phase, old.status.reason) != (status.phase, status.reason)):
+            say(status.phase, status.reason, status.message)
+        known = {(each.code, each.reason) for each in old.health.problems} if old is not None else set()
+        for each in new.health.troubles:
+            if (each.code, each.reason) not in known and each.message != status.message:
+                say(problem_word(each.code) or status.phase, each.reason, each.message)
         if new.taken_back and (old is None or old.taken_back != new.taken_back):
-            self._line("ScheduledMachine", change.key, new.taken_back)
+            say(new.taken_back)
         if new.paused != (old is not None and old.paused):
-            self._line("ScheduledMachine", change.key, str(new.pause or "paused") if new.paused else "resumed")
+            say(str(new.pause or "paused") if new.paused else "resumed")
 
     def cluster_machine_changed(self, change: Change) -> None:
         old = self._cluster_machines.pop(change.key, None)

@@ -14,10 +14,11 @@ from rich.console import Console, Group
 from rich.live import Live
 from rich.text import Text
 
-from fivespot.cli.console import count, natural
 from fivespot.cli.zones import in_one_zone
+from fivespot.lending.kinds import LendableKind
 from fivespot.runtime import Key
-from fivespot.views.summaries import MachineSummary, ScheduleSummary
+from fivespot.views.summaries import LendingSummary, ScheduleSummary
+from fivespot.views.wording import count, natural
 
 from .feed import ActivityFeed, Line
 from .keys import DOWN, PAGE_DOWN, PAGE_UP, UP
@@ -84,8 +85,8 @@ class BoardView:
         self._live = Live(console=self._console, screen=True, auto_refresh=False, transient=True)
         self._legend = False
         self._page = 0
-        self.selected: Key | None = None
-        """The machine under the cursor."""
+        self.selected: tuple[LendableKind, Key] | None = None
+        """The row under the cursor."""
 
     def __enter__(self) -> Self:
         self._live.__enter__()
@@ -138,6 +139,7 @@ class BoardView:
         first = max(0, min(self._cursor(machines) - fit // 2, len(machines) - fit))
         shown = machines[first : first + fit]
         part = f"{first + 1}-{first + len(shown)} of " if len(shown) < len(machines) else ""
+        noun = "machine" if len(machines) == len(self._board.machines) else "row"
         totals = Counter(map(_mark, machines))
         marks = [Text.assemble(mark, f" {totals[mark]} {meaning}") for mark, meaning in _MARKS.items()]
         return [
@@ -149,36 +151,35 @@ class BoardView:
             Text(more, style="dim"),
             *_table(
                 ("  NAME", "SCHEDULE", "PHASE", "MACHINE", "NODE", "MESSAGE"),
-                [self._machine(row, now) for row in shown],
+                [self._machine(row) for row in shown],
                 wide=wide,
             ),
             Text("  ") + Text("   ").join(marks),
-            self._rule(f"{part}{count(len(machines), 'row' if self._board.fleet else 'machine')}; latest changes"),
+            self._rule(f"{part}{count(len(machines), noun)}; latest changes"),
         ]
 
     def _schedule(self, row: ScheduleSummary, now: datetime) -> list[Text]:
         board = self._board
         mark = _FAILED if _fails(row, now) else _FINE if row.active else _OFF
         return [
-            Text.assemble(mark, f" {board.name(row.id.key)}"),
+            Text.assemble(mark, f" {board.name(*row.id.key)}"),
             Text(row.id.kind),
             Text(row.state, style=mark[1]),
             Text(board.local(row.next) if row.next else ""),
             Text(in_one_zone(row.problem(now) or row.message, board.local)),
         ]
 
-    def _machine(self, row: MachineSummary, now: datetime) -> list[Text]:
+    def _machine(self, row: LendingSummary) -> list[Text]:
         board, mark = self._board, _mark(row)
         machine = board.cluster_machine(row)
-        held = mark == _HELD and row.pause is not None and row.pause.in_force(now)
-        cursor, style = (">", "reverse") if row.key == self.selected else (" ", "")
+        cursor, style = (">", "reverse") if (row.kind, row.key) == self.selected else (" ", "")
         return [
-            Text.assemble(mark, cursor, (board.name(row.key), style)),
+            Text.assemble(mark, cursor, (board.name(row.key.namespace, row.name), style)),
             Text(row.schedule.name),
-            Text(row.phase, style=mark[1]),
+            Text(row.status.phase, style=mark[1]),
             Text(machine.phase if machine else ""),
             Text(machine.node_state if machine else ""),
-            Text(in_one_zone(str(row.pause) if held else row.headline, board.local)),
+            Text(in_one_zone(row.headline, board.local)),
         ]
 
     def _guide(self, guide: Sequence[str]) -> list[Text]:
@@ -191,16 +192,17 @@ class BoardView:
         dash = "-" if self._console.options.ascii_only else "─"
         return Text(f"{dash * 2} {title} ".ljust(self._console.width, dash), style="dim")
 
-    def _machines(self) -> list[MachineSummary]:
-        rows = [*self._board.machines.values(), *self._board.fleet.values()]
-        return sorted(rows, key=lambda row: (_mark(row) != _FAILED, natural(row.key)))
+    def _machines(self) -> list[LendingSummary]:
+        rows = [row for rows in self._board.lendings.values() for row in rows.values()]
+        return sorted(rows, key=lambda row: (_mark(row) != _FAILED, natural((row.key.namespace, row.name))))
 
-    def _cursor(self, machines: Sequence[MachineSummary]) -> int:
-        return next((index for index, row in enumerate(machines) if row.key == self.selected), -1)
+    def _cursor(self, machines: Sequence[LendingSummary]) -> int:
+        return next((index for index, row in enumerate(machines) if (row.kind, row.key) == self.selected), -1)
 
     def _move(self, step: int) -> None:
         if machines := self._machines():
-            self.selected = machines[max(0, min(self._cursor(machines) + step, len(machines) - 1))].key
+            row = machines[max(0, min(self._cursor(machines) + step, len(machines) - 1))]
+            self.selected = row.kind, row.key
 
     def _toggle_legend(self) -> None:
         self._legend = not self._legend
@@ -213,14 +215,14 @@ def _fails(row: ScheduleSummary, now: datetime) -> bool:
     return bool(row.problem(now))
 
 
-def _mark(row: MachineSummary) -> tuple[str, str]:
-    if row.failed or row.obstacle or row.lateness:
+def _mark(row: LendingSummary) -> tuple[str, str]:
+    if row.health.trouble is not None:
         return _FAILED
-    if row.paused and not row.kill_switch and not row.taken_back:
+    if row.paused:
         return _HELD
-    if not row.as_wanted:
+    if not row.health.as_wanted:
         return _MOVING
-    return _FINE if row.phase == "Active" else _OFF
+    return _FINE if row.health.lent else _OFF
 
 
 def _table(head: Sequence[str], rows: list[list[Text]], *, wide: bool) -> list[Text]:

@@ -10,6 +10,7 @@ from typing import Final
 import msgspec
 
 from fivespot.api import names
+from fivespot.lending.kinds import MACHINES, OPTIONAL
 from fivespot.runtime import Client, ConfigError, Discovery, GroupKind, Resource
 from fivespot.views.explanation.live import served_group
 
@@ -30,7 +31,8 @@ class DiscoveredKind:
         return (*self.short_names, self.resource.kind.lower(), self.resource.plural)
 
 
-SCHEDULED_MACHINE: Final = DiscoveredKind(Resource(names.GROUP, names.VERSION, names.PLURAL, names.KIND), ("sm",))
+SCHEDULED_MACHINE: Final = DiscoveredKind(MACHINES.resource, (MACHINES.short_name,))
+OPTIONAL_KINDS: Final = {resource: DiscoveredKind(resource, (kind.short_name,)) for resource, kind in OPTIONAL.items()}
 
 
 class _ListedResource(msgspec.Struct, rename="camel"):

@@ -12,12 +12,12 @@ from typing import Final, NamedTuple, Self
 from fivespot.api.names import LABEL_SET, SET_KIND
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.console import warn
-from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.kinds import CAPACITIES, ScheduleId
 from fivespot.runtime import ApiError, ConfigError, Key, Object, Selector
 from fivespot.runtime.objects.selection import EVERYTHING, DoesNotExist, Exists, In, NotIn, Requirement
-from fivespot.views.summaries import summarize_machine
+from fivespot.views.summaries import summarize, summarize_machine
 
-from .fleet import FLEET_KINDS, read_fleet_object
+from .kinds import OPTIONAL_KINDS
 from .session import Session
 from .targets import NamedObject, read_target
 
@@ -113,7 +113,7 @@ class Selection:
 async def _named(session: Session, targets: Sequence[str]) -> list[Chosen]:
     found: dict[Key, Chosen] = {}
     for text in targets:
-        target, obj = await read_target(session, text, also=FLEET_KINDS.values())
+        target, obj = await read_target(session, text, also=OPTIONAL_KINDS.values())
         if target.is_machine:
             found[obj.key] = Chosen(obj, in_bulk=False)
             continue
@@ -140,7 +140,7 @@ async def _machines_of(session: Session, group: NamedObject) -> list[Object]:
         machines = [each for each in await session.machines(namespace) if summarize_machine(each).schedule == schedule]
         with suppress(ApiError):
             for each in await session.objects(SCHEDULED_CAPACITIES, namespace):
-                if read_fleet_object(SCHEDULED_CAPACITIES, each).summary.schedule == schedule:
+                if summarize(CAPACITIES, each).schedule == schedule:
                     warn(
                         f"{SCHEDULED_CAPACITIES.kind} {each.key} has this schedule, and {_not_for_capacities(each.key)}"
                     )

@@ -5,7 +5,6 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final
 
-from fivespot.cli.console import natural
 from fivespot.runtime import (
     ApiError,
     ConfigError,
@@ -19,6 +18,7 @@ from fivespot.runtime import (
 )
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 from fivespot.schedule import Zone
+from fivespot.views.wording import natural
 
 from .kinds import INSTALL, SCHEDULED_MACHINE, DiscoveredKind, schedule_kinds
 from .server_time import server_now

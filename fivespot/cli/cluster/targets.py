@@ -10,13 +10,12 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.kinds import LENDABLE, OPTIONAL, ScheduleId
 from fivespot.runtime import ApiError, ConfigError, ForbiddenError, Key, NotFoundError, Object, Resource, Selector
 from fivespot.runtime.errors import NotServedError
-from fivespot.views.summaries import summarize_machine
+from fivespot.views.summaries import summarize
 
-from .fleet import FLEET_KINDS, read_fleet_object
-from .kinds import SCHEDULED_MACHINE, DiscoveredKind, find_kind, named_kind
+from .kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE, DiscoveredKind, find_kind, named_kind
 from .session import NOT_INSTALLED, Session
 
 _PART: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,252}")
@@ -65,27 +64,25 @@ async def read_target(
     :raises ConfigError: it cannot be read; where it does not exist, the message says what may have been meant.
     """
     schedules = await session.schedule_kinds()
-    kinds = [*schedules, *FLEET_KINDS.values()]
+    kinds = [*schedules, *OPTIONAL_KINDS.values()]
     parse = partial(parse_target, text, default=session.namespace, flag=session.namespace_flag)
     target = parse(kinds)
-    if target.resource in FLEET_KINDS:
+    if target.resource in OPTIONAL_KINDS:
         # Since before these kinds existed, sms/web has been a machine in a namespace called sms.
         with suppress(ApiError, ConfigError):
             machine = parse(schedules)
             return machine, await session.snapshot.get(machine.resource, machine.key)
     obj = await _read(session, target, kinds)
-    if target.resource in FLEET_KINDS and FLEET_KINDS[target.resource] not in also:
-        schedule = read_fleet_object(target.resource, obj).summary.schedule
+    if target.resource in OPTIONAL_KINDS and OPTIONAL_KINDS[target.resource] not in also:
+        schedule = summarize(OPTIONAL[target.resource], obj).schedule
         raise ConfigError(f"this command takes no {target.resource.kind}; name the schedule of {text}: {schedule}")
     return target, obj
 
 
 def schedule_of(target: NamedObject, obj: Object) -> ScheduleId:
     """Return the schedule that an object follows, or that it is."""
-    if target.resource in FLEET_KINDS:
-        return read_fleet_object(target.resource, obj).summary.schedule
-    if target.is_machine:
-        return summarize_machine(obj).schedule
+    if target.resource in LENDABLE:
+        return summarize(LENDABLE[target.resource], obj).schedule
     return ScheduleId(target.key.namespace, target.resource.kind, target.key.name)
 
 
@@ -114,7 +111,7 @@ async def _suggestion(session: Session, target: NamedObject) -> str:
     for schedule in await session.schedule_names(namespace):
         if schedule.endswith(f"/{name}"):
             return f"did you mean the schedule {schedule}?"
-    for resource, kind in FLEET_KINDS.items():
+    for resource, kind in OPTIONAL_KINDS.items():
         if name in await session.names(resource, namespace):
             return f"did you mean the {resource.kind} {kind.names[0]}/{name}?"
     with suppress(ApiError):

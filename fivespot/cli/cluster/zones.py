@@ -10,8 +10,8 @@ from fivespot.lending.kinds import ScheduleId
 from fivespot.lending.status import text_at
 from fivespot.runtime import ApiError, FivespotError
 from fivespot.schedule import UnknownZone, Zone, load_zone
+from fivespot.views.reader import find_schedule, list_schedules, sources_of
 
-from .schedules import find_schedule, list_schedules, sources_of
 from .session import Session
 
 _MOST: Final = 1000

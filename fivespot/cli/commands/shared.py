@@ -103,10 +103,10 @@ def complete_schedules(ctx: click.Context, param: click.Parameter, incomplete: s
 
 def complete_objects(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
     """Complete a ScheduledMachine, a set, a capacity or a schedule."""
-    from fivespot.cli.cluster.fleet import FLEET_KINDS
+    from fivespot.cli.cluster.kinds import OPTIONAL_KINDS
 
     async def others(session: Session) -> list[str]:
-        found = [(kind, await session.names(resource, session.namespace)) for resource, kind in FLEET_KINDS.items()]
+        found = [(kind, await session.names(resource, session.namespace)) for resource, kind in OPTIONAL_KINDS.items()]
         named = [f"{kind.names[0]}/{name}" for kind, names in found for name in names]
         return named + await session.schedule_names(session.namespace)
 

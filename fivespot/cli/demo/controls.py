@@ -9,6 +9,7 @@ from typing import Final
 
 from fivespot.cli.board.feed import ActivityFeed
 from fivespot.cli.board.model import Board
+from fivespot.lending.kinds import MACHINES, LendableKind
 from fivespot.runtime import ApiError, Client, Key, merge_patch
 from fivespot.testing.virtual_time import PacedLoop
 
@@ -71,17 +72,17 @@ class Controls:
         due = [
             *(instant for instant, _ in self._script),
             *(row.next for row in self._board.schedules.values()),
-            *(row.next_cleanup for row in machines),
-            *(row.drain_start for row in machines),
+            *(row.status.next_cleanup for row in machines),
+            *(row.status.handback_start for row in machines),
             *(row.reclaim.until for row in machines if row.reclaim),
             *(row.pause.until for row in machines if row.pause),
         ]
         ahead = [instant - lead - now for instant in due if instant is not None and instant > now + lead]
         self._loop.skip(min([*ahead, _LONGEST_SKIP]).total_seconds())
 
-    def toggle_kill_switch(self, machine: Key | None) -> None:
-        if machine is not None:
-            self._switches.put_nowait(machine)
+    def toggle_kill_switch(self, row: tuple[LendableKind, Key] | None) -> None:
+        if row is not None and row[0] is MACHINES:
+            self._switches.put_nowait(row[1])
 
     async def run(self) -> None:
         """Perform the script's actions at their times, and those of keys, until cancelled."""

@@ -29,6 +29,7 @@ from fivespot.cli.console import unusable
 from fivespot.cli.zones import local, start_of
 from fivespot.controllers.scheduledcapacity import build as build_capacities
 from fivespot.controllers.scheduledmachineset import build as build_sets
+from fivespot.lending.kinds import MACHINES
 from fivespot.providers.grants import grant_definition
 from fivespot.providers.registry import REQUIRED, SHIPPED, shipped_provider
 from fivespot.runtime import Clock, ConfigError, SystemClock
@@ -121,7 +122,9 @@ async def _main(options: DemoOptions) -> None:
 
         session = Session(cluster.connect("demo"))
         await BoardInformers(display.board, manager.manager.context.cache, NAMESPACE).discover(session)
-        await cluster.until(lambda: any(row.phase for row in display.board.machines.values()), what="the manager runs")
+        await cluster.until(
+            lambda: any(row.status.phase for row in display.board.machines.values()), what="the manager runs"
+        )
         controls = Controls(session.client, display.board, display.feed, midnight, listener.set_speed)
         # Stopping takes simulated time.
         stack.callback(controls.resume)
@@ -209,7 +212,7 @@ class _Display:
         from fivespot.cli.board.view import BoardView, Frame  # noqa: PLC0415 - lines do not need rich
 
         view, tour = stack.enter_context(BoardView(self.board, self.feed)), Tour(self.board, join)
-        view.selected = FIRST_MACHINE
+        view.selected = MACHINES, FIRST_MACHINE
 
         def draw() -> None:
             now = local(self._zone, self._clock.now())

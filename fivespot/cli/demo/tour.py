@@ -32,7 +32,7 @@ class TourStop:
 
 def _first_is_up(board: Board) -> bool:
     row = board.machines.get(FIRST_MACHINE)
-    return row is not None and row.phase == "Active" and row.as_wanted
+    return row is not None and row.health.lent and row.health.as_wanted
 
 
 def _first_is_killed(board: Board) -> bool:

@@ -9,15 +9,14 @@ from contextlib import suppress
 from typing import Final, NamedTuple
 
 from fivespot.api import names
-from fivespot.cli.cluster.fleet import FLEET_KINDS
-from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
-from fivespot.cli.console import count
+from fivespot.cli.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE
 from fivespot.cli.options import MACHINE_CONTROLLER, admission_policies
 from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, unbound_reason, unnamed_reason
 from fivespot.lending.status import value_at
 from fivespot.runtime import CRDS, Client, ConfigError, ForbiddenError, Key, Resource
+from fivespot.views.checks.findings import Cause, CheckResult
+from fivespot.views.wording import count
 
-from .findings import Cause, CheckResult
 from .installation import DeployedManager, Installation, custom_kinds, user_of
 
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
@@ -56,7 +55,7 @@ async def check_rights(installation: Installation, result: CheckResult) -> None:
 
 async def _required(installation: Installation, manager: DeployedManager) -> list[Right]:
     session = installation.session
-    kinds = [*(kind.resource for kind in await session.schedule_kinds()), *FLEET_KINDS]
+    kinds = [*(kind.resource for kind in await session.schedule_kinds()), *OPTIONAL_KINDS]
     provided = [resource for resource in kinds if resource.kind.lower() in manager.controllers]
     policies = admission_policies(manager.controllers)
     rights = [Right(resource.qualified, ("get",), name=name) for resource in (POLICIES, BINDINGS) for name in policies]

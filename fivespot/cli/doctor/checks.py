@@ -10,16 +10,16 @@ from typing import Final
 from fivespot.cli.cluster.session import Session
 from fivespot.runtime import ApiError, ConfigError, TransportError
 from fivespot.runtime.errors import ProtocolError
+from fivespot.views.checks.findings import CheckResult
+from fivespot.views.checks.objects import check_machines, check_providers
 
 from .access import check_policies, check_rights
 from .coverage import check_namespaces
 from .definitions import check_crds, check_versions, is_installed
-from .findings import CheckResult
 from .installation import Installation
 from .keys import check_keys
 from .leaders import check_clock, check_manager
 from .leftovers import check_finalizers, check_orphans
-from .objects import check_machines, check_providers
 from .takeover import check_surplus, check_takeover
 
 _CHECKS: Final[dict[str, Callable[[Installation, CheckResult], Awaitable[None]]]] = {

@@ -15,12 +15,13 @@ from click.core import ParameterSource
 from fivespot.cli.cluster.flags import ClusterFlags
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.zones import zone_of_namespace
-from fivespot.cli.console import colours, count, echo_json, progress, text_width
+from fivespot.cli.console import colours, echo_json, progress, text_width
 from fivespot.cli.zones import in_zone
 from fivespot.schedule import Zone
+from fivespot.views.checks.findings import CheckResult, Severity
+from fivespot.views.wording import count
 
 from .checks import CHECK_NAMES, run_checks
-from .findings import CheckResult, Severity
 
 _COLOURS: Final = {Severity.OK: "green", Severity.SKIPPED: "cyan", Severity.WARNING: "yellow", Severity.ERROR: "red"}
 _SHOWN: Final = 10

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from itertools import combinations
 
-from fivespot.cli.cluster.fleet import FLEET_KINDS
-from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
+from fivespot.cli.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE
 from fivespot.providers.registry import SHIPPED
+from fivespot.views.checks.findings import Cause, CheckResult
 
-from .findings import Cause, CheckResult
 from .installation import DeployedManager, Installation
 
 
@@ -22,7 +21,7 @@ async def check_namespaces(installation: Installation, result: CheckResult) -> N
         _compare(first, second, result)
     session = installation.session
     schedules = [kind.resource for kind in await session.schedule_kinds() if kind.resource.kind in SHIPPED]
-    fleet = [resource for resource in FLEET_KINDS if resource not in await installation.foreign_kinds()]
+    fleet = [resource for resource in OPTIONAL_KINDS if resource not in await installation.foreign_kinds()]
     for resource in (SCHEDULED_MACHINE.resource, *fleet, *schedules):
         serving = [each for each in managers if resource.kind.lower() in each.controllers]
         if any(not each.namespaces for each in serving) or await session.resource(resource.group_kind) is None:

@@ -9,7 +9,6 @@ from typing import Any, Final
 
 from fivespot import __version__
 from fivespot.api import names
-from fivespot.cli.console import count
 from fivespot.cli.crds.definitions import definitions
 from fivespot.cli.options import FLEET_CONTROLLERS
 from fivespot.controllers.scheduledmachine import KNOWN_VERSIONS
@@ -18,9 +17,10 @@ from fivespot.providers.registry import REQUIRED
 from fivespot.runtime import CRDS, ApiError, Key, Object, TransportError
 from fivespot.runtime.cache.crds import read_definition
 from fivespot.runtime.errors import ProtocolError
+from fivespot.views.checks.findings import Cause, CheckResult
 from fivespot.views.explanation.live import served_group
+from fivespot.views.wording import count
 
-from .findings import Cause, CheckResult
 from .installation import Installation
 
 _OLDEST_KUBERNETES: Final = (1, 31)

@@ -7,12 +7,12 @@ from collections import defaultdict
 
 from fivespot.api import names
 from fivespot.api.types import DNS_SUBDOMAIN_PATTERN
-from fivespot.cli.console import count, natural
 from fivespot.lending.status import text_at
 from fivespot.runtime import ForbiddenError, Key, NotFoundError
 from fivespot.runtime.resources import SECRETS
+from fivespot.views.checks.findings import Cause, CheckResult
+from fivespot.views.wording import count, natural
 
-from .findings import Cause, CheckResult
 from .installation import Installation
 
 

@@ -15,8 +15,8 @@ from fivespot.runtime import Key, NotFoundError
 from fivespot.runtime.manager.clock_skew import SKEW_LIMIT
 from fivespot.runtime.manager.election import LEASES
 from fivespot.runtime.manager.lease import ElectionTimings, Lease, read_lease
+from fivespot.views.checks.findings import CheckResult
 
-from .findings import CheckResult
 from .installation import DeployedManager, Installation
 
 _POLL: Final = 0.5

@@ -6,15 +6,15 @@ from contextlib import suppress
 
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import MACHINE, SCHEDULED_MACHINE
-from fivespot.cli.cluster.schedules import list_schedules
-from fivespot.cli.console import count, natural
 from fivespot.lending.status import read_instant
 from fivespot.runtime import ApiError, Head, Key, NotFoundError, Resource, Selector
 from fivespot.runtime.objects import Exists
+from fivespot.views.checks.findings import Cause, CheckResult
 from fivespot.views.explanation.live import served_group
+from fivespot.views.reader import list_schedules
 from fivespot.views.summaries import summarize_machine
+from fivespot.views.wording import count, natural
 
-from .findings import Cause, CheckResult
 from .installation import Installation, custom_kinds
 
 

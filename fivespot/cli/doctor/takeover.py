@@ -11,12 +11,11 @@ from typing import Any, Final, NamedTuple
 from fivespot.api import ConditionType, names
 from fivespot.cli.cluster.session import Session
 from fivespot.controllers.scheduledmachine import BINDINGS
-from fivespot.lending.status import items_at, text_at, value_at
+from fivespot.lending.status import Status, items_at, text_at, value_at
 from fivespot.runtime import ConfigError, ForbiddenError, GroupKind, Key, Object, Resource, Selector
-from fivespot.views.summaries import condition
+from fivespot.views.checks.findings import CheckResult
 
 from .access import Right, review
-from .findings import CheckResult
 from .installation import Installation
 
 _GUIDE: Final = "docs/guides/migrating-from-5-spot.md"
@@ -150,7 +149,7 @@ async def _check_agent_fields(installation: Installation, result: CheckResult) -
         for obj in await installation.session.machines(installation.namespace):
             body = obj.decode(truncate=True)
             used = [f"spec.{name}" for name in _AGENT_FIELDS if value_at(body, "spec", name)]
-            if used and not condition(value_at(body, "status"), ConditionType.CHILD_CLUSTER_REACHABLE):
+            if used and not Status(body.get("status")).condition(ConditionType.CHILD_CLUSTER_REACHABLE):
                 problem = f"{obj.key} has {' and '.join(used)}, which needs access to the workload cluster"
                 advice = f"Add {obj.head.namespace} to the chart's workloadAccess.namespaces (--workload-namespaces)."
                 result.warning("AgentFieldsUsed", problem, advice)

@@ -13,7 +13,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.zones import zone_for_input, zone_for_output
 from fivespot.cli.override.instants import read_duration, read_until
 from fivespot.contract import clean
-from fivespot.controllers.scheduledmachine import TEXT_BYTES
+from fivespot.lending.pause import TEXT_BYTES
 from fivespot.runtime import ApiError, ConfigError, ConflictError, Key, Object, TransportError, merge_patch
 from fivespot.runtime.client.identity import user_name
 from fivespot.runtime.errors import ProtocolError

@@ -10,7 +10,8 @@ from fivespot.api import ConditionType, Reason
 from fivespot.contract import clean
 from fivespot.contract.handback import Handback
 from fivespot.contract.reclaim import Reclaim
-from fivespot.controllers.scheduledmachine import TEXT_BYTES, SpecView
+from fivespot.controllers.scheduledmachine import SpecView
+from fivespot.lending.pause import TEXT_BYTES
 from fivespot.lending.status import read_instant
 from fivespot.runtime import find_condition
 from fivespot.runtime.objects import rfc3339

@@ -7,7 +7,8 @@ from typing import Final
 
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import MACHINE
-from fivespot.controllers.scheduledmachine import Pause, read_pause, read_spec
+from fivespot.controllers.scheduledmachine import read_spec
+from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.status import read_instant, value_at
 from fivespot.runtime import ApiError, Object, TransportError
 from fivespot.runtime.objects import rfc3339

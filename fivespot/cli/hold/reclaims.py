@@ -22,13 +22,15 @@ from fivespot.contract.reclaim import (
     read_emergency,
     read_ordinary_reclaim,
 )
-from fivespot.controllers.scheduledmachine import TEXT_BYTES, Answers, read_stored_status, reported_others
+from fivespot.controllers.scheduledmachine import Answers, read_stored_status, reported_others
 from fivespot.lending.controls import CAUSES, Want
+from fivespot.lending.pause import TEXT_BYTES
 from fivespot.lending.servers import server_of
 from fivespot.runtime import Clock, ConfigError, FivespotError, Key, Object
-from fivespot.views.explanation.explain import Explanation, Settled, explain
+from fivespot.views.explanation.explain import Explanation, explain
 from fivespot.views.explanation.judge import judge_object
 from fivespot.views.explanation.live import LiveInputs
+from fivespot.views.explanation.verdict import Settled
 from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome, Terms
@@ -145,12 +147,14 @@ class _Preview:
         client = self.run.session.snapshot
         inputs = LiveInputs(client, None)
         judged = await judge_object(client, self.clock, obj, inputs, capi_version=None, answers=Answers())
-        found, s, status = explain(judged), judged.snapshot, judged.status
+        found, s, status = explain(judged), judged.snapshot, judged.status.raw
         if found.settled is not Settled.CANNOT_TELL:
             events = [*_state(found), *((each.at, each.what) for each in found.next)]
         elif not self.run.dry_run and (answer := await _reported(self.run, obj, self.clock, self.patience)):
             summary, status = summarize_machine(answer), answer.decode(truncate=True).get("status") or {}
-            events = [(None, f"now: {_DOWN if summary.message == summary.taken_back else summary.message}")]
+            events = [
+                (None, f"now: {_DOWN if summary.status.message == summary.taken_back else summary.status.message}")
+            ]
         else:
             return None
         return _Consequences(events, caveat(s.reclaim, s.spec, status, s.now) if s.reclaim is not None else "")
@@ -197,7 +201,7 @@ async def _reported(run: Annotator, written: Object, clock: Clock, patience: flo
     while True:
         obj = await run.session.client.get(SCHEDULED_MACHINE.resource, written.key)
         if obj.head.version != written.head.version:
-            return obj if summarize_machine(obj).message else None
+            return obj if summarize_machine(obj).status.message else None
         if clock.monotonic() >= patience:
             return None
         await asyncio.sleep(_CONTROLLER / 10)

@@ -9,11 +9,12 @@ from typing import Any, Final
 import click
 
 from fivespot.api import names
-from fivespot.cli.console import count, echo_json, printable, unusable, warn
+from fivespot.cli.console import echo_json, printable, unusable, warn
 from fivespot.cli.migrate.command import read_utf8, write_atomically
 from fivespot.cli.migrate.yaml_text import flow_line, replace_list
 from fivespot.cli.timeline.documents import STDIN, objects_of, read_file
 from fivespot.runtime import ConfigError
+from fivespot.views.wording import count
 
 from .blocks import Account, Filter, lines_text
 from .columns import Titles

@@ -12,8 +12,7 @@ import click
 from fivespot.cli.cluster.flags import (
     ClusterFlags,
 )
-from fivespot.cli.cluster.fleet import FLEET_KINDS
-from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE, find_kind, named_kind
+from fivespot.cli.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE, find_kind, named_kind
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.cluster.zones import zone_for_input, zone_for_output
@@ -183,7 +182,7 @@ def _run(schedule: str, cluster: ClusterFlags, work: Callable[[Session, LiveSche
 
     async def find_and_work(session: Session) -> None:
         kind = schedule.split("/")[-2]
-        if named_kind([SCHEDULED_MACHINE, *FLEET_KINDS.values()], kind) is None:
+        if named_kind([SCHEDULED_MACHINE, *OPTIONAL_KINDS.values()], kind) is None:
             # A mistyped kind must not be taken for a namespace.
             find_kind(await session.schedule_kinds(), kind)
         target, obj = await read_target(session, schedule)

@@ -8,9 +8,10 @@ import re
 from datetime import timedelta
 from typing import Final
 
-from fivespot.cli.console import count, table
+from fivespot.cli.console import table
 from fivespot.cli.timeline.formats import share
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.wording import count
 
 from .rows import Report, Row
 

@@ -6,9 +6,9 @@ from typing import Final
 
 from matplotlib.axes import Axes
 
-from fivespot.cli.console import count
 from fivespot.cli.picture import ACTIVE, FAINT, INK, WARNING, label, picture
 from fivespot.runtime import ConfigError
+from fivespot.views.wording import count
 
 from .formats import on_time
 from .rows import Report, Row

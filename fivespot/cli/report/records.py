@@ -11,8 +11,7 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
-from fivespot.cli.cluster.fleet import FLEET_KINDS
-from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
+from fivespot.cli.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.console import warn
@@ -89,7 +88,7 @@ async def read_named(session: Session, targets: Sequence[str], selector: Selecto
 
     :raises ConfigError: one of the objects does not exist.
     """
-    named = [(await read_target(session, text, also=FLEET_KINDS.values()))[0] for text in targets]
+    named = [(await read_target(session, text, also=OPTIONAL_KINDS.values()))[0] for text in targets]
     found = []
     for namespace in dict.fromkeys(each.key.namespace for each in named):
         labels = {f"{each.resource.kind}/{each.key.name}" for each in named if each.key.namespace == namespace}

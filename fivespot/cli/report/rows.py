@@ -12,8 +12,8 @@ from typing import Final
 
 from fivespot.api import names
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
-from fivespot.cli.console import natural
 from fivespot.contract.history import Totals
+from fivespot.views.wording import natural
 
 from .records import Record
 

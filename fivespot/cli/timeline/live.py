@@ -7,8 +7,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from fivespot.api import names
-from fivespot.cli.cluster.fleet import FLEET_KINDS
-from fivespot.cli.cluster.schedules import find_schedule, sources_of
+from fivespot.cli.cluster.kinds import OPTIONAL_KINDS
 from fivespot.cli.cluster.selection import members_of
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target, schedule_of
@@ -18,6 +17,7 @@ from fivespot.lending.kinds import ScheduleId
 from fivespot.lending.status import items_at, text_at
 from fivespot.providers.grants import GRANTS
 from fivespot.runtime import ConfigError, ForbiddenError, GroupKind, Key, Object
+from fivespot.views.reader import find_schedule, sources_of
 from fivespot.views.summaries import summarize_schedule
 
 _MOST: Final = 1000
@@ -43,7 +43,7 @@ async def read_live(session: Session, name: str) -> FetchedSchedule:
 
     :raises ConfigError: it, or an object that it depends on, does not exist or may not be read.
     """
-    target, obj = await read_target(session, name, also=FLEET_KINDS.values())
+    target, obj = await read_target(session, name, also=OPTIONAL_KINDS.values())
     first = schedule_of(target, obj)
     machines = [obj] if target.is_machine else []
     if target.resource.kind == names.SET_KIND:

@@ -11,20 +11,21 @@ from typing import Any, Final
 import click
 
 from fivespot.api import names
-from fivespot.cli.console import count
 from fivespot.cli.timeline.formats import length, moment
 from fivespot.contract.reclaim import Reclaim, reclaim_in_force
-from fivespot.controllers.scheduledmachine import Pause, read_pause, read_shortest_grace, read_spec
+from fivespot.controllers.scheduledmachine import read_shortest_grace, read_spec
 from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.lending import Lending, ShutdownTerms, lendings
 from fivespot.forecast.schedules import Schedule
 from fivespot.lending.controls import Want
 from fivespot.lending.health import health_of
+from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.status import Status, text_at, value_at
 from fivespot.providers.references import section
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.schedule import Zone
+from fivespot.views.wording import count
 
 _ROWS: Final = 31
 _NAMED: Final = 5

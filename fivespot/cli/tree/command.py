@@ -13,15 +13,16 @@ from fivespot.cli.cluster.flags import (
     FLEET_LIMIT,
     ClusterFlags,
 )
+from fivespot.cli.cluster.kinds import OPTIONAL_KINDS
 from fivespot.cli.cluster.session import Session
+from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.cluster.zones import zone_for_output
 from fivespot.cli.console import colours, echo_json, shows, table
 from fivespot.cli.zones import in_zone
 from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import ConfigError
 from fivespot.schedule import Zone
-
-from .branches import Branch, read_tree
+from fivespot.views.tree import Branch, tree_of, whole_tree
 
 _ASCII: Final = str.maketrans("├└│─", "|`|-")
 _SHORTEST_DETAIL: Final = 16
@@ -33,7 +34,7 @@ def tree(*, name: str | None, all_namespaces: bool, output: str, cluster: Cluste
         raise ConfigError("a name and --all-namespaces exclude each other; write NAMESPACE/NAME")
 
     async def read(session: Session) -> tuple[list[Branch], Zone]:
-        roots = await read_tree(session, name, all_namespaces=all_namespaces)
+        roots = await _read(session, name, all_namespaces)
         return roots, await zone_for_output(session, (ScheduleId(r.namespace, r.kind, r.name) for r in roots))
 
     roots, zone = cluster.run(read, limit=FLEET_LIMIT)
@@ -44,6 +45,17 @@ def tree(*, name: str | None, all_namespaces: bool, output: str, cluster: Cluste
         click.echo(text if shows(sys.stdout, "├") else text.translate(_ASCII), nl=False, color=colours())
     else:
         click.echo(f"no schedules or machines{'' if all_namespaces else ' in this namespace; try -A'}", err=True)
+
+
+async def _read(session: Session, name: str | None, all_namespaces: bool) -> list[Branch]:
+    if name is None:
+        namespace = None if all_namespaces else session.namespace
+        session.snapshot.prefer_lists(namespace)
+        return await whole_tree(session, namespace)
+    target, obj = await read_target(session, name, also=OPTIONAL_KINDS.values())
+    if not target.is_machine:
+        session.snapshot.prefer_lists(target.key.namespace)
+    return await tree_of(session, target.resource, obj)
 
 
 def _render(roots: Sequence[Branch], namespaces: bool, zone: Zone) -> str:

@@ -8,24 +8,23 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Final
 
-from fivespot.cli.cluster.fleet import FLEET_KINDS, read_fleet_object
-from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
+from fivespot.cli.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target, schedule_of
 from fivespot.cli.cluster.zones import zone_for_output
+from fivespot.lending.kinds import OPTIONAL
 from fivespot.runtime import METADATA, Cache, FivespotError, Selector
 from fivespot.runtime.clock import system_random
 from fivespot.schedule import Zone
 from fivespot.views.explanation.explain import Explanation, explain
 from fivespot.views.explanation.judge import judge
-from fivespot.views.summaries import summarize_machine
+from fivespot.views.explanation.reported import ReportedExplanation, explain_reported
+from fivespot.views.explanation.schedule import ScheduleExplanation, explain_schedule
+from fivespot.views.summaries import summarize, summarize_machine
 
-from .fleet import FleetExplanation, explain_fleet_object
-from .schedule import ScheduleExplanation, explain_schedule
-
-Answer = Explanation | ScheduleExplanation | FleetExplanation
+Answer = Explanation | ScheduleExplanation | ReportedExplanation
 
 _RECHECK: Final = 30.0
 """Seconds between evaluations without an event: a manager that is down changes no status."""
@@ -59,9 +58,9 @@ class WhyQuery:
         """
         clock = await server_clock(session.connection)
         for name in self.selection.names:
-            target, obj = await read_target(session, name, also=FLEET_KINDS.values())
-            if target.resource in FLEET_KINDS:
-                return [await explain_fleet_object(session, read_fleet_object(target.resource, obj), clock.now())]
+            target, obj = await read_target(session, name, also=OPTIONAL_KINDS.values())
+            if target.resource in OPTIONAL_KINDS:
+                return [await explain_reported(session, summarize(OPTIONAL[target.resource], obj), clock.now())]
             if not target.is_machine:
                 return [await explain_schedule(session, target.resource, obj, clock.now())]
         machines = await self.selection.machines(session)
@@ -75,7 +74,7 @@ class WhyQuery:
     async def zone(self, session: Session) -> Zone:
         """Return the zone in which the answers are shown. :raises ConfigError: as :meth:`ask` does."""
         for name in self.selection.names:
-            named = await read_target(session, name, also=FLEET_KINDS.values())
+            named = await read_target(session, name, also=OPTIONAL_KINDS.values())
             return await zone_for_output(session, [schedule_of(*named)])
         machines = await self.selection.machines(session)
         return await zone_for_output(session, (summarize_machine(obj).schedule for obj, _ in machines))
@@ -95,7 +94,7 @@ class WhyQuery:
         resource, namespace, selector = SCHEDULED_MACHINE.resource, selection.namespace(session), selection.selector
         answers = await self.ask(session)
         for name in selection.names:
-            target, _ = await read_target(session, name, also=FLEET_KINDS.values())
+            target, _ = await read_target(session, name, also=OPTIONAL_KINDS.values())
             resource, namespace = target.resource, target.key.namespace
             selector = Selector(fields=f"metadata.name={target.key.name}")
         changed = asyncio.Event()
@@ -125,9 +124,9 @@ class WhyQuery:
 
 def _essence(answer: Answer) -> object:
     """The parts of an answer whose change is news; the passing of time is not."""
-    if isinstance(answer, FleetExplanation):
+    if isinstance(answer, ReportedExplanation):
         return answer.headline, answer.schedule_state
     if isinstance(answer, ScheduleExplanation):
-        return answer.headline, answer.overrides, tuple(machine.phase for machine in answer.machines or ())
+        return answer.headline, answer.overrides, tuple(machine.status.phase for machine in answer.machines or ())
     also = tuple(said.message for said in answer.also)
     return answer.headline, answer.precedence, answer.schedule, also, answer.drain_start, answer.gone_by

@@ -11,19 +11,20 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from fivespot.cli.console import WIDEST, count
+from fivespot.cli.console import WIDEST
 from fivespot.cli.zones import in_zone, stamp
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone, load_zone
 from fivespot.views.explanation.coming import Next
 from fivespot.views.explanation.document import to_json
-from fivespot.views.explanation.explain import Explanation, Said, ScheduleFacts, Settled
+from fivespot.views.explanation.explain import Explanation, ScheduleFacts, Statement
 from fivespot.views.explanation.remedies import right_to_read
-from fivespot.views.wording import verdict_word
+from fivespot.views.explanation.reported import ReportedExplanation
+from fivespot.views.explanation.schedule import ScheduleExplanation
+from fivespot.views.explanation.verdict import Settled
+from fivespot.views.wording import count, listed, verdict_word
 
 from .ask import Answer
-from .fleet import FleetExplanation
-from .schedule import ScheduleExplanation
 
 _LABEL: Final = 11
 _NARROWEST: Final = 40
@@ -44,8 +45,8 @@ def render(answer: Answer, *, width: int = WIDEST, zone: Zone | None = None) -> 
     """Render an answer, with styles for a terminal. The first line is never wrapped, so that scripts can take it."""
     page = _Page(width, zone or load_zone("UTC"))
     lines = [click.style(in_zone(page.zone, answer.headline), bold=True, fg=_COLOURS[answer.settled]), ""]
-    if isinstance(answer, FleetExplanation):
-        lines += _of_fleet_object(answer, page)
+    if isinstance(answer, ReportedExplanation):
+        lines += _of_reported(answer, page)
     else:
         lines += _of_machine(answer, page) if isinstance(answer, Explanation) else _of_schedule(answer, page)
     return "\n".join(line.rstrip() for line in lines) + "\n"
@@ -84,24 +85,22 @@ def _of_schedule(e: ScheduleExplanation, page: _Page) -> Iterator[str]:
     yield from _list(page, "Overrides", e.overrides)
     yield from _list(page, "Refers to", [f"{source}: {state}" for source, state in e.sources.items()])
     yield from _list(page, "Warnings", [schedule.warnings] if schedule.warnings else [])
-    phases = Counter(machine.phase or "without status" for machine in e.machines or ())
+    phases = Counter(machine.status.phase or "without status" for machine in e.machines or ())
     machines = ", ".join(f"{number} {phase}" for phase, number in phases.most_common()) or "none refers to it"
     yield from _wrapped(page, "Machines", machines if e.machines is not None else "cannot be listed")
-    yield from _list(page, "Used by", [f"{each.key.name}: {each.phase or 'without status'}" for each in e.fleet])
+    yield from _list(page, "Used by", [f"{each.name}: {each.status.phase or 'without status'}" for each in e.others])
     yield from _remedies(page, e)
 
 
-def _of_fleet_object(e: FleetExplanation, page: _Page) -> Iterator[str]:
-    summary = e.subject.summary
-    yield from _wrapped(page, "Schedule", f"{summary.schedule.label}: {e.schedule_state}")
-    elsewhere = "\n".join([e.headline, *(note.message for note in e.subject.trouble)])
+def _of_reported(e: ReportedExplanation, page: _Page) -> Iterator[str]:
+    yield from _wrapped(page, "Schedule", f"{e.subject.schedule.label}: {e.schedule_state}")
+    elsewhere = "\n".join([e.headline, *(cause.message for cause in e.causes)])
     said = [
-        f"{each['type']}={each['status']} ({each['reason']})"
-        + (f": {each['message']}" if each["message"] not in elsewhere else "")
-        for each in e.conditions
+        f"{each.type}={each.status} ({each.reason})" + (f": {each.message}" if each.message not in elsewhere else "")
+        for each in e.subject.status.conditions
     ]
     yield from _list(page, "Reported", said)
-    yield from _list(page, "Hosts", [str(note) for note in e.subject.trouble])
+    yield from _list(page, "Hosts", [f"{listed(each.hosts)} ({each.reason}): {each.message}" for each in e.causes])
     yield from _remedies(page, e)
 
 
@@ -154,11 +153,11 @@ def _next(entry: Next, at: datetime) -> str:
     return entry.what if entry.at is None else f"{_instant(entry.at, at)}: {entry.what}"
 
 
-def _said(said: Said) -> str:
+def _said(said: Statement) -> str:
     return f"{said.type}={said.status} ({said.reason})" + (f": {said.message}" if said.message else "")
 
 
-def _reported(said: Said, at: datetime) -> str:
+def _reported(said: Statement, at: datetime) -> str:
     if not said.type:
         return said.message
     ready = f"Ready={said.status} ({said.reason})" if said.status else ""
@@ -178,10 +177,10 @@ def _unread(e: Explanation) -> Iterator[str]:
     """Return a line for each kind of object that could not be read."""
     for (resource, instead, denied), group in groupby(e.unread, lambda u: (u.resource, u.instead, u.denied)):
         found = list(group)
-        listed = ", ".join(str(unread.key) for unread in found if unread.key.name)
+        keys = ", ".join(str(unread.key) for unread in found if unread.key.name)
         why = "you may not" if denied else found[0].why
         remark = f"; {instead}" if instead else ""
-        yield f"{found[0].verb} {resource}{f' {listed}' if listed else ''}: {why}{remark} ({right_to_read(found[0])})"
+        yield f"{found[0].verb} {resource}{f' {keys}' if keys else ''}: {why}{remark} ({right_to_read(found[0])})"
 
 
 def _instant(instant: datetime, now: datetime) -> str:

@@ -10,7 +10,8 @@ from collections.abc import Collection
 from typing import Final
 
 from fivespot.api import names
-from fivespot.api.scheduledcapacity import CapacityReason, ScheduledCapacitySpec
+from fivespot.api.names import CapacityReason
+from fivespot.api.scheduledcapacity import ScheduledCapacitySpec
 from fivespot.controllers.scheduledmachine import conceal
 from fivespot.runtime import (
     CRDS,

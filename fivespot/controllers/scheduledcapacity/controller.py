@@ -11,7 +11,8 @@ from typing import Any, Final
 import structlog
 
 from fivespot.api import InvalidObject, Reason, names, validate
-from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, CapacityPhase, CapacityReason, ScheduledCapacitySpec
+from fivespot.api.names import CapacityPhase, CapacityReason
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, ScheduledCapacitySpec
 from fivespot.contract import UNREADABLE_PATIENCE, Unreadable, due_wait
 from fivespot.contract.late import READY_TIMEOUT, late_reason
 from fivespot.contract.verdict_status import resolved_condition

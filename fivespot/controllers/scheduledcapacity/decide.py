@@ -8,13 +8,8 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from fivespot.api import ConditionType, Reason, names
-from fivespot.api.scheduledcapacity import (
-    SCHEDULED_CAPACITIES,
-    CapacityCondition,
-    CapacityPhase,
-    CapacityReason,
-    ScheduledCapacitySpec,
-)
+from fivespot.api.names import CapacityCondition, CapacityPhase, CapacityReason
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, ScheduledCapacitySpec
 from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective_verdict
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.provider import strict_instant

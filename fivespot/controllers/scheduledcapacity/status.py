@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from fivespot.api import ConditionType, Reason
-from fivespot.api.scheduledcapacity import CapacityCondition, CapacityPhase, CapacityReason
+from fivespot.api.names import CapacityCondition, CapacityPhase, CapacityReason
 from fivespot.contract import RESOLVED, clean
 from fivespot.contract.history import Facts, advance
 from fivespot.contract.replica_time import advance_replica_time, read_replica_time

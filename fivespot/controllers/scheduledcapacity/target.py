@@ -11,7 +11,8 @@ from typing import Any, Final
 import msgspec
 
 from fivespot.api import names
-from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, CapacityReason, ScheduledCapacitySpec, TargetType
+from fivespot.api.names import CapacityReason
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, ScheduledCapacitySpec, TargetType
 from fivespot.runtime import Head, Object, owner_reference
 
 FIELD_MANAGER: Final = "5spot-capacity-controller"

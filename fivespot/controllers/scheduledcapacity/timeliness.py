@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from fivespot.api import Reason, duration_seconds
-from fivespot.api.scheduledcapacity import CapacityCondition, CapacityHandback, CapacityReason
+from fivespot.api.names import CapacityCondition, CapacityReason
+from fivespot.api.scheduledcapacity import CapacityHandback
 from fivespot.contract import late
 from fivespot.contract.history import read_history
 from fivespot.contract.provider import strict_instant

@@ -27,7 +27,6 @@ from .observe.large_objects import abridged
 from .observe.live_lookup import LiveLookup
 from .observe.others import reported_others
 from .observe.ownership import child_is_ours, machine_is_ours
-from .observe.pause import TEXT_BYTES, Pause, read_pause
 from .observe.protocols import Inputs, NamedKind, ObjectReader
 from .observe.redact import conceal
 from .observe.snapshot import Answers, ChildRole, CreationDelay, Question, Refusal, Snapshot
@@ -51,7 +50,6 @@ __all__ = [
     "MACHINE_KIND",
     "POLICIES",
     "SCHEDULED_MACHINES",
-    "TEXT_BYTES",
     "ActivationLimits",
     "Answers",
     "ChildRole",
@@ -70,7 +68,6 @@ __all__ = [
     "NamedKind",
     "ObjectReader",
     "PatchMachine",
-    "Pause",
     "Plan",
     "PolicyCheck",
     "Question",
@@ -101,7 +98,6 @@ __all__ = [
     "read_duration",
     "read_handback",
     "read_machine",
-    "read_pause",
     "read_references",
     "read_shortest_grace",
     "read_spec",

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from datetime import datetime, timedelta
 from enum import Enum
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 import msgspec
 
@@ -14,13 +13,13 @@ from fivespot.contract import clean
 from fivespot.contract.history import read_history
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import read_reclaim, reclaim_in_force
-from fivespot.controllers.scheduledmachine import read_pause
+from fivespot.lending.health import Code, Health, health_of
+from fivespot.lending.pause import read_pause
 from fivespot.lending.servers import Server, server_of
-from fivespot.lending.status import read_instant
+from fivespot.lending.status import Status, value_at
 from fivespot.runtime.objects import UNDECODABLE, Head, Object
 from fivespot.schedule.durations import whole_seconds
 
-from .health import Health, health_of
 from .hosts import digest, stops_of, without_stops
 
 _MESSAGE_BYTES: Final = 400
@@ -93,20 +92,30 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
     start_limit: datetime | None
     failed_start: datetime | None
     blocked: Note | None
-    wanted: bool
     ready: bool
     waiting: bool
     settled: bool
     health: Health
     down: bool
-    late: bool
     outdated: bool
     launchable: bool
-    trouble: Note | None
 
     @property
     def name(self) -> str:
         return self.obj.head.name
+
+    @property
+    def wanted(self) -> bool:
+        return self.health.wanted
+
+    @property
+    def late(self) -> bool:
+        return self.health.late
+
+    @property
+    def trouble(self) -> Note | None:
+        problem = self.health.trouble
+        return problem and Note(clean(problem.reason, 64), clean(problem.message, _MESSAGE_BYTES))
 
     @property
     def admission(self) -> str:
@@ -137,24 +146,17 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
     :param ready_timeout: the default of ``spec.readyTimeout``.
     """
     body, head = obj.decode(truncate=True), obj.head
-    spec, status = body.get("spec") or {}, body.get("status") or {}
-    conditions = {entry.get("type"): entry for entry in status.get("conditions") or ()}
-
-    def says(type_: str, value: str = "True") -> bool:
-        return bool(conditions.get(type_, {}).get("status") == value)
-
-    current = status.get("observedGeneration") == head.generation
-    wanted, created = says(ConditionType.SCHEDULED), read_instant(status.get("lastScheduledTime"))
+    spec, status = body.get("spec") or {}, Status(body.get("status"))
+    health, created = health_of(status, head.generation), status.created
     patience = timedelta(seconds=whole_seconds(spec.get("readyTimeout") or "") or 0) or ready_timeout
     # Ready has the schedule's trouble for its reason while there is any.
-    reason = conditions.get(ConditionType.RECONCILING, {}).get("reason")
+    reason = status.condition(ConditionType.RECONCILING).reason
     gated = names.ANNOTATION_AWAIT_TURN in head.annotations
     # B1.17: an unwanted machine reports an invalid spec only once nothing is left of it, in place of that phase.
-    invalid = conditions.get(ConditionType.STALLED, {}).get("reason") == Reason.REFERENCES_INVALID
-    at_rest = status.get("phase") in _DOWN or (invalid and not wanted)
-    blocked, launchable = _blocked(conditions), not says(ConditionType.LAUNCHABLE, "False")
-    doomed = not launchable and conditions[ConditionType.LAUNCHABLE].get("reason") != Reason.UNKNOWN_FIELDS
-    stage = Stage.ASIDE if head.deleting or blocked else _stage(status, conditions, reason, gated=gated)
+    invalid = status.condition(ConditionType.STALLED).reason == Reason.REFERENCES_INVALID
+    at_rest = status.phase in _DOWN or (invalid and not health.wanted)
+    blocked = _blocked(status)
+    stage = Stage.ASIDE if head.deleting or blocked else _stage(status, health, reason, gated=gated)
     return Member(
         obj=obj,
         applied=_applied(head),
@@ -168,16 +170,13 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
         start_limit=created + patience if created is not None else None,
         failed_start=created if stage in (Stage.IDLE, Stage.DUE) and _never_ready(status, created) else None,
         blocked=blocked,
-        wanted=wanted,
-        ready=wanted and status.get("ready") is True,
+        ready=health.wanted and status.ready,
         waiting=reason == Reason.WAITING_FOR_TURN,
-        settled=current and says(ConditionType.READY) and not head.deleting,
-        health=health_of(status.get("phase"), conditions, current=current, doomed=doomed),
-        down=current and at_rest and not status.get("machineRef"),
-        late=says(ConditionType.LATE),
-        outdated=says(ConditionType.UP_TO_DATE, "False"),
-        launchable=launchable,
-        trouble=_trouble(status, conditions),
+        settled=health.current and health.settled and not head.deleting,
+        health=health,
+        down=health.current and at_rest and not status.has_machine,
+        outdated=status.condition(ConditionType.UP_TO_DATE).is_false,
+        launchable=not status.condition(ConditionType.LAUNCHABLE).is_false,
     )
 
 
@@ -191,9 +190,9 @@ def left_by_set(head: Head) -> bool:
     return _applied(head).removed == "set"
 
 
-def _never_ready(status: Mapping[str, Any], created: datetime | None) -> bool:
+def _never_ready(status: Status, created: datetime | None) -> bool:
     """Whether the period in which the last Machine was created had no ready node."""
-    if created is None or (history := read_history(status.get("history"))) is None:
+    if created is None or (history := read_history(status.raw.get("history"))) is None:
         return False
     periods = [*history.past(), *filter(None, [history.current])]
     # By their ends, because the manager may note a period's beginning after it has created the Machine.
@@ -201,10 +200,10 @@ def _never_ready(status: Mapping[str, Any], created: datetime | None) -> bool:
     return bool(since) and all(period.ready is None for period in since)
 
 
-def _blocked(conditions: Mapping[str, Any]) -> Note | None:
+def _blocked(status: Status) -> Note | None:
     for type_ in (ConditionType.RECONCILING, ConditionType.READY, ConditionType.SCHEDULED):
-        if (found := conditions.get(type_, {})).get("reason") in (Reason.WAITING_FOR_SERVER, Reason.SERVER_TAKEN_BACK):
-            return Note(found["reason"], clean(found.get("message") or "", _MESSAGE_BYTES))
+        if (found := status.condition(type_)).reason in (Reason.WAITING_FOR_SERVER, Reason.SERVER_TAKEN_BACK):
+            return Note(found.reason, clean(found.message, _MESSAGE_BYTES))
     return None
 
 
@@ -215,20 +214,18 @@ def _applied(head: Head) -> Applied:
         return Applied()
 
 
-def _stage(status: Mapping[str, Any], conditions: Mapping[str, Any], reason: str | None, *, gated: bool) -> Stage:
-    scheduled = conditions.get(ConditionType.SCHEDULED)
-    if scheduled is None:
+def _stage(status: Status, health: Health, reason: str, *, gated: bool) -> Stage:
+    if not status.condition(ConditionType.SCHEDULED):
         return Stage.IDLE
-    blocked = (conditions.get(type_, {}).get("status") for type_ in (ConditionType.PAUSED, ConditionType.STALLED))
-    if "True" in blocked or status.get("phase") == Phase.ERROR:
+    if health.problem(Code.HELD) or health.problem(Code.FAILED):
         return Stage.ASIDE
-    kept = status.get("phase") == Phase.ACTIVE or reason in (Reason.GRACE_PERIOD_ACTIVE, Reason.DELETION_RATE_LIMITED)
-    if status.get("machineRef") and kept and not status.get("ready"):
+    kept = status.phase == Phase.ACTIVE or reason in (Reason.GRACE_PERIOD_ACTIVE, Reason.DELETION_RATE_LIMITED)
+    if status.has_machine and kept and not status.ready:
         return Stage.STARTING
-    if scheduled.get("status") != "True":
-        resolved = (status.get("spotSchedule") or {}).get("resolved")
-        return Stage.IDLE if resolved and scheduled.get("reason") == Reason.SCHEDULE_INACTIVE else Stage.ASIDE
-    if status.get("machineRef"):
+    if not health.wanted:
+        resolved = value_at(status.raw, "spotSchedule", "resolved")
+        return Stage.IDLE if resolved and status.decided_by == Reason.SCHEDULE_INACTIVE else Stage.ASIDE
+    if status.has_machine:
         return Stage.ASIDE
     if reason in (Reason.MACHINE_CREATION_FAILED, Reason.ACTIVATION_RATE_LIMITED):
         return Stage.FAILING
@@ -236,19 +233,3 @@ def _stage(status: Mapping[str, Any], conditions: Mapping[str, Any], reason: str
     # for all hosts, which is consulted last; it keeps the turn then, or would ask for it again at once.
     due = reason == Reason.WAITING_FOR_TURN if gated else reason != Reason.WAITING_FOR_DELETION
     return Stage.DUE if due else Stage.ASIDE
-
-
-def _trouble(status: Mapping[str, Any], conditions: Mapping[str, Any]) -> Note | None:
-    bad = (
-        (ConditionType.LATE, "True"),
-        (ConditionType.STALLED, "True"),
-        *([(ConditionType.READY, "False")] if status.get("phase") == Phase.ERROR else []),
-        (ConditionType.LAUNCHABLE, "False"),
-        (ConditionType.SPOT_SCHEDULE_RESOLVED, "False"),
-        (ConditionType.CHILD_CLUSTER_REACHABLE, "False"),
-        (ConditionType.RECLAIM_ARMED, "False"),
-    )
-    for type_, value in bad:
-        if (found := conditions.get(type_, {})).get("status") == value:
-            return Note(clean(found.get("reason") or type_, 64), clean(found.get("message") or "", _MESSAGE_BYTES))
-    return None

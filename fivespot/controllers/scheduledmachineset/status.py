@@ -7,20 +7,21 @@ from typing import Any, Final
 
 from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import PROVIDER_NOT_READY
+from fivespot.lending.health import Code, Grade
 from fivespot.runtime.objects import Condition, set_conditions
 
 from .decide import Action, Plan, Snapshot, is_kept, is_pinned
-from .health import Health
 from .hosts import Host
 from .member import Member, Note
 
 _NOTES: Final = 20
-_REASONS: Final[Mapping[Health, str]] = {
-    Health.IN_GRACE: Reason.GRACE_PERIOD_ACTIVE,
-    Health.PAUSED: Reason.HOSTS_PAUSED,
-    Health.NO_VERDICT: PROVIDER_NOT_READY,
-    Health.IN_TROUBLE: Reason.HOSTS_IN_TROUBLE,
-    Health.STALLED: Reason.HOSTS_IN_TROUBLE,
+_CODES: Final = tuple(Code)
+_REASONS: Final[Mapping[Grade, str]] = {
+    Grade.IN_GRACE: Reason.GRACE_PERIOD_ACTIVE,
+    Grade.PAUSED: Reason.HOSTS_PAUSED,
+    Grade.NO_VERDICT: PROVIDER_NOT_READY,
+    Grade.IN_TROUBLE: Reason.HOSTS_IN_TROUBLE,
+    Grade.STALLED: Reason.HOSTS_IN_TROUBLE,
 }
 """The reason of Ready by the worst member, from which the health checks give the set that member's health."""
 
@@ -54,7 +55,7 @@ def build_status(snapshot: Snapshot, plan: Plan, stored: Mapping[str, Any], gene
         + sum(step.action is Action.CREATE for step, _ in failed),
         "removing": len(unlisted) - replaced,
     }
-    by_urgency = sorted(snapshot.members.values(), key=lambda member: (not member.late, member.name))
+    by_urgency = sorted(snapshot.members.values(), key=_urgency)
     troubled = [
         (each.name, each.trouble) for each in by_urgency if each.trouble and (snapshot.lists(each) or not each.down)
     ]
@@ -68,14 +69,14 @@ def build_status(snapshot: Snapshot, plan: Plan, stored: Mapping[str, Any], gene
     settled = not plan.needed and len(kept) == len(unlisted) and not awaits
     settled = settled and all(member.settled for _, member in listed)
     judged = [member for _, member in listed] + [member for member in unlisted if not member.down]
-    worst = max((member.health for member in judged), default=Health.AS_WANTED)
+    worst = max((member.health.grade for member in judged), default=Grade.AS_WANTED)
     if failed:
-        worst = max(worst, Health.IN_TROUBLE)
+        worst = max(worst, Grade.IN_TROUBLE)
     elif plan.needed or awaits:
-        worst = max(worst, Health.PAUSED if snapshot.stopped else Health.CHANGING)
+        worst = max(worst, Grade.PAUSED if snapshot.stopped else Grade.CHANGING)
     if stalled is not None:
         ready = Condition(ConditionType.READY, "False", stalled.reason, stalled.message)
-    elif settled and worst <= Health.PAUSED:
+    elif settled and worst <= Grade.PAUSED:
         ready = Condition(ConditionType.READY, "True", _REASONS.get(worst, Reason.HOSTS_SETTLED), message)
     else:
         reason = _REASONS.get(worst, Reason.HOSTS_CHANGING)
@@ -87,7 +88,7 @@ def build_status(snapshot: Snapshot, plan: Plan, stored: Mapping[str, Any], gene
         )
     conditions = [ready]
     if ready.status == "False":
-        stuck = stalled is not None or worst is Health.STALLED
+        stuck = stalled is not None or worst is Grade.STALLED
         type_ = ConditionType.STALLED if stuck else ConditionType.RECONCILING
         conditions.append(Condition(type_, "True", ready.reason, ready.message))
     absent = [each for each in (ConditionType.RECONCILING, ConditionType.STALLED) if each != conditions[-1].type]
@@ -101,6 +102,11 @@ def build_status(snapshot: Snapshot, plan: Plan, stored: Mapping[str, Any], gene
         shown = list(notes.items())[:_NOTES]
         status["trouble"] = [{"name": name, "reason": note.reason, "message": note.message} for name, note in shown]
     return status
+
+
+def _urgency(member: Member) -> tuple[int, str]:
+    trouble = member.health.trouble
+    return _CODES.index(trouble.code) if trouble is not None else len(_CODES), member.name
 
 
 def _outdated(host: Host, member: Member) -> bool:

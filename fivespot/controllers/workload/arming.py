@@ -11,7 +11,7 @@ from fivespot.api import ConditionType
 from fivespot.contract import agent, clean
 from fivespot.contract.agent import AgentSettings
 from fivespot.contract.reclaim import Emergency
-from fivespot.controllers.scheduledmachine import TEXT_BYTES
+from fivespot.lending.pause import TEXT_BYTES
 from fivespot.lending.status import read_instant
 from fivespot.runtime import Condition, Head
 

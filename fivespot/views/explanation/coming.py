@@ -12,7 +12,6 @@ from fivespot.contract import Resolved, Unresolved
 from fivespot.contract.handback import announced_close
 from fivespot.controllers.scheduledmachine import Snapshot, deletion_limit, grace_period
 from fivespot.lending.controls import Want
-from fivespot.lending.status import read_instant
 from fivespot.views.explanation.judge import Evaluated
 
 
@@ -24,103 +23,105 @@ class Next:
     what: str
 
 
-def coming(j: Evaluated) -> list[Next]:
+def coming(evaluated: Evaluated) -> list[Next]:
     """Return the coming events."""
-    s, plan = j.snapshot, j.plan
+    snapshot, plan = evaluated.snapshot, evaluated.plan
     found = []
-    if s.own_pause is not None and s.own_pause.until is not None:
-        found.append(Next(s.own_pause.until, "the hold ends"))
+    if snapshot.own_pause is not None and snapshot.own_pause.until is not None:
+        found.append(Next(snapshot.own_pause.until, "the hold ends"))
     # Nothing is created or deleted during a pause or the administrator's stop.
     if not (plan.paused or plan.stopped) or plan.want is Want.KILLED:
-        found += _by_the_plan(j)
-        if plan.want.by_schedule and not s.head.deleting:
-            found += _by_the_schedule(j)
-    if more := [*_by_the_deadline(j), *_after_an_extension(j), *_by_the_reclaim(j)]:
-        return sorted([*found, *more], key=lambda each: each.at or s.now)
+        found += _by_the_plan(evaluated)
+        if plan.want.by_schedule and not snapshot.head.deleting:
+            found += _by_the_schedule(evaluated)
+    if more := [*_by_the_deadline(evaluated), *_after_an_extension(evaluated), *_by_the_reclaim(evaluated)]:
+        return sorted([*found, *more], key=lambda each: each.at or snapshot.now)
     return found
 
 
-def _by_the_plan(j: Evaluated) -> Iterator[Next]:
-    s, plan = j.snapshot, j.plan
+def _by_the_plan(evaluated: Evaluated) -> Iterator[Next]:
+    snapshot, plan = evaluated.snapshot, evaluated.plan
     if plan.reason == Reason.DELETION_RATE_LIMITED:
         yield Next(plan.next_cleanup, "the rate limit on deletions allows this one to begin")
     elif plan.next_cleanup is not None:
         yield Next(plan.next_cleanup, "the grace period ends: the machine is drained and deleted")
-    elif s.creation_delay is not None:
+    elif snapshot.creation_delay is not None:
         yield Next(None, "created as soon as the administrator's limits allow it")
     elif plan.reason == "ReplacementDelayed" and plan.wake is not None:
         yield Next(plan.wake, f"replacement {plan.replaced.count} is created")
-    elif j.remembered and plan.phase is Phase.ERROR:
+    elif evaluated.remembered and plan.phase is Phase.ERROR:
         yield Next(None, "will be retried within 5 min, and at once when something changes that could help")
-    elif s.head.deleting and not plan.overdue:
-        yield Next(deletion_limit(s), "the deletion has taken too long: a Warning is sent")
+    elif snapshot.head.deleting and not plan.overdue:
+        yield Next(deletion_limit(snapshot), "the deletion has taken too long: a Warning is sent")
     elif plan.settled and plan.want is Want.ACTIVE and plan.replaced.count and plan.wake is not None:
         yield Next(plan.wake, "it has been ready for long enough: the replacement back-off is reset")
 
 
-def _by_the_schedule(j: Evaluated) -> Iterator[Next]:
-    s, plan, resolution = j.snapshot, j.plan, j.snapshot.world.resolution
+def _by_the_schedule(evaluated: Evaluated) -> Iterator[Next]:
+    snapshot, plan, resolution = evaluated.snapshot, evaluated.plan, evaluated.snapshot.world.resolution
     if isinstance(resolution, Unresolved):
         yield Next(None, "reconciled on every change, and every minute")
-    at, name = j.announced, s.spec.schedule
-    if not isinstance(resolution, Resolved) or at is None or at <= s.now:
+    at, name = evaluated.announced, snapshot.spec.schedule
+    if not isinstance(resolution, Resolved) or at is None or at <= snapshot.now:
         return
     # A freeze that begins closes the schedule, so its name must not be what begins or ends.
     freeze = resolution.display.reason == (ProviderReason.NOT_FROZEN if resolution.active else ProviderReason.FROZEN)
     begins, ends = ("opens", "closes") if freeze else ("begins", "ends")
-    if resolution.active and s.spec.handback is not None:
+    if resolution.active and snapshot.spec.handback is not None:
         yield Next(at, f"{name} {ends}")
     elif resolution.active:
-        grace, source = grace_period(s)
+        grace, source = grace_period(snapshot)
         kept = f"kept for {int(grace.total_seconds())} s ({source}), then " if grace else ""
         yield Next(at, f"{name} {ends}: the machine is {kept}drained and deleted")
     elif plan.next_cleanup is not None and at < plan.next_cleanup:
         yield Next(at, f"{name} {begins} again before the grace period ends: the machine then stays as it is")
     else:
-        yield Next(at, f"{name} {begins}: the machine is created{_unless_too_short(s, at)}")
+        yield Next(at, f"{name} {begins}: the machine is created{_unless_too_short(snapshot, at)}")
 
 
-def _unless_too_short(s: Snapshot, opens: datetime) -> str:
+def _unless_too_short(snapshot: Snapshot, opens: datetime) -> str:
     """A status announces one change, so the length of the coming window is not known."""
-    if s.spec.handback is None:
+    if snapshot.spec.handback is None:
         return ""
-    needed = opens - s.spec.handback.unwanted_from(opens, s.spec.drain_timeout, s.shortest_grace)
+    needed = opens - snapshot.spec.handback.unwanted_from(opens, snapshot.spec.drain_timeout, snapshot.shortest_grace)
     return f", if the window is longer than the {int(needed.total_seconds())} s of its hand-back" if needed else ""
 
 
-def _by_the_deadline(j: Evaluated) -> Iterator[Next]:
-    s, plan = j.snapshot, j.plan
+def _by_the_deadline(evaluated: Evaluated) -> Iterator[Next]:
+    snapshot, plan = evaluated.snapshot, evaluated.plan
     if plan.nothing_left or (plan.verdict.active and not plan.want.by_schedule):
         # Something else takes the machine away before the close.
         return
-    start, deadline = (read_instant(j.status.get(name)) for name in ("handbackStart", "handbackDeadline"))
-    if start is not None and start > s.now and start != plan.next_cleanup:
+    start, deadline = evaluated.status.handback_start, evaluated.status.handback_deadline
+    if start is not None and start > snapshot.now and start != plan.next_cleanup:
         yield Next(start, "the drain begins: the node takes no new Pods")
-    if deadline is not None and deadline > s.now:
+    if deadline is not None and deadline > snapshot.now:
         yield Next(deadline, "the machine must be gone (spec.handback.deadline)")
 
 
-def _after_an_extension(j: Evaluated) -> Iterator[Next]:
+def _after_an_extension(evaluated: Evaluated) -> Iterator[Next]:
     """B11.5: a machine that went for a close comes back at that close, if the schedule has moved it meanwhile."""
-    s, plan, resolution = j.snapshot, j.plan, j.snapshot.world.resolution
-    close, handback = read_instant(j.status.get("handbackClose")), s.spec.handback
-    if plan.want is not Want.HANDING_BACK or plan.paused or plan.stopped or s.head.deleting:
+    snapshot, plan, resolution = evaluated.snapshot, evaluated.plan, evaluated.snapshot.world.resolution
+    close, handback = evaluated.status.handback_close, snapshot.spec.handback
+    if plan.want is not Want.HANDING_BACK or plan.paused or plan.stopped or snapshot.head.deleting:
         return
-    if handback is None or close is None or close <= s.now or not isinstance(resolution, Resolved):
+    if handback is None or close is None or close <= snapshot.now or not isinstance(resolution, Resolved):
         return
-    moved = announced_close(resolution, s.now)
+    moved = announced_close(resolution, snapshot.now)
     if resolution.until is None or (
-        moved and close < handback.unwanted_from(moved, s.spec.drain_timeout, s.shortest_grace)
+        moved and close < handback.unwanted_from(moved, snapshot.spec.drain_timeout, snapshot.shortest_grace)
     ):
-        yield Next(close, f"the machine is created again: {s.spec.schedule} moved this close after the drain had begun")
+        yield Next(
+            close, f"the machine is created again: {snapshot.spec.schedule} moved this close after the drain had begun"
+        )
 
 
-def _by_the_reclaim(j: Evaluated) -> Iterator[Next]:
-    reclaim, cleanup = j.snapshot.reclaim, j.plan.next_cleanup
-    if reclaim is not None and reclaim.until_opening and not j.snapshot.head.deleting:
-        at = None if j.plan.verdict.active else j.announced
-        yield Next(at, f"{j.snapshot.spec.schedule} opens again: the emergency reclaim ends")
-    if reclaim is None or reclaim.until is None or j.snapshot.head.deleting:
+def _by_the_reclaim(evaluated: Evaluated) -> Iterator[Next]:
+    reclaim, cleanup = evaluated.snapshot.reclaim, evaluated.plan.next_cleanup
+    if reclaim is not None and reclaim.until_opening and not evaluated.snapshot.head.deleting:
+        at = None if evaluated.plan.verdict.active else evaluated.announced
+        yield Next(at, f"{evaluated.snapshot.spec.schedule} opens again: the emergency reclaim ends")
+    if reclaim is None or reclaim.until is None or evaluated.snapshot.head.deleting:
         return
     if cleanup is not None and reclaim.until <= cleanup:
         yield Next(reclaim.until, "the reclaim ends before the drain begins: a machine that is wanted then never goes")

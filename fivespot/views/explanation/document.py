@@ -2,51 +2,54 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import Any
 
 from fivespot.contract.reclaim import Emergency, Reclaim
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.explanation.explain import Explanation, Said
+from fivespot.views.explanation.explain import Explanation, Statement
 from fivespot.views.explanation.remedies import right_to_read
+from fivespot.views.summaries import health_json
 from fivespot.views.wording import stable_word
 
 
-def to_json(e: Explanation) -> dict[str, Any]:
+def to_json(answer: Explanation) -> dict[str, Any]:
     """Convert the explanation to plain values. Later releases may add fields and do not rename any."""
     return {
-        "machine": e.machine,
-        "at": rfc3339(e.at),
-        "verdict": e.settled.value,
-        "headline": e.headline,
+        "machine": answer.machine,
+        "at": rfc3339(answer.at),
+        "verdict": answer.settled.value,
+        "headline": answer.headline,
+        "health": health_json(answer.health),
         "wanted": {
-            "up": e.up,
-            "decidedBy": e.decided_by,
-            "because": e.because,
-            "since": e.since and rfc3339(e.since),
+            "up": answer.up,
+            "decidedBy": answer.decided_by,
+            "because": answer.because,
+            "since": answer.since and rfc3339(answer.since),
             "precedence": [
                 {"name": r.name, "state": stable_word(r.state, "not active"), "decides": r.decides}
-                for r in e.precedence
+                for r in answer.precedence
             ],
         },
         "schedule": {
-            "name": e.schedule.name,
-            "resolved": e.schedule.resolved,
-            "active": e.schedule.active,
-            "reason": e.schedule.reason,
-            "message": e.schedule.message,
-            "since": e.schedule.since and rfc3339(e.schedule.since),
-            "nextTransition": e.schedule.next_change and rfc3339(e.schedule.next_change),
+            "name": answer.schedule.name,
+            "resolved": answer.schedule.resolved,
+            "active": answer.schedule.active,
+            "reason": answer.schedule.reason,
+            "message": answer.schedule.message,
+            "since": answer.schedule.since and rfc3339(answer.schedule.since),
+            "nextTransition": answer.schedule.next_change and rfc3339(answer.schedule.next_change),
         },
-        "state": {"phase": e.phase, "reason": e.reason, "message": e.message, "node": e.node},
-        "late": _statement_json(e.late) if e.late is not None else None,
-        "reclaim": e.reclaim and _reclaim_json(e.reclaim),
-        "handback": e.gone_by
-        and {"drainStart": e.drain_start and rfc3339(e.drain_start), "goneBy": rfc3339(e.gone_by)},
-        "due": list(e.due),
-        "next": [{"at": entry.at and rfc3339(entry.at), "what": entry.what} for entry in e.next],
-        "reported": _statement_json(e.reported) if e.reported is not None else None,
-        "also": [_statement_json(said) for said in e.also],
-        "remedies": [{"problem": remedy.problem, "command": remedy.command} for remedy in e.remedies],
+        "state": {"phase": answer.phase, "reason": answer.reason, "message": answer.message, "node": answer.node},
+        "late": _statement_json(answer.late) if answer.late is not None else None,
+        "reclaim": answer.reclaim and _reclaim_json(answer.reclaim),
+        "handback": answer.gone_by
+        and {"drainStart": answer.drain_start and rfc3339(answer.drain_start), "goneBy": rfc3339(answer.gone_by)},
+        "due": list(answer.due),
+        "next": [{"at": entry.at and rfc3339(entry.at), "what": entry.what} for entry in answer.next],
+        "reported": _statement_json(answer.reported) if answer.reported is not None else None,
+        "also": [_statement_json(statement) for statement in answer.also],
+        "remedies": [asdict(remedy) for remedy in answer.remedies],
         "notRead": [
             {
                 "verb": unread.verb,
@@ -57,7 +60,7 @@ def to_json(e: Explanation) -> dict[str, Any]:
                 "instead": unread.instead,
                 "command": right_to_read(unread),
             }
-            for unread in e.unread
+            for unread in answer.unread
         ],
     }
 
@@ -67,11 +70,11 @@ def _reclaim_json(reclaim: Reclaim) -> dict[str, Any]:
     return {**shown, "emergency": True} if isinstance(reclaim, Emergency) else shown
 
 
-def _statement_json(said: Said) -> dict[str, Any]:
+def _statement_json(statement: Statement) -> dict[str, Any]:
     shown = {
-        "status": said.status,
-        "reason": said.reason,
-        "message": said.message,
-        "since": said.since and rfc3339(said.since),
+        "status": statement.status,
+        "reason": statement.reason,
+        "message": statement.message,
+        "since": statement.since and rfc3339(statement.since),
     }
-    return {"type": said.type, **shown}
+    return {"type": statement.type, **shown}

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
 from datetime import datetime
-from enum import StrEnum
-from typing import Any, Final
+from typing import Final
 
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import PROVIDER_UNREADABLE, Unreadable, Unresolved, clean
-from fivespot.contract.late import late_reason
+from fivespot.contract.late import NOT_READY_IN_TIME
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import (
     ChildRole,
@@ -24,30 +23,22 @@ from fivespot.controllers.scheduledmachine import (
     Snapshot,
     Step,
 )
-from fivespot.lending.controls import Want
-from fivespot.lending.health import WORKLOAD_CONDITIONS
-from fivespot.lending.status import read_instant
-from fivespot.runtime import find_condition
+from fivespot.lending.controls import CAUSES, Want
+from fivespot.lending.health import WORKLOAD_CONDITIONS, Code, Health, State, health_of
+from fivespot.lending.status import Status, read_instant
 from fivespot.views.explanation.coming import Next, coming
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
-from fivespot.views.explanation.remedies import Remedy, remedies
-from fivespot.views.wording import verdict_word
+from fivespot.views.explanation.remedies import remedies
+from fivespot.views.explanation.verdict import Remedy, Settled
+from fivespot.views.wording import problem_phrase, verdict_word
 
 _TEXT: Final = 2048
 """Bytes of the longest text that is shown; a status message may have half of it."""
 
 
-class Settled(StrEnum):
-    """The answer in one word."""
-
-    AS_WANTED = "AsWanted"
-    NOT_AS_WANTED = "NotAsWanted"
-    CANNOT_TELL = "CannotTell"
-
-
 @dataclass(frozen=True, slots=True)
-class Rung:
+class Control:
     """One of the parties that may decide, in order of precedence."""
 
     name: str
@@ -74,7 +65,7 @@ class ScheduleFacts:
 
 
 @dataclass(frozen=True, slots=True)
-class Said:
+class Statement:
     """A condition, or another statement of status."""
 
     type: str
@@ -100,12 +91,13 @@ class Explanation:
 
     machine: str
     settled: Settled
+    health: Health
     headline: str
     up: bool | None
     decided_by: str
     because: str
     since: datetime | None
-    precedence: tuple[Rung, ...]
+    precedence: tuple[Control, ...]
     schedule: ScheduleFacts
     phase: str
     reason: str
@@ -113,109 +105,134 @@ class Explanation:
     node: str
     due: tuple[str, ...]
     next: tuple[Next, ...]
-    reported: Said | None
-    also: tuple[Said, ...]
+    reported: Statement | None
+    also: tuple[Statement, ...]
     remedies: tuple[Remedy, ...]
     unread: tuple[Unread, ...]
     at: datetime
-    late: Said | None = None
+    late: Statement | None = None
     reclaim: Reclaim | None = None
     drain_start: datetime | None = None
     gone_by: datetime | None = None
 
 
-def explain(j: Evaluated) -> Explanation:
-    """Explain a judgement."""
-    s, plan = j.snapshot, j.plan
-    ready, scheduled = _said(j.status, ConditionType.READY), _said(j.status, ConditionType.SCHEDULED)
-    schedule = _schedule(j)
-    settled = _settled(j, ready)
-    doubt = settled is Settled.CANNOT_TELL
-    reported = not plan.quiet and not j.unanswered
-    message = plan.message if reported else (j.unanswered or _unreadable(s) or plan.why_waiting)
-    machine, late = s.machine, _late(j, settled)
-    headline = clean(_headline(j, settled, message, late), _TEXT)
+def explain(evaluated: Evaluated) -> Explanation:
+    """Explain an evaluation."""
+    snapshot, plan = evaluated.snapshot, evaluated.plan
+    ready, scheduled = (
+        _statement(evaluated.status, ConditionType.READY),
+        _statement(evaluated.status, ConditionType.SCHEDULED),
+    )
+    schedule = _schedule(evaluated)
+    doubt = _in_doubt(evaluated)
+    health = health_of(evaluated.reported, snapshot.head.generation) if doubt else _health(evaluated)
+    settled = Settled.CANNOT_TELL if doubt else Settled.of(health)
+    reported = not plan.quiet and not evaluated.unanswered
+    message = plan.message if reported else (evaluated.unanswered or _unreadable(snapshot) or plan.why_waiting)
+    machine, late = snapshot.machine, _late(evaluated, health)
+    headline = clean(_headline(evaluated, None if doubt else health, message), _TEXT)
     return Explanation(
-        machine=f"{s.head.namespace}/{s.head.name}",
+        machine=f"{snapshot.head.namespace}/{snapshot.head.name}",
         settled=settled,
+        health=health,
         headline=headline,
         up=None
-        if doubt and plan.want.by_schedule and isinstance(s.world.resolution, Unreadable)
+        if doubt and plan.want.by_schedule and isinstance(snapshot.world.resolution, Unreadable)
         else not plan.want.down,
-        decided_by="Deletion" if s.head.deleting else plan.want.value,
-        because="the ScheduledMachine is being deleted" if s.head.deleting else scheduled.message,
-        since=read_instant(s.head.deletion_timestamp) if s.head.deleting else _earlier(scheduled.since, s.now),
-        precedence=tuple(_precedence(j, schedule)),
+        decided_by="Deletion" if snapshot.head.deleting else plan.want.value,
+        because="the ScheduledMachine is being deleted" if snapshot.head.deleting else scheduled.message,
+        since=read_instant(snapshot.head.deletion_timestamp)
+        if snapshot.head.deleting
+        else _earlier(scheduled.since, snapshot.now),
+        precedence=tuple(_precedence(evaluated, schedule)),
         schedule=schedule,
         phase=plan.phase.value if reported else "",
         reason=ready.reason if reported else "",
         message=clean(message, _TEXT),
         node=clean(machine.node, _TEXT) if machine is not None else "",
-        due=tuple(_step(s, step) for step in plan.steps),
-        next=tuple(coming(j)),
-        reported=_reported(j, ready, settled),
-        also=(*([late] if late is not None and late.message not in headline else []), *_also(j.status)),
-        remedies=tuple(Remedy(clean(each.problem, _TEXT), each.command) for each in remedies(j)),
-        unread=j.unread,
-        at=s.now,
+        due=tuple(_step(snapshot, step) for step in plan.steps),
+        next=tuple(coming(evaluated)),
+        reported=_reported(evaluated, ready, settled),
+        also=(*([late] if late is not None and late.message not in headline else []), *_also(evaluated.status)),
+        remedies=tuple(replace(each, problem=clean(each.problem, _TEXT)) for each in remedies(evaluated)),
+        unread=evaluated.unread,
+        at=snapshot.now,
         late=late,
-        reclaim=s.reclaim,
-        drain_start=read_instant(j.status.get("handbackStart")),
-        gone_by=read_instant(j.status.get("handbackDeadline")),
+        reclaim=snapshot.reclaim,
+        drain_start=evaluated.status.handback_start,
+        gone_by=evaluated.status.handback_deadline,
     )
 
 
-def _late(j: Evaluated, settled: Settled) -> Said | None:
+def _in_doubt(evaluated: Evaluated) -> bool:
+    snapshot, plan = evaluated.snapshot, evaluated.plan
+    unsure = isinstance(snapshot.world.resolution, Unreadable) and plan.want.by_schedule and not snapshot.head.deleting
+    return bool(evaluated.unanswered) or plan.quiet or unsure
+
+
+def _health(evaluated: Evaluated) -> Health:
+    """Judge the status that the controller would write now, with the problems that it alone can know."""
+    head = evaluated.snapshot.head
+    fresh, reported = health_of(evaluated.status, head.generation), health_of(evaluated.reported, head.generation)
+    # Whether a start is late depends on the manager's default timeout.
+    found = {each.code: each for each in fresh.problems if each.reason != NOT_READY_IN_TIME}
+    for each in reported.problems:
+        # The controller has other rights than this user.
+        blind = each.code is Code.UNREADABLE or each.reason == PROVIDER_UNREADABLE
+        still_late = each.code is Code.LATE and (fresh.late or not fresh.settled)
+        if blind or still_late or each.code is Code.AT_RISK:
+            found[each.code] = each
+    if Code.LATE in found:
+        found.pop(Code.AT_RISK, None)
+    return fresh._replace(
+        state=State.UNKNOWN if Code.UNREADABLE in found else fresh.state,
+        problems=tuple(found[code] for code in Code if code in found),
+        settled=fresh.settled and not head.deleting,
+    )
+
+
+def _late(evaluated: Evaluated, health: Health) -> Statement | None:
     """Return the stored condition, unless the machine has since become what is wanted."""
-    late = _said(j.snapshot.stored.raw, ConditionType.LATE)
-    return late if late.status == "False" or (late.status == "True" and settled is not Settled.AS_WANTED) else None
+    late = _statement(evaluated.reported, ConditionType.LATE)
+    return late if late.status == "False" or (late.status == "True" and health.late) else None
 
 
-def _settled(j: Evaluated, ready: Said) -> Settled:
-    s, plan = j.snapshot, j.plan
-    unsure = isinstance(s.world.resolution, Unreadable) and plan.want.by_schedule and not s.head.deleting
-    if j.unanswered or plan.quiet or unsure:
-        return Settled.CANNOT_TELL
-    if s.head.deleting or late_reason(j.status):
-        return Settled.NOT_AS_WANTED
-    return Settled.AS_WANTED if ready.status == "True" else Settled.NOT_AS_WANTED
-
-
-def _headline(j: Evaluated, settled: Settled, message: str, late: Said | None) -> str:
-    s, plan = j.snapshot, j.plan
-    name = f"{s.head.namespace}/{s.head.name}"
+def _headline(evaluated: Evaluated, health: Health | None, message: str) -> str:
+    """:param health: None if it cannot be told."""
+    snapshot, plan = evaluated.snapshot, evaluated.plan
+    name = f"{snapshot.head.namespace}/{snapshot.head.name}"
     wanted = "down" if plan.want.down else "up"
-    resolution = s.world.resolution
-    if settled is Settled.CANNOT_TELL:
-        return f"cannot tell whether {name} is as wanted: {message or _unreadable(s)}"
-    if settled is Settled.AS_WANTED:
-        node = f", and its node {s.machine.node} is ready" if s.machine is not None else f": {plan.message}"
-        state = f"{wanted}{node}" if s.machine else f"{wanted}, {plan.message}"
-        launch = _said(j.status, ConditionType.LAUNCHABLE)
-        if launch.status == "False":
-            return f"{name} is not launchable: {launch.message} (it is {state})"
-        if late is not None:
-            return f"{name} will be late: {late.message} (it is {state})"
-        return f"{name} is as wanted: {state}"
-    if s.head.deleting:
+    resolution = snapshot.world.resolution
+    if health is None:
+        return f"cannot tell whether {name} is as wanted: {message or _unreadable(snapshot)}"
+    if health.settled and not health.late:
+        state = (
+            f"{wanted}, and its node {snapshot.machine.node} is ready"
+            if snapshot.machine
+            else f"{wanted}, {plan.message}"
+        )
+        if (trouble := health.trouble) is None:
+            return f"{name} is as wanted: {state}"
+        return f"{name} {problem_phrase(trouble.code)}: {trouble.message} (it is {state})"
+    if snapshot.head.deleting:
         return f"{name} is being deleted: {message}"
-    if late is not None and late.status == "True":
+    if (late := health.problem(Code.LATE)) is not None:
         return f"{name} is late ({late.reason}): {late.message}; now: {message}"
     if plan.want is Want.RECLAIMED:
-        wanted = f"{wanted} ({s.reclaim})"
-    elif s.others.taken_back is not None and plan.want is Want.TAKEN_BACK:
-        wanted = f"{wanted} ({s.others.taken_back.words})"
+        wanted = f"{wanted} ({snapshot.reclaim})"
+    elif snapshot.others.taken_back is not None and plan.want is Want.TAKEN_BACK:
+        wanted = f"{wanted} ({snapshot.others.taken_back.words})"
     if plan.stalled:
         return f"{name} is stuck on the way {wanted}: {message}"
     if isinstance(resolution, Unresolved) and plan.want.by_schedule:
         held = f"the last verdict is held ({wanted})" if plan.verdict.known else "there has never been a verdict"
         if plan.want is Want.HANDING_BACK:
             held = "spec.handback keeps to the close that was announced"
-        return f"{name} is {_where(s)}, and its schedule gives no verdict; {held}: {resolution.message}"
+        return f"{name} is {_where(snapshot)}, and its schedule gives no verdict; {held}: {resolution.message}"
     if isinstance(resolution, Unresolved):
-        return f"{name} is {_where(s)} whatever its schedule says, which gives no verdict: {resolution.message}"
+        return f"{name} is {_where(snapshot)} whatever its schedule says, which gives no verdict: {resolution.message}"
     if plan.steps:
-        return f"{name} is on the way {wanted}: now to {', '.join(_step(s, step) for step in plan.steps)}"
+        return f"{name} is on the way {wanted}: now to {', '.join(_step(snapshot, step) for step in plan.steps)}"
     return f"{name} is on the way {wanted}: {message}"
 
 
@@ -224,60 +241,67 @@ def _earlier(instant: datetime | None, now: datetime) -> datetime | None:
     return instant if instant is not None and instant < now.replace(microsecond=0) else None
 
 
-def _where(s: Snapshot) -> str:
-    return "down" if s.machine is None else "up"
+def _where(snapshot: Snapshot) -> str:
+    return "down" if snapshot.machine is None else "up"
 
 
-def _unreadable(s: Snapshot) -> str:
-    resolution = s.world.resolution
+def _unreadable(snapshot: Snapshot) -> str:
+    resolution = snapshot.world.resolution
     return resolution.why if isinstance(resolution, Unreadable) else ""
 
 
 # Parts ----------------------------------------------------------------------------------------------------------------
 
 
-def _schedule(j: Evaluated) -> ScheduleFacts:
-    resolution = j.snapshot.world.resolution
-    name = str(j.snapshot.spec.schedule)
+def _schedule(evaluated: Evaluated) -> ScheduleFacts:
+    resolution = evaluated.snapshot.world.resolution
+    name = str(evaluated.snapshot.spec.schedule)
     if isinstance(resolution, Unreadable):
         return ScheduleFacts(name, None, None, PROVIDER_UNREADABLE, clean(resolution.why, _TEXT), None, None)
     display = resolution.display
     since = read_instant(display.last_transition_time)
     if isinstance(resolution, Unresolved):
         return ScheduleFacts(name, False, None, resolution.reason, clean(resolution.message, _TEXT), since, None)
-    return ScheduleFacts(name, True, resolution.active, display.reason, display.message, since, j.announced)
+    return ScheduleFacts(name, True, resolution.active, display.reason, display.message, since, evaluated.announced)
 
 
-def _precedence(j: Evaluated, schedule: ScheduleFacts) -> Iterator[Rung]:
-    s, want = j.snapshot, j.plan.want
-    deleting = s.head.deleting
+def _precedence(evaluated: Evaluated, schedule: ScheduleFacts) -> Iterator[Control]:
+    """Yield the controls that are always shown, those that apply, and last the schedule, in the order of the table."""
+    snapshot, want, cluster = evaluated.snapshot, evaluated.plan.want, evaluated.snapshot.world.cluster
+    deleting = snapshot.head.deleting
     if deleting:
-        yield Rung("deletion of the ScheduledMachine", "asked for", True)
-    yield Rung("spec.killSwitch", "on" if s.spec.kill_switch else "off", not deleting and want is Want.KILLED)
-    cluster = s.world.cluster
+        yield Control("deletion of the ScheduledMachine", "asked for", True)
     state = {Known.NO: "does not exist", Known.UNKNOWN: "not read", Known.YES: "exists"}[cluster.exists]
     state = "is being deleted" if cluster.deleting else "is paused" if cluster.paused else state
-    if s.reclaim is not None:
-        yield Rung("a reclaim", str(s.reclaim).removeprefix("reclaimed "), not deleting and want is Want.RECLAIMED)
-    if s.others.taken_back is not None:
-        yield Rung("another name of the server", s.others.taken_back.words, not deleting and want is Want.TAKEN_BACK)
-    yield Rung(f"Cluster {s.spec.cluster}", state, not deleting and want is Want.CLUSTER_DELETING)
-    yield Rung("spec.enabled", "true" if s.spec.enabled else "false", not deleting and want is Want.DISABLED)
-    early = want is Want.HANDING_BACK
-    if early:
-        yield Rung("spec.handback", "no more time before the close", not deleting)
+    shown = {
+        Want.KILLED: ("spec.killSwitch", "on" if snapshot.spec.kill_switch else "off"),
+        Want.CLUSTER_DELETING: (f"Cluster {snapshot.spec.cluster}", state),
+        Want.DISABLED: ("spec.enabled", "true" if snapshot.spec.enabled else "false"),
+    }
+    if snapshot.reclaim is not None:
+        shown[Want.RECLAIMED] = "a reclaim", str(snapshot.reclaim).removeprefix("reclaimed ")
+    if snapshot.others.taken_back is not None:
+        shown[Want.TAKEN_BACK] = "another name of the server", snapshot.others.taken_back.words
+    if want is Want.HANDING_BACK:
+        shown[want] = "spec.handback", "no more time before the close"
+    follows = want in (Want.ACTIVE, Want.INACTIVE)
+    if not follows and want is not Want.DELETED:
+        shown.setdefault(
+            want, (CAUSES[want].name.replace("`", ""), evaluated.status.condition(ConditionType.SCHEDULED).message)
+        )
+    yield from (Control(*shown[each], not deleting and each is want) for each in CAUSES if each in shown)
     if schedule.resolved:
         state = verdict_word(schedule.active, schedule.reason, "not active")
     elif schedule.resolved is None:
         state = "not read"
-    elif j.plan.verdict.known:
-        state = f"no verdict; held: {'active' if j.plan.verdict.active else 'not active'}"
+    elif evaluated.plan.verdict.known:
+        state = f"no verdict; held: {'active' if evaluated.plan.verdict.active else 'not active'}"
     else:
         state = "no verdict, and never was one: not active"
-    yield Rung(schedule.name, state, not deleting and want.by_schedule and not early)
+    yield Control(schedule.name, state, not deleting and follows)
 
 
-def _step(s: Snapshot, step: Step) -> str:
+def _step(snapshot: Snapshot, step: Step) -> str:
     match step:
         case CreateChildren():
             bootstrap = ["the bootstrap object"] if ChildRole.BOOTSTRAP in step.roles else []
@@ -293,25 +317,28 @@ def _step(s: Snapshot, step: Step) -> str:
         case DeleteChildren():
             return f"delete {', '.join(str(child) for child in step.children)}"
         case DropFinalizer():
-            return f"remove the finalizer of ScheduledMachine {s.head.name}"
+            return f"remove the finalizer of ScheduledMachine {snapshot.head.name}"
 
 
-def _reported(j: Evaluated, ready: Said, settled: Settled) -> Said | None:
+def _reported(evaluated: Evaluated, ready: Statement, settled: Settled) -> Statement | None:
     """Return the controller's last report if it differs from its present evaluation, or if that is unknown."""
-    s, stored = j.snapshot, j.snapshot.stored.raw
-    if not s.stored.phase:
-        return Said("", "", "", "no controller has reported on it yet")
-    before = _said(stored, ConditionType.READY)
-    same = s.stored.phase == j.plan.phase.value and (before.status, before.reason) == (ready.status, ready.reason)
+    snapshot, stored = evaluated.snapshot, evaluated.reported
+    if not snapshot.stored.phase:
+        return Statement("", "", "", "no controller has reported on it yet")
+    before = _statement(stored, ConditionType.READY)
+    same = snapshot.stored.phase == evaluated.plan.phase.value and (before.status, before.reason) == (
+        ready.status,
+        ready.reason,
+    )
     if same and settled is not Settled.CANNOT_TELL:
         return None
-    message = stored.get("message")
-    shown = clean(message, _TEXT) if isinstance(message, str) else ""
-    return Said(clean(s.stored.phase, 64), before.status, before.reason, shown or before.message, before.since)
+    return Statement(
+        clean(snapshot.stored.phase, 64), before.status, before.reason, stored.message or before.message, before.since
+    )
 
 
-def _also(status: Mapping[str, Any]) -> Iterator[Said]:
-    said = {status.get("message")}
+def _also(status: Status) -> Iterator[Statement]:
+    seen = {status.message}
     for type_, news in (
         (ConditionType.PAUSED, ("True",)),
         (ConditionType.LAUNCHABLE, ("False", "Unknown")),
@@ -320,17 +347,12 @@ def _also(status: Mapping[str, Any]) -> Iterator[Said]:
         (ConditionType.UNSUPPORTED_FIELDS, ("True",)),
         *((type_, ("False",)) for type_ in WORKLOAD_CONDITIONS),
     ):
-        found = _said(status, type_)
-        if found.status in news and found.reason != Reason.NOT_CHECKED and found.message not in said:
-            said.add(found.message)
+        found = _statement(status, type_)
+        if found.status in news and found.reason != Reason.NOT_CHECKED and found.message not in seen:
+            seen.add(found.message)
             yield found
 
 
-def _said(status: Mapping[str, Any], type_: str) -> Said:
-    found: Mapping[str, Any] = find_condition(status.get("conditions"), type_) or {}
-
-    def text(name: str) -> str:
-        value = found.get(name)
-        return clean(value, _TEXT) if isinstance(value, str) else ""
-
-    return Said(type_, text("status"), text("reason"), text("message"), read_instant(found.get("lastTransitionTime")))
+def _statement(status: Status, type_: str) -> Statement:
+    found = status.condition(type_)
+    return Statement(type_, found.status, found.reason, found.message, found.since)

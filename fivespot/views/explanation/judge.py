@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
@@ -40,7 +39,7 @@ from fivespot.controllers.scheduledmachine import (
     reported_others,
     with_access,
 )
-from fivespot.lending.status import read_instant
+from fivespot.lending.status import StatedCondition, Status, read_instant, value_at
 from fivespot.runtime import (
     Client,
     Clock,
@@ -49,20 +48,16 @@ from fivespot.runtime import (
     Head,
     Key,
     Object,
-    find_condition,
 )
 from fivespot.runtime.objects import replace
 from fivespot.views.explanation.live import LiveInputs, Unread
 
-REQUEST: Final = re.compile(r"(create|delete|patch) ([a-z0-9.-]+) ")
-"""The beginning of a refusal's message: the verb and the resource of the request."""
-_HELD: Final = (
+_DELAYS: Final = (
     Reason.ACTIVATION_RATE_LIMITED,
     Reason.NAMESPACE_LIMIT_REACHED,
     Reason.ADMISSION_POLICY_MISSING,
     Reason.WAITING_FOR_RESTORE,
 )
-_TRIED: Final = (Reason.MACHINE_CREATION_FAILED, Reason.MACHINE_DELETION_FAILED, Reason.NODE_TAINTS_UNSUPPORTED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +76,7 @@ class Evaluated:
 
     snapshot: Snapshot
     plan: Plan
-    status: Mapping[str, Any]
+    status: Status
     body: Mapping[str, Any]
     provider: Object | None
     plurals: Mapping[GroupKind, str]
@@ -90,10 +85,15 @@ class Evaluated:
     remembered: bool = False
 
     @property
+    def reported(self) -> Status:
+        """What the controller last reported."""
+        return Status(self.snapshot.stored.raw)
+
+    @property
     def announced(self) -> datetime | None:
         """``status.nextTransitionTime`` of the schedule, also while it gives no verdict."""
-        status = self.provider.decode(truncate=True).get("status") if self.provider is not None else None
-        return read_instant(status.get("nextTransitionTime")) if isinstance(status, Mapping) else None
+        body = self.provider.decode(truncate=True) if self.provider is not None else None
+        return read_instant(value_at(body, "status", "nextTransitionTime"))
 
 
 class ExplanationInputs(Inputs, Protocol):
@@ -129,12 +129,12 @@ async def judge_object(
     error = found.unanswered.error if found.unanswered is not None else None
     if error is not None and not isinstance(error, ForbiddenError):
         raise error
-    snapshot, plan = _as_held(found.snapshot, found.plan)
+    snapshot, plan = _as_restricted(found.snapshot, found.plan)
     plan, remembered = _as_remembered(snapshot, plan)
     return Evaluated(
         snapshot=snapshot,
         plan=plan,
-        status=build_status(snapshot, plan),
+        status=Status(build_status(snapshot, plan)),
         body=body,
         provider=_provider(inputs, obj.head, spec),
         plurals=inputs.plurals,
@@ -147,7 +147,7 @@ async def judge_object(
 def _snapshot(
     clock: Clock, inputs: Inputs, head: Head, spec: SpecView, stored: StoredStatus, capi_version: str | None
 ) -> Snapshot:
-    if find_condition(stored.raw.get("conditions"), ConditionType.CHILD_CLUSTER_REACHABLE):
+    if Status(stored.raw).condition(ConditionType.CHILD_CLUSTER_REACHABLE):
         # The manager's settings cannot be read, but only one with access keeps this condition.
         spec = with_access(spec, stored)
     snapshot = Snapshot(
@@ -170,25 +170,25 @@ def _snapshot(
     return replace(snapshot, fresh=unseen and not snapshot.paused, due_wait=waits)
 
 
-def _as_remembered(s: Snapshot, plan: Plan) -> tuple[Plan, bool]:
+def _as_remembered(snapshot: Snapshot, plan: Plan) -> tuple[Plan, bool]:
     """Add the controller's memory: a refused write that is not retried at once, and the administrator's
     brake. The controller runs in another process, but status shows both."""
-    problem = _reported_problem(s.stored)
-    if not plan.steps or problem is None:
+    reported = Status(snapshot.stored.raw)
+    if not plan.steps or not (cause := _cause(reported)):
         return plan, False
-    reason, message, stalled = problem
+    reason, message, stalled = cause.reason, cause.message, cause.type == ConditionType.STALLED
     deletes = any(isinstance(step, DeleteMachine) for step in plan.steps)
-    if reason == Reason.DELETION_RATE_LIMITED and deletes and is_limited(s, plan.want):
-        turn = read_instant(s.stored.raw.get("nextCleanup")) or s.now
-        return decide_machine(replace(s, deletion_wait=max(1.0, (turn - s.now).total_seconds()))), True
-    current = s.stored.raw.get("observedGeneration") == s.head.generation
+    if reason == Reason.DELETION_RATE_LIMITED and deletes and is_limited(snapshot, plan.want):
+        turn = reported.next_cleanup or snapshot.now
+        return decide_machine(replace(snapshot, deletion_wait=max(1.0, (turn - snapshot.now).total_seconds()))), True
+    current, request = reported.observed_generation == snapshot.head.generation, reported.refusal
     # Observed problems are found again; refusals by the server are taken from status.
-    by_server = reason == Reason.NODE_TAINTS_UNSUPPORTED or REQUEST.match(message) is not None
-    if reason not in _TRIED or not by_server or s.stored.phase != Phase.ERROR or not current:
+    by_server = reason == Reason.NODE_TAINTS_UNSUPPORTED or request is not None
+    if not by_server or snapshot.stored.phase != Phase.ERROR or not current:
         return plan, False
-    due = s.monotonic + s.timings.refusal_cap
-    refusal = Refusal(fingerprint="", attempt=1, due=due, reason=reason, message=message, stalled=stalled)
-    refused = decide_machine(replace(s, refusal=refusal))
+    due = snapshot.monotonic + snapshot.timings.refusal_cap
+    refusal = Refusal("", attempt=1, due=due, reason=reason, message=message, stalled=stalled, request=request)
+    refused = decide_machine(replace(snapshot, refusal=refusal))
     return (refused, True) if refused.phase is Phase.ERROR else (plan, False)
 
 
@@ -198,17 +198,17 @@ def _provider(inputs: Inputs, head: Head, spec: SpecView) -> Object | None:
     return kind.informer.get(key) if kind is not None else None
 
 
-def _as_held(s: Snapshot, plan: Plan) -> tuple[Snapshot, Plan]:
+def _as_restricted(snapshot: Snapshot, plan: Plan) -> tuple[Snapshot, Plan]:
     """Add what administrators hold back, as the controller reported it."""
-    stopped = find_condition(s.stored.raw.get("conditions"), ConditionType.PAUSED)
-    if stopped is not None and stopped.get("reason") == Reason.STOPPED:
-        s = replace(s, stopped=str(stopped.get("message", "")))
-        return s, decide_machine(s)
-    problem = _reported_problem(s.stored)
-    if problem is not None and problem[0] in _HELD and any(isinstance(step, CreateChildren) for step in plan.steps):
-        s = replace(s, creation_delay=CreationDelay(problem[0], problem[1]))
-        return s, decide_machine(s)
-    return s, plan
+    reported = Status(snapshot.stored.raw)
+    paused, cause = reported.condition(ConditionType.PAUSED), _cause(reported)
+    if paused.reason == Reason.STOPPED:
+        snapshot = replace(snapshot, stopped=paused.message, stop_lease=reported.stop_lease)
+        return snapshot, decide_machine(snapshot)
+    if cause.reason in _DELAYS and any(isinstance(step, CreateChildren) for step in plan.steps):
+        snapshot = replace(snapshot, creation_delay=CreationDelay(cause.reason, cause.message))
+        return snapshot, decide_machine(snapshot)
+    return snapshot, plan
 
 
 _QUESTIONS: Final = {
@@ -226,11 +226,6 @@ def _unanswered(found: MachineEvaluation) -> str:
     return f"{_QUESTIONS[found.plan.ask]} cannot be answered: {found.unanswered.error}"
 
 
-def _reported_problem(stored: StoredStatus) -> tuple[str, str, bool] | None:
-    """Return the reason of the problem that status reports, and whether only a person can help."""
-    conditions = stored.raw.get("conditions")
-    for type_ in ("Stalled", "Reconciling"):
-        found = find_condition(conditions, type_)
-        if found is not None and found.get("status") == "True":
-            return str(found.get("reason", "")), str(found.get("message", "")), type_ == "Stalled"
-    return None
+def _cause(status: Status) -> StatedCondition:
+    """Return the condition that says why the machine is not as wanted; absent if it is."""
+    return status.condition(ConditionType.STALLED) or status.condition(ConditionType.RECONCILING)

@@ -146,7 +146,7 @@ teardown-fails:
   status: ShuttingDown Ready=False DeletionStalled
   why: exit=1 NotAsWanted ScheduleInactive HandbackOverdue
   tree: ShuttingDown not-ok
-  doctor: exit=1 error:MachineFailed
+  doctor: exit=1 error:HandbackLate error:MachineFailed
   top: in trouble
   report: activations=1 handbacks=1 lateHandbacks=1
   ui: error HandbackOverdue
@@ -168,7 +168,7 @@ kind-missing:
   ui: error unlaunchable
 kind-missing-by-day:
   status: Inactive Ready=True ScheduleInactive
-  why: exit=0 AsWanted ScheduleInactive
+  why: exit=1 NotAsWanted ScheduleInactive
   tree: Inactive not-ok
   doctor: exit=1 error:NotLaunchable
   top: in trouble
@@ -178,7 +178,7 @@ cluster-missing:
   status: Pending Ready=False ClusterNotFound
   why: exit=1 NotAsWanted ScheduleActive
   tree: Pending not-ok
-  doctor: exit=0 warning:MachinePending
+  doctor: exit=1 error:NotLaunchable
   top: in trouble
   report: activations=1
   ui: starting unlaunchable
@@ -216,7 +216,7 @@ schedule-fails-held:
   ui: up held
 schedule-unreadable:
   status: Active Ready=Unknown ProviderUnreadable
-  why: exit=0 AsWanted ScheduleActive
+  why: exit=1 NotAsWanted ScheduleActive
   tree: Active not-ok
   doctor: exit=1 error:MachineFailed
   top: in trouble
@@ -224,10 +224,10 @@ schedule-unreadable:
   ui: up held
 machines-unreadable:
   status: Active Ready=Unknown MachineUnreadable
-  why: exit=0 AsWanted ScheduleActive
+  why: exit=1 NotAsWanted ScheduleActive
   tree: Active not-ok
-  doctor: exit=0
-  top: changing
+  doctor: exit=1 error:MachineFailed
+  top: in trouble
   report: activations=1
   ui: starting
 at-risk:
@@ -240,18 +240,18 @@ at-risk:
   ui: up
 not-armed:
   status: Active Ready=True MachineReady
-  why: exit=0 AsWanted ScheduleActive
-  tree: Active ok
+  why: exit=1 NotAsWanted ScheduleActive
+  tree: Active not-ok
   doctor: exit=1 error:WorkloadAccessFailed
-  top: up
+  top: in trouble
   report: activations=1
   ui: up
 workload-unreachable:
   status: Active Ready=True MachineReady
-  why: exit=0 AsWanted ScheduleActive
-  tree: Active ok
+  why: exit=1 NotAsWanted ScheduleActive
+  tree: Active not-ok
   doctor: exit=1 error:WorkloadAccessFailed
-  top: up
+  top: in trouble
   report: activations=1
   ui: up
 node-returned:
@@ -265,9 +265,9 @@ node-returned:
 edit-unseen:
   status: Active Ready=True MachineReady
   why: exit=0 AsWanted ScheduleActive
-  tree: Active ok
+  tree: Active not-ok
   doctor: exit=1 error:MachineIgnored
-  top: up
+  top: changing
   report: activations=1
   ui: up
 set-up:
@@ -299,7 +299,7 @@ set-held:
   why: exit=0 AsWanted
   tree: Active ok
   doctor: exit=0 warning:HeldForever
-  top: up
+  top: held
   report: activations=2
   counts: wanted=2 ready=2
 set-not-back:
@@ -322,7 +322,7 @@ set-cluster-missing:
   status: Inactive Ready=False HostsInTrouble
   why: exit=1 NotAsWanted
   tree: Inactive not-ok
-  doctor: exit=1 error:NotLaunchable error:NotLaunchable
+  doctor: exit=1 error:NotLaunchable
   top: in trouble
   report: ''
   counts: notLaunchable=2 a:ClusterNotFound b:ClusterNotFound

@@ -17,12 +17,12 @@ from structlog.testing import capture_logs
 
 from fivespot.cli.board.view import _MARKS, _mark
 from fivespot.cli.cluster import flags
-from fivespot.cli.cluster.fleet import read_fleet_object
+from fivespot.lending.kinds import LENDABLE
 from fivespot.runtime import Key
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from fivespot.ui.rows import machine_row
-from fivespot.views.summaries import summarize_machine
+from fivespot.views.summaries import summarize
 from simulation.fleet import SCHEDULED_MACHINES
 from support.rig import in_memory
 from support.situations import NAME, SITUATIONS, bring_about
@@ -62,7 +62,7 @@ def views_of(rig, namespace, branches, rows):
     doctor = rig.run(f"doctor -n {namespace} --check machines -o json")
     findings = [f"{each['severity']}:{each['code']}" for each in json.loads(doctor.stdout)["checks"][0]["findings"]]
     branch = branches[namespace, resource.kind]
-    summary = summarize_machine(obj) if is_machine else read_fleet_object(resource, obj).summary
+    summary = summarize(LENDABLE[resource], obj)
     ready = next(each for each in status["conditions"] if each["type"] == "Ready")
     said = {
         "status": words(status["phase"], f"Ready={ready['status']}", ready["reason"]),

@@ -29,7 +29,7 @@ from fivespot.runtime.errors import BadRequestError
 from ..decide.children import build_embedded, build_machine, source_of
 from ..decide.launchable import check_due, launch_inputs
 from ..decide.run import Run
-from ..decide.step_errors import REFUSALS, is_over_quota, refusal, taints_differ, taints_refused
+from ..decide.step_errors import REFUSALS, RefusedStep, is_over_quota, refusal, taints_differ, taints_refused
 from ..observe.informers import MachineInformers
 from ..observe.record import Record
 from ..observe.redact import conceal
@@ -121,15 +121,17 @@ class LaunchChecks:
         self._running.add(key)
         try:
             async with asyncio.timeout(_SECONDS):
-                condition = await self._check(key, request)
+                check = await self._check(key, request)
         except (FivespotError, TimeoutError) as error:
-            condition = _failed(str(error) or f"a dry run was not answered within {_SECONDS:g} s")
+            check = LaunchCheck(
+                request.inputs, _failed(str(error) or f"a dry run was not answered within {_SECONDS:g} s")
+            )
         finally:
             self._running.discard(key)
         obj = self._informers.scheduled_machines.get(key)
-        if condition is not None and obj is not None and obj.head.uid == request.uid:
+        if check is not None and obj is not None and obj.head.uid == request.uid:
             record = self._records.of(obj)
-            record.launch_check, record.launch_checked = LaunchCheck(request.inputs, condition), self._clock.monotonic()
+            record.launch_check, record.launch_checked = check, self._clock.monotonic()
         self._enqueue(key, 0.0)
         if self._waiting:
             self._enqueue(lane, 0.0)
@@ -141,7 +143,7 @@ class LaunchChecks:
         if requests is not None and requests.pop(key, None) is not None and not requests:
             del self._waiting[key.namespace]
 
-    async def _check(self, key: Key, request: _Request) -> Condition | None:
+    async def _check(self, key: Key, request: _Request) -> LaunchCheck | None:
         """Return the result; None if the spec or the kinds have changed since the request."""
         obj = self._informers.scheduled_machines.get(key)
         machines = machine_resource(self._informers, request.capi_version)
@@ -158,11 +160,12 @@ class LaunchChecks:
         runs = [(role.field, templates[role], built) for role, built in embedded.items()]
         found = await together(self._try(*run, request) for run in (*runs, ("", machines, machine)))
         # A refusal says more than an outage.
-        return min(filter(None, found), key=lambda condition: condition.status != "False", default=_PASSED)
+        passed = LaunchCheck(request.inputs, _PASSED)
+        return min(filter(None, found), key=lambda check: check.condition.status != "False", default=passed)
 
     async def _try(
         self, field: str, resource: Resource, body: Mapping[str, Any], request: _Request
-    ) -> Condition | None:
+    ) -> LaunchCheck | None:
         """Send one dry run, and return what is wrong.
 
         :param field: the template in the spec; "" for the Machine.
@@ -175,17 +178,16 @@ class LaunchChecks:
         except ApiError as error:
             if request.occupied and is_over_quota(error):
                 return None
-            return _refused(field, resource, error, conceal(error, body).message if field else error.message)
+            message = conceal(error, body).message if field else error.message
+            return _refused(request.inputs, field, resource, error, message)
         if not field and taints_differ(body, answer.decode()):
-            return Condition(
-                ConditionType.LAUNCHABLE, "False", Reason.NODE_TAINTS_UNSUPPORTED, taints_refused().message
-            )
+            return _not_launchable(request.inputs, taints_refused())
         return None
 
 
-def _refused(field: str, resource: Resource, error: ApiError, message: str) -> Condition:
+def _refused(inputs: str, field: str, resource: Resource, error: ApiError, message: str) -> LaunchCheck:
     if not isinstance(error, REFUSALS):
-        return _failed(f"{error.request}: {message}")
+        return LaunchCheck(inputs, _failed(f"{error.request}: {message}"))
     refused = refusal(error, Reason.DRY_RUN_REFUSED, message)
     if isinstance(error, BadRequestError) and _STRICT in error.message:
         # The server names fields here and quotes no value.
@@ -198,8 +200,13 @@ def _refused(field: str, resource: Resource, error: ApiError, message: str) -> C
                 f"{where}: {resource.kind} ({resource.api_version}) has {unknown}; the machine is created without it: "
                 f"correct the name, see kubectl explain {resource.plural}.spec --api-version={resource.api_version}"
             )
-            return Condition(ConditionType.LAUNCHABLE, "False", Reason.UNKNOWN_FIELDS, text)
-    return Condition(ConditionType.LAUNCHABLE, "False", refused.reason, refused.message)
+            refused = RefusedStep(Reason.UNKNOWN_FIELDS, text, stalled=False)
+    return _not_launchable(inputs, refused)
+
+
+def _not_launchable(inputs: str, refused: RefusedStep) -> LaunchCheck:
+    condition = Condition(ConditionType.LAUNCHABLE, "False", refused.reason, refused.message)
+    return LaunchCheck(inputs, condition, refused.request)
 
 
 def _failed(message: str) -> Condition:

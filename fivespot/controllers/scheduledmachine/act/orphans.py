@@ -14,6 +14,7 @@ from typing import Final
 import structlog
 
 from fivespot.api import names
+from fivespot.lending.pause import pause_in_force
 from fivespot.lending.status import read_instant
 from fivespot.runtime import (
     ApiError,
@@ -31,7 +32,6 @@ from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import Exists, KindState
 
 from ..observe.cluster_api import read_cluster
-from ..observe.pause import pause_in_force
 from ..observe.protocols import Inputs, ObjectReader
 from ..observe.spec import SCHEDULED_MACHINES
 from ..observe.world import CLUSTER_KIND, MACHINE_KIND

@@ -154,15 +154,9 @@ def known_refusal(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> 
     refusal = snapshot.refusal
     if refusal is None or refusal.optional or snapshot.monotonic >= refusal.due:
         return None
-    return error(
-        snapshot,
-        verdict,
-        want,
-        refusal.reason,
-        refusal.message,
-        stalled=refusal.stalled,
-        wake=refusal.due - snapshot.monotonic,
-    )
+    wake = refusal.due - snapshot.monotonic
+    plan = error(snapshot, verdict, want, refusal.reason, refusal.message, stalled=refusal.stalled, wake=wake)
+    return replace(plan, refused=refusal.request)
 
 
 def search_needed(snapshot: Snapshot) -> bool:

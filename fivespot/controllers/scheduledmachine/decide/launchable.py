@@ -96,12 +96,11 @@ def launch_inputs(snapshot: Snapshot) -> str:
     return hashlib.blake2s(" ".join(parts).encode(), digest_size=8).hexdigest()
 
 
-def status_inputs(snapshot: Snapshot, plan: Plan) -> str | None:
-    """Return ``status.launchCheckHash``: the inputs of the dry runs whose result the condition shows."""
+def shown_check(snapshot: Snapshot, plan: Plan) -> LaunchCheck | None:
+    """Return the dry runs whose result the condition shows."""
     if not _is_known(snapshot):
-        return snapshot.stored.launch_check.inputs if snapshot.stored.launch_check is not None else None
-    check = launch_check(snapshot) if _obstacle(snapshot) is None and not _was_refused(plan) else None
-    return check.inputs if check is not None else None
+        return snapshot.stored.launch_check
+    return launch_check(snapshot) if _obstacle(snapshot) is None and not _was_refused(plan) else None
 
 
 def check_due(snapshot: Snapshot, plan: Plan, last: datetime) -> datetime | None:

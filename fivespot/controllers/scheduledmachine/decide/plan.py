@@ -9,6 +9,7 @@ import msgspec
 from fivespot.api import Phase
 from fivespot.contract import EffectiveVerdict
 from fivespot.lending.controls import Want
+from fivespot.lending.status import RefusedRequest
 from fivespot.runtime import Head
 from fivespot.runtime.telemetry import EventNote
 
@@ -120,6 +121,7 @@ class Plan(msgspec.Struct, frozen=True):
     :param repeated: the failure was reported before, perhaps with another message.
     :param undecided: nothing could be concluded about the machine; status keeps its last known state.
     :param why_waiting: the reason why a quiet plan waits.
+    :param refused: the request whose refusal phase Error reports.
     """
 
     want: Want
@@ -149,3 +151,4 @@ class Plan(msgspec.Struct, frozen=True):
     repeated: bool = False
     undecided: bool = False
     why_waiting: str = ""
+    refused: RefusedRequest | None = None

@@ -133,6 +133,7 @@ def after_refusal(snapshot: Snapshot, plan: Plan, refused: RefusedStep, seconds:
         reason=refused.reason,
         message=refused.message,
         stalled=refused.stalled,
+        refused=refused.request,
         settled=False,
         wake=min(plan.wake or due, due),
         repeated=True,

@@ -8,6 +8,8 @@ from typing import Any, Final
 import msgspec
 
 from fivespot.api import Reason
+from fivespot.api.names import RefusalCode
+from fivespot.lending.status import RefusedRequest
 from fivespot.runtime import ApiError, ForbiddenError, InvalidError, NotFoundError
 from fivespot.runtime.errors import BadRequestError, NotServedError
 
@@ -18,6 +20,14 @@ _TAINTS_REMEDY: Final = (
     "Cluster API did not accept the Machine's taints: enable its feature gate MachineTaintPropagation (v1.12 or newer, "
     "v1beta2), or remove spec.nodeTaints and have the bootstrap object register them"
 )
+_REMEDIES: Final = {
+    RefusalCode.MISSING_RIGHT: "grant the right to the controller's ServiceAccount (see manifests/rbac)",
+    RefusalCode.QUOTA: "raise the quota or free some of it",
+    RefusalCode.ADMISSION_RULE: "contact the owner of that admission rule",
+    RefusalCode.INVALID_SPEC: "correct the spec",
+    RefusalCode.NOT_SERVED: "install the CustomResourceDefinition of that kind, or correct apiVersion and kind",
+    RefusalCode.CHANGE_REFUSED: "see the admission rules and webhooks for that kind",
+}
 
 
 class RefusedStep(msgspec.Struct, frozen=True):
@@ -31,6 +41,7 @@ class RefusedStep(msgspec.Struct, frozen=True):
     message: str
     stalled: bool
     cause: str = ""
+    request: RefusedRequest | None = None
 
 
 def refusal(error: ApiError, reason: str, message: str | None = None) -> RefusedStep:
@@ -43,7 +54,9 @@ def refusal(error: ApiError, reason: str, message: str | None = None) -> Refused
         return taints_refused(words)
     passing = is_over_quota(error) or any(cause.reason == "NamespaceTerminating" for cause in error.causes)
     cause = f"{type(error).__name__} {error.request}"
-    return RefusedStep(reason, f"{error.request}: {words}; {_remedy(error)}", stalled=not passing, cause=cause)
+    code, (verb, resource, *_) = _code(error), [*error.request.split(), "", ""]
+    text, request = f"{error.request}: {words}; {_REMEDIES[code]}", RefusedRequest(code.value, verb, resource)
+    return RefusedStep(reason, text, stalled=not passing, cause=cause, request=request)
 
 
 def is_over_quota(error: ApiError) -> bool:
@@ -71,21 +84,21 @@ def _taints(machine: Mapping[str, Any]) -> list[tuple[Any, ...]]:
     return sorted((t.get("key"), t.get("value") or "", t.get("effect"), t.get("propagation")) for t in taints)
 
 
-def _remedy(error: ApiError) -> str:
+def _code(error: ApiError) -> RefusalCode:
     changes = error.request.startswith(("delete", "patch"))
     if isinstance(error, InvalidError) and not changes and any(cause.field for cause in error.causes):
         # The webhooks of Cluster API and its providers validate fields, as a schema does.
-        return "correct the spec"
+        return RefusalCode.INVALID_SPEC
     # Policies and webhooks may answer with any code; only the message distinguishes them from the server's
     # validation.
     if "denied request" in error.message or "denied the request" in error.message:
-        return "contact the owner of that admission rule"
+        return RefusalCode.ADMISSION_RULE
     if is_over_quota(error):
-        return "raise the quota or free some of it"
+        return RefusalCode.QUOTA
     if isinstance(error, ForbiddenError):
         if "is forbidden: User" in error.message:
-            return "grant the right to the controller's ServiceAccount (see manifests/rbac)"
-        return "contact the owner of that admission rule"
+            return RefusalCode.MISSING_RIGHT
+        return RefusalCode.ADMISSION_RULE
     if isinstance(error, NotServedError):
-        return "install the CustomResourceDefinition of that kind, or correct apiVersion and kind"
-    return "see the admission rules and webhooks for that kind" if changes else "correct the spec"
+        return RefusalCode.NOT_SERVED
+    return RefusalCode.CHANGE_REFUSED if changes else RefusalCode.INVALID_SPEC

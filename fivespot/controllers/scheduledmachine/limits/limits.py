@@ -67,9 +67,9 @@ class MachineLimits:
         """Return the snapshot with the administrator's stop and the last refusal."""
         if record.restored_until != 0:
             await_restore(record, snapshot)
-        return with_refusal(
-            record, replace(snapshot, stopped=self._restrictions.stopped) if self._restrictions.stopped else snapshot
-        )
+        if self._restrictions.stopped:
+            snapshot = replace(snapshot, stopped=self._restrictions.stopped, stop_lease=self._restrictions.lease)
+        return with_refusal(record, snapshot)
 
     def judge(self, record: Record, snapshot: Snapshot) -> Plan:
         """Return the plan; the administrator's limits are consulted only for one that would create a machine, or begin

@@ -52,7 +52,8 @@ def note_refusal(
         if _VARYING.sub("#", before.message) == _VARYING.sub("#", message):
             message = before.message
     seconds = timings.refusal_delay(attempt) * (1 + rng.uniform(-timings.refusal_jitter, timings.refusal_jitter))
-    refusal = Refusal(print_, attempt, monotonic + seconds, refused.reason, message, refused.stalled, optional, cause)
+    due = monotonic + seconds
+    refusal = Refusal(print_, attempt, due, refused.reason, message, refused.stalled, optional, cause, refused.request)
     record.refusal = (refusal, want)
     return refusal
 

@@ -29,12 +29,14 @@ class Restrictions:
 
     :param require_policy: hold back every creation until the admission policies are known to be in force.
     :ivar stopped: the reason for which nothing is created or deleted; "" where nothing is stopped.
+    :ivar lease: the Lease that has or had the stop, as ``NAMESPACE/NAME``.
     :ivar set_by: who set the stop and when, as far as the Lease tells; "" otherwise.
     :ivar unbound: problems of the admission policies by name, "" for one that is in force; empty until they were read.
     """
 
     def __init__(self, *, require_policy: bool = False) -> None:
         self.stopped = ""
+        self.lease = ""
         self.set_by = ""
         self.unbound: Mapping[str, str] = {}
         self._require_policy = require_policy
@@ -49,7 +51,8 @@ class Restrictions:
         text = lease.head.annotations.get(names.ANNOTATION_STOP)
         stopped = ""
         if text is not None:
-            stopped = f"stopped by annotation {names.ANNOTATION_STOP} on Lease {lease.head.namespace}/{lease.head.name}"
+            self.lease = str(lease.key)
+            stopped = f"stopped by annotation {names.ANNOTATION_STOP} on Lease {self.lease}"
             words = clean(text, _TEXT)
             stopped = f"{stopped}: {words}" if words else stopped
         if stopped == self.stopped:

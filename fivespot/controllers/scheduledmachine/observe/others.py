@@ -9,6 +9,7 @@ import msgspec
 
 from fivespot.api import ConditionType, Reason
 from fivespot.lending.controls import Want
+from fivespot.lending.status import text_at
 from fivespot.runtime import find_condition
 
 from .stored_status import StoredStatus
@@ -19,12 +20,14 @@ class TakenBack(msgspec.Struct, frozen=True):
 
     :param at_once: it leaves no grace.
     :param limited: the administrator's limit on deletions applies.
+    :param by: the name of the ScheduledMachine that has it.
     """
 
     words: str
     until: datetime | None = None
     at_once: bool = False
     limited: bool = False
+    by: str = ""
 
 
 class Others(msgspec.Struct, frozen=True):
@@ -55,4 +58,5 @@ def reported_others(stored: StoredStatus) -> Others:
     at_once = stored.raw.get("nextCleanup") is None
     in_use = message_of(ConditionType.RECONCILING, Reason.WAITING_FOR_SERVER)
     running = message_of(ConditionType.LAUNCHABLE, Reason.SERVER_SHARED)
-    return Others(TakenBack(taken_back, at_once=at_once) if taken_back else None, in_use, bool(in_use), running)
+    stop = TakenBack(taken_back, at_once=at_once, by=text_at(stored.raw, "takenBackBy")) if taken_back else None
+    return Others(stop, in_use, bool(in_use), running)

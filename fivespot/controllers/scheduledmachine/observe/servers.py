@@ -187,8 +187,10 @@ def _taken_back(obj: Object, server: Server, now: datetime) -> TakenBack | None:
         return None
     taken = f"server {server} is taken back by {names.KIND} {obj.head.name}"
     if killed or reclaim is None:
-        return TakenBack(f"{taken}: its kill switch is on", at_once=not ruling.grace)
-    return TakenBack(f"{taken}: {reclaim}", reclaim.until, at_once=not ruling.grace, limited=reclaim.limited)
+        return TakenBack(f"{taken}: its kill switch is on", at_once=not ruling.grace, by=obj.head.name)
+    return TakenBack(
+        f"{taken}: {reclaim}", reclaim.until, at_once=not ruling.grace, limited=reclaim.limited, by=obj.head.name
+    )
 
 
 def _occupied(made: Head, named: Server | None) -> tuple[Server, ...]:

@@ -14,13 +14,14 @@ from fivespot.contract import Resolution
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import Emergency, Reclaim, reclaim_in_force
 from fivespot.lending.controls import HOLD, Controls, Ruling, Want, rule
+from fivespot.lending.pause import Pause, pause_in_force
+from fivespot.lending.status import RefusedRequest
 from fivespot.runtime import GroupKind, Head, Resource
 
 from ..timings import Timings
 from .cluster_api import ClusterApi, ClusterView, Known, MachineView
 from .others import ALONE, Others
 from .ownership import machine_is_ours, machine_is_restored, machine_was_ours
-from .pause import Pause, pause_in_force
 from .spec import SpecView
 from .stored_status import LaunchCheck, StoredStatus
 
@@ -42,11 +43,13 @@ class TemplateState(msgspec.Struct, frozen=True):
 
     :param usable: NO where the kind is not installed, not served, or lacks the contract label; ``why`` says which.
     :param definitions: uid and generation of the usable kinds' definitions.
+    :param kind: the one that is not usable.
     """
 
     usable: Known
     why: str = ""
     definitions: tuple[str, ...] = ()
+    kind: GroupKind | None = None
 
 
 class Child(msgspec.Struct, frozen=True):
@@ -144,6 +147,7 @@ class Refusal(msgspec.Struct, frozen=True):
     stalled: bool
     optional: bool = False
     cause: str = ""
+    request: RefusedRequest | None = None
 
 
 class CreationDelay(msgspec.Struct, frozen=True):
@@ -222,6 +226,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     shortest_grace: timedelta = timedelta()
     ready_timeout: timedelta = READY_TIMEOUT
     stopped: str = ""
+    stop_lease: str = ""
     creation_delay: CreationDelay | None = None
     cancelled_uid: str = ""
     creation_in_doubt: bool = False

@@ -12,11 +12,11 @@ from typing import Any, TypedDict
 
 import msgspec
 
-from fivespot.api import ConditionType
+from fivespot.api import ConditionType, Phase
 from fivespot.contract import HeldVerdict
 from fivespot.contract.verdict_status import last_verdict
 from fivespot.lending.controls import Cause
-from fivespot.lending.status import read_instant
+from fivespot.lending.status import RefusedRequest, read_instant, read_refusal
 from fivespot.runtime import Condition, GroupKind, Object, find_condition
 from fivespot.runtime.objects import group_of
 
@@ -37,6 +37,7 @@ class LaunchCheck(msgspec.Struct, frozen=True):
 
     inputs: str
     condition: Condition
+    refused: RefusedRequest | None = None
 
 
 class StoredStatus(msgspec.Struct, frozen=True):
@@ -68,7 +69,8 @@ class StoredStatus(msgspec.Struct, frozen=True):
         if found is None or found.get("status") not in ("True", "False", "Unknown"):
             return None
         words = _text(found.get("reason")), _text(found.get("message"))
-        return LaunchCheck(inputs, Condition(ConditionType.LAUNCHABLE, found["status"], *words))
+        refused = read_refusal(self.raw) if found["status"] == "False" and self.phase != Phase.ERROR else None
+        return LaunchCheck(inputs, Condition(ConditionType.LAUNCHABLE, found["status"], *words), refused)
 
     @property
     def scheduled_reason(self) -> str:

@@ -11,7 +11,7 @@ from fivespot.api import names
 from fivespot.contract import Reference, Resolution, resolve_schedule
 from fivespot.runtime import ForbiddenError, GroupKind, Head, Key, KindAbsent, KindUnknown, Resource
 from fivespot.runtime.errors import ProtocolError
-from fivespot.runtime.objects import KindState
+from fivespot.runtime.objects import KindState, replace
 
 from .cluster_api import ChildRef, ClusterApi, ClusterView, Known, MachineView, read_cluster, read_machine
 from .ownership import child_is_ours, machine_is_ours
@@ -242,7 +242,7 @@ def _templates(inputs: Inputs, spec: SpecView) -> TemplateState:
     for template in spec.templates:
         state = _template(inputs, template)
         if state.usable is not Known.YES:
-            return state
+            return replace(state, kind=template.group_kind)
         definitions += state.definitions
     return TemplateState(Known.YES, definitions=definitions)
 

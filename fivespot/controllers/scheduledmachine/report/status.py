@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from fivespot.api import ConditionType, Reason, names
+from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import (
     PROVIDER_UNREADABLE,
     Resolved,
@@ -14,16 +14,16 @@ from fivespot.contract import (
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.health import WORKLOAD_CONDITIONS
+from fivespot.lending.pause import Pause
 from fivespot.lending.servers import read_server
 from fivespot.runtime import Condition, find_condition, set_conditions
 from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
 
 from ..decide.down import in_words, reference_changed
 from ..decide.late import Timeliness, timeliness
-from ..decide.launchable import launchable, status_inputs
+from ..decide.launchable import launchable, shown_check
 from ..decide.plan import Plan
 from ..observe.cluster_api import Known, MachineView
-from ..observe.pause import Pause
 from ..observe.snapshot import Child, Snapshot
 from .calendar_end import calendar_warning
 from .history import with_history
@@ -38,6 +38,7 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
     """
     times = times or timeliness(snapshot, plan)
     machine, unreadable = plan.machine, _machine_unreadable(snapshot, plan)
+    check = shown_check(snapshot, plan)
     status: dict[str, Any] = {
         "phase": plan.phase.value,
         "message": _message(plan, unreadable),
@@ -47,7 +48,7 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
         "lastScheduledTime": snapshot.stored.raw.get("lastScheduledTime"),
         "shortestGraceSeconds": int(snapshot.shortest_grace.total_seconds()) or None,
         "spotSchedule": _spot_schedule(snapshot, plan),
-        "launchCheckHash": status_inputs(snapshot, plan),
+        "launchCheckHash": check.inputs if check is not None else None,
         "kataHash": snapshot.stored.raw.get("kataHash") if snapshot.spec.access else None,
         "kubeconfig": snapshot.stored.raw.get("kubeconfig") if snapshot.spec.access else None,
     }
@@ -56,6 +57,12 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
         status["lastNode"] = (machine is not None and machine.node) or snapshot.stored.raw.get("lastNode")
     if snapshot.stored.blocks_server(CAUSES[plan.want]):
         status |= {"blocksServer": True, "stoppedOn": _stopped_on(snapshot)}
+    if refused := plan.refused if plan.phase is Phase.ERROR else check and check.refused:
+        status["refusal"] = refused._asdict()
+    if plan.want is Want.TAKEN_BACK and snapshot.others.taken_back is not None:
+        status["takenBackBy"] = snapshot.others.taken_back.by or None
+    if plan.stopped:
+        status["stopLease"] = snapshot.stop_lease or None
     if machine is not None:
         status["machineRef"] = {
             "apiVersion": machine.api_version,

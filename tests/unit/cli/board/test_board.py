@@ -18,6 +18,7 @@ from fivespot.cli.demo.sample import HOURS
 from fivespot.cli.zones import in_one_zone
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.lending import kinds
 from fivespot.runtime import Change, ChangeType, Key, Object, Resource
 from fivespot.testing.clusterapi.core import MACHINES
 
@@ -40,7 +41,7 @@ class Told:
         kind = ChangeType.DELETED if deleted else ChangeType.MODIFIED
         change = Change(kind, Object.parse(json.dumps(body).encode()))
         if resource == SCHEDULED_MACHINES:
-            self.board.machine_changed(change)
+            self.board.lending_changed(kinds.MACHINES, change)
         elif resource == MACHINES:
             self.board.cluster_machine_changed(change)
         else:
@@ -105,7 +106,7 @@ def test_a_new_message_updates_the_row_without_a_line(told: Told) -> None:
         status={"phase": "Active", "message": "still waiting", "conditions": conditions(Ready="False")},
     )
     assert len(told.lines) == 4
-    assert told.board.machines[WEB].message == "still waiting"
+    assert told.board.machines[WEB].headline == "still waiting"
 
 
 def test_what_has_no_status_yet_is_not_spoken_of(told: Told) -> None:

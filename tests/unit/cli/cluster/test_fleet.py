@@ -14,11 +14,12 @@ from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.demo.pool import POOLS, build_pools, pool_definition
 from fivespot.cli.doctor.coverage import check_namespaces
-from fivespot.cli.doctor.findings import CheckResult
 from fivespot.cli.doctor.installation import DeployedManager, Installation
 from fivespot.controllers.scheduledcapacity import build
+from fivespot.lending.kinds import CAPACITIES
 from fivespot.runtime import Cache, Key
 from fivespot.testing.system import EmbeddedSystem
+from fivespot.views.checks.findings import CheckResult
 from simulation.fleet import SWITCHES, add_machine
 from support.capacities import scaling
 
@@ -109,7 +110,10 @@ def test_the_board_has_a_row_and_a_line_for_each_capacity(lent):
             await asyncio.sleep(1)
 
     lent.do(watch())
-    assert {row.key.name: row.failed for row in board.fleet.values()} == {"scap/web": False, "scap/rival": True}
+    assert {row.name: bool(row.health.trouble) for row in board.lendings[CAPACITIES].values()} == {
+        "scap/web": False,
+        "scap/rival": True,
+    }
     assert ("ScheduledCapacity/web", "Active") in lines
 
 

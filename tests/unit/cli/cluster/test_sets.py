@@ -11,6 +11,7 @@ from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.session import Session
 from fivespot.contract.reclaim import read_reclaim
 from fivespot.controllers.scheduledmachineset import SETS, build
+from fivespot.lending.kinds import LENDABLE
 from simulation.lab import hosts, template
 
 
@@ -62,8 +63,8 @@ def test_hosts_in_trouble_are_named_and_come_first(fleet, rig):
     informers = BoardInformers(board, fleet.manager.context.cache, rig.namespace)
     rig.do(informers.discover(Session(rig.cluster.connect("top"))))
     rig.wait(1)
-    [row] = board.fleet.values()
-    assert (row.key.name, row.schedule.name, row.failed) == ("sms/lab", "hours", True)
+    [row] = board.lendings[LENDABLE[SETS]].values()
+    assert (row.name, row.schedule.name, bool(row.health.trouble)) == ("sms/lab", "hours", True)
 
 
 def test_why_points_to_the_set_where_that_decides(fleet, rig):

@@ -47,7 +47,7 @@ def test_schedules_and_machines_in_trouble_are_errors(rig: Rig) -> None:
     rig.named("lost").create("nowhere")
     rig.named("homeless").create(clusterName="staging")
     rig.wait(10)
-    assert codes(rig) == ["ScheduleNotReady", "MachineFailed", "MachinePending"]
+    assert codes(rig) == ["ScheduleNotReady", "NotLaunchable", "MachineFailed"]
     assert "MachineStuck" in codes(rig, "--check machines --stuck-after 5s")
     assert rig.run("doctor --check machines").exit_code == 1
 

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from fivespot.cli.doctor.findings import CheckResult
-from fivespot.cli.doctor.hosts import check_servers
 from fivespot.runtime import Object
+from fivespot.views.checks.findings import CheckResult
+from fivespot.views.checks.hosts import check_servers
 
 RUNNING = {"machineRef": {"name": "any"}}
 OUTDATED = {**RUNNING, "conditions": [{"type": "UpToDate", "status": "False"}]}

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 import pytest
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.observe.pause import Pause, pause_in_force
+from fivespot.lending.pause import Pause, pause_in_force
 from simulation.fleet import SCHEDULES, SWITCHES
 from support.rig import Rig
 from unit.cli.obstacles import unanswered

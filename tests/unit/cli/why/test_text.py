@@ -12,9 +12,10 @@ from fivespot.cli.why.render import render
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole
 from fivespot.runtime import Key
 from fivespot.views.explanation.document import to_json
-from fivespot.views.explanation.explain import Settled, explain
+from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
+from fivespot.views.explanation.verdict import Settled
 from unit.cli.why.judgements import GRACE, grace, judgement
 from unit.controllers.scheduledmachine.build import (
     BLIND,

@@ -15,9 +15,9 @@ from structlog.testing import capture_logs
 from fivespot.api import names
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler, StatusError
 from fivespot.controllers.scheduledmachine import MachineSettings
-from fivespot.controllers.scheduledmachine.observe.pause import Pause
 from fivespot.controllers.scheduledmachine.observe.spec import read_spec
 from fivespot.controllers.scheduledmachine.reconciler import MachineReconciler
+from fivespot.lending.pause import Pause
 from fivespot.runtime import Key, Result, merge_patch
 from fivespot.runtime.clock import LoopClock
 from fivespot.runtime.manager import ControllerSettings

@@ -9,8 +9,9 @@ from typing import Any
 import pytest
 
 from fivespot.runtime import Key
-from fivespot.views.explanation.explain import Explanation, Settled, explain
+from fivespot.views.explanation.explain import Explanation, explain
 from fivespot.views.explanation.judge import Evaluated, judge
+from fivespot.views.explanation.verdict import Settled
 from unit.views.explanation.server import NAME, NAMESPACE, PROVIDERS, Json, Server
 
 KEY = Key(NAMESPACE, NAME)
@@ -164,9 +165,8 @@ def test_a_question_that_may_not_be_asked_leaves_it_open(server: Server) -> None
 
 
 def test_a_refusal_that_was_reported_stands_until_it_is_tried_again(server: Server) -> None:
-    remedy = "grant the right to the controller's ServiceAccount (see manifests/rbac)"
-    words = f"create {MACHINES} {NAMESPACE}/{NAME}: no; {remedy}"
-    own(server, status=told("MachineCreationFailed", words))
+    words, refusal = "in any words", {"code": "MissingRight", "verb": "create", "resource": MACHINES}
+    own(server, status={**told("MachineCreationFailed", words), "refusal": refusal})
     found = explained(server)
     assert (found.phase, found.message, found.due) == ("Error", words, ())
     assert found.reported is None
@@ -177,7 +177,8 @@ def test_a_refusal_that_was_reported_stands_until_it_is_tried_again(server: Serv
 
 def test_a_refusal_of_an_earlier_spec_does_not_stand(server: Server) -> None:
     words = f"create {MACHINES} {NAMESPACE}/{NAME}: no; correct the spec"
-    own(server, status=told("MachineCreationFailed", words, observedGeneration=1), metadata={"generation": 2})
+    status = told("MachineCreationFailed", words, observedGeneration=1, refusal={"code": "InvalidSpec"})
+    own(server, status=status, metadata={"generation": 2})
     found = explained(server)
     assert found.due
     assert found.reported is not None
@@ -223,8 +224,8 @@ def paused(message: str) -> Json:
 
 
 def test_a_stop_of_everything_is_reported_with_the_command_that_ends_it(server: Server) -> None:
-    words = "stopped by annotation 5spot.finos.org/stop on Lease 5spot-system/5spot-leader: fire"
-    own(server, status=paused(words))
+    words = "in any words"
+    own(server, status={**paused(words), "stopLease": "5spot-system/5spot-leader"})
     found = explained(server)
     assert (found.phase, found.reason, found.message, found.due) == ("Pending", "Stopped", words, ())
     command = "kubectl -n 5spot-system annotate lease 5spot-leader 5spot.finos.org/stop-"

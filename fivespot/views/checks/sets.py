@@ -2,31 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 
 from fivespot.api import Reason, names
-from fivespot.cli.cluster.fleet import REMARKS, FleetObject
 from fivespot.controllers.scheduledmachineset import left_by_set
+from fivespot.lending.health import REMARKS
 from fivespot.runtime import Key, Object
+from fivespot.views.reader import set_of
+from fivespot.views.summaries import LendingSummary
 
 from .findings import Cause, CheckResult
 
 
-def check_set(found: FleetObject, result: CheckResult) -> None:
+def check_set(found: LendingSummary, result: CheckResult) -> None:
     """Report the hosts that the set cannot write, or that differ from it."""
-    key = found.summary.key
-    for note in found.trouble:
+    path = found.path
+    for note in found.status.trouble:
         if note.reason in (*REMARKS, Reason.MEMBER_REFUSED, Reason.MEMBER_NAME_TAKEN):
             report = result.warning if note.reason in REMARKS else result.error
-            cause = Cause((key, note.reason), Key(key.namespace, note.name))
-            report(note.reason, f"{key}: {note}", "For all its hosts:", f"fivespot why {key}", cause=cause)
+            cause = Cause((path, note.reason), Key(found.key.namespace, note.name))
+            problem = f"{path}: {note.name} ({note.reason}): {note.message}"
+            report(note.reason, problem, "For all its hosts:", f"fivespot why {path}", cause=cause)
 
 
-def check_members(machines: Sequence[Object], fleet: Sequence[FleetObject], result: CheckResult) -> None:
+def check_members(machines: Sequence[Object], sets: Container[Key], result: CheckResult) -> None:
     """Find members whose set is gone: left for a stop, or with nothing to give them a turn or remove them."""
-    sets = {each.obj.key for each in fleet if each.resource.kind == names.SET_KIND}
     for obj in machines:
-        owner = Key(obj.head.namespace, obj.head.labels.get(names.LABEL_SET, ""))
+        owner = set_of(obj)
         if not owner.name or owner in sets or obj.head.deleting:
             continue
         if left_by_set(obj.head):

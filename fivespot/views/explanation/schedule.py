@@ -3,20 +3,17 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from datetime import datetime
 from typing import Any
 
-from fivespot.cli.cluster.fleet import fleet_objects
-from fivespot.cli.cluster.schedules import schedule_state, sources_of
-from fivespot.cli.cluster.session import Session
 from fivespot.lending.kinds import ScheduleId
 from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.runtime import ApiError, ConfigError, Object, Resource
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.explanation.explain import Settled
-from fivespot.views.explanation.remedies import Remedy
-from fivespot.views.summaries import MachineSummary, ScheduleSummary, summarize_machine, summarize_schedule
+from fivespot.views.explanation.verdict import Remedy, Settled
+from fivespot.views.reader import ClusterReader, optional_lendings, schedule_state, sources_of
+from fivespot.views.summaries import LendingSummary, ScheduleSummary, summarize, summarize_machine, summarize_schedule
 from fivespot.views.wording import stable_word
 
 
@@ -27,15 +24,15 @@ class ScheduleExplanation:
     :param overrides: a line for each entry of ``spec.overrides``.
     :param sources: the state of each schedule that it refers to.
     :param machines: those that refer to it; None if they cannot be listed.
-    :param fleet: the sets and capacities that refer to it, as far as they can be listed.
+    :param others: the sets and capacities that refer to it, as far as they can be listed.
     """
 
     schedule: ScheduleSummary
     at: datetime
     overrides: tuple[str, ...]
     sources: dict[ScheduleId, str]
-    machines: tuple[MachineSummary, ...] | None
-    fleet: tuple[MachineSummary, ...]
+    machines: tuple[LendingSummary, ...] | None
+    others: tuple[LendingSummary, ...]
     remedies: tuple[Remedy, ...]
 
     @property
@@ -67,47 +64,56 @@ class ScheduleExplanation:
                 {"schedule": str(source), "state": stable_word(state)} for source, state in self.sources.items()
             ],
             "machines": _users(self.machines) if self.machines is not None else None,
-            "usedBy": _users(self.fleet),
-            "remedies": [{"problem": remedy.problem, "command": remedy.command} for remedy in self.remedies],
+            "usedBy": _users(self.others),
+            "remedies": [asdict(remedy) for remedy in self.remedies],
         }
 
 
-async def explain_schedule(session: Session, resource: Resource, obj: Object, now: datetime) -> ScheduleExplanation:
+async def explain_schedule(
+    reader: ClusterReader, resource: Resource, obj: Object, now: datetime
+) -> ScheduleExplanation:
     """Read what surrounds a schedule, and explain it."""
     schedule = summarize_schedule(resource.kind, obj)
-    sources = {each: await schedule_state(session, each) for each in await sources_of(session, resource.kind, obj)}
+    sources = {each: await schedule_state(reader, each) for each in await sources_of(reader, resource.kind, obj)}
     try:
-        neighbours = map(summarize_machine, await session.machines(obj.head.namespace))
+        neighbours = map(summarize_machine, await reader.machines(obj.head.namespace))
         machines = tuple(machine for machine in neighbours if machine.schedule == schedule.id)
     except (ApiError, ConfigError):
         machines = None
-    fleet: tuple[MachineSummary, ...] = ()
+    others: tuple[LendingSummary, ...] = ()
     with suppress(ApiError):
-        others, _ = await fleet_objects(session, obj.head.namespace)
-        fleet = tuple(each.summary for each in others if each.summary.schedule == schedule.id)
+        found, _ = await optional_lendings(reader, obj.head.namespace)
+        others = tuple(each for kind, other in found if (each := summarize(kind, other)).schedule == schedule.id)
     remedies = [
-        Remedy(f"{source.label} gives no verdict; to see why", f"fivespot why {source}")
+        Remedy("ExplainSchedule", f"{source.label} gives no verdict; to see why", f"fivespot why {source}")
         for source, state in sources.items()
-        if state == "no verdict"
+        if state.undecided
     ]
     if schedule.problem(now):
         remedies.append(_remedy(resource, schedule))
-    if behind := next((machine for machine in machines or () if not machine.as_wanted), None):
-        remedies.append(Remedy(f"{behind.key.name} is not as wanted; to see why", f"fivespot why {behind.key}"))
-    return ScheduleExplanation(schedule, now, _overrides(obj), sources, machines, fleet, tuple(remedies))
+    if behind := next((machine for machine in machines or () if not machine.health.as_wanted), None):
+        remedies.append(
+            Remedy("ExplainMachine", f"{behind.key.name} is not as wanted; to see why", f"fivespot why {behind.key}")
+        )
+    states = {source: state.word for source, state in sources.items()}
+    return ScheduleExplanation(schedule, now, _overrides(obj), states, machines, others, tuple(remedies))
 
 
-def _users(users: tuple[MachineSummary, ...]) -> list[dict[str, Any]]:
-    return [{"name": each.key.name, "phase": each.phase, "asWanted": each.as_wanted} for each in users]
+def _users(users: tuple[LendingSummary, ...]) -> list[dict[str, Any]]:
+    return [{"name": each.name, "phase": each.status.phase, "asWanted": each.health.as_wanted} for each in users]
 
 
 def _remedy(resource: Resource, schedule: ScheduleSummary) -> Remedy:
     namespace, name = schedule.id.key
     if not schedule.reported or schedule.active is not None:
-        return Remedy(f"to see whether a controller runs for {resource.kind}", "fivespot doctor")
+        return Remedy("CheckManager", f"to see whether a controller runs for {resource.kind}", "fivespot doctor")
     if schedule.reason == "InvalidSpec":
-        return Remedy("to correct the spec", f"kubectl -n {namespace} edit {resource.plural} {name}")
-    return Remedy("to see its conditions and events", f"kubectl -n {namespace} describe {resource.plural} {name}")
+        return Remedy("EditSpec", "to correct the spec", f"kubectl -n {namespace} edit {resource.plural} {name}")
+    return Remedy(
+        "DescribeSchedule",
+        "to see its conditions and events",
+        f"kubectl -n {namespace} describe {resource.plural} {name}",
+    )
 
 
 def _overrides(obj: Object) -> tuple[str, ...]:

@@ -9,11 +9,10 @@ from typing import Final, NamedTuple
 import msgspec
 
 from fivespot.api import ConditionType
-from fivespot.cli.console import natural
 from fivespot.lending.servers import Server, server_of
-from fivespot.lending.status import text_at, value_at
+from fivespot.lending.status import Status, text_at, value_at
 from fivespot.runtime import Key, Object
-from fivespot.views.summaries import condition
+from fivespot.views.wording import listed, natural
 
 from .findings import CheckResult
 
@@ -21,7 +20,6 @@ _ANY_HOST: Final = frozenset(
     {"pool", "hostSelector", "hardwareAffinity", "image", "template", "instanceType", "vmSize", "flavor", "imageName"}
 )
 """Fields by which a provider picks a free host or makes a new one, so that equal specs are the rule."""
-_NAMES_SHOWN: Final = 5
 _DISTINGUISH: Final = "If they are different servers, give each its own spec.hostID."
 
 
@@ -77,7 +75,7 @@ def check_servers(machines: Iterable[Object], result: CheckResult) -> None:
 
 def _use(obj: Object) -> _Use:
     body = obj.decode(truncate=True)
-    spec, status = body.get("spec") or {}, body.get("status")
+    spec, status = body.get("spec") or {}, Status(body.get("status"))
     server, given = server_of(spec), value_at(spec, "infrastructureSpec", "spec")
     telling = server is None and isinstance(given, Mapping) and given and _ANY_HOST.isdisjoint(given)
     kind = text_at(spec, "infrastructureSpec", "kind")
@@ -87,8 +85,8 @@ def _use(obj: Object) -> _Use:
         spec=msgspec.json.encode([kind, given], order="sorted") if telling else b"",
         schedule=(text_at(spec, "schedule", "kind"), text_at(spec, "schedule", "name")),
         enabled=spec.get("enabled") is not False,
-        running=bool(value_at(status, "machineRef")),
-        outdated=text_at(condition(status, ConditionType.UP_TO_DATE), "status") == "False",
+        running=status.has_machine,
+        outdated=status.condition(ConditionType.UP_TO_DATE).is_false,
     )
 
 
@@ -109,8 +107,7 @@ def _shared(groups: Iterable[list[_Use]]) -> list[list[_Use]]:
 
 
 def _listed(group: Sequence[_Use]) -> str:
-    shown, more = ", ".join(str(use.key) for use in group[:_NAMES_SHOWN]), len(group) - _NAMES_SHOWN
-    return f"{shown} and {more} more" if more > 0 else shown
+    return listed([str(use.key) for use in group])
 
 
 def _edit(use: _Use) -> str:

@@ -1,0 +1,1 @@
+"""The checks of schedules and lendings that ``fivespot doctor`` runs, and their findings."""

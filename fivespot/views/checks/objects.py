@@ -1,0 +1,192 @@
+"""Checks of schedules and lendings by what their controllers report."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator, Sequence
+from datetime import datetime, timedelta
+from typing import Final, Protocol
+
+from fivespot.api import ConditionType
+from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
+from fivespot.lending.health import Code, Problem, Severity, State
+from fivespot.lending.kinds import MACHINES, Children
+from fivespot.lending.status import items_at, read_instant, text_at
+from fivespot.providers.registry import SHIPPED
+from fivespot.runtime import Object, Resource
+from fivespot.runtime.objects import rfc3339
+from fivespot.views.causes import CauseKeys
+from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings
+from fivespot.views.summaries import PATIENCE, LendingSummary, summarize, summarize_schedule
+from fivespot.views.wording import count, problem_line
+
+from .findings import Cause, CheckResult
+from .hosts import check_servers
+from .sets import check_members, check_set
+
+_NOT_UP: Final = (NOT_READY_IN_TIME, NODE_LOST)
+_LISTED: Final = 3
+_FINDINGS: Final = {
+    Code.LATE: "HandbackLate",
+    Code.FAILED: "MachineFailed",
+    Code.UNREADABLE: "MachineFailed",
+    Code.NO_VERDICT: "MachineFailed",
+    Code.UNKNOWN_FIELDS: "NotLaunchable",
+    Code.PENDING: "MachinePending",
+}
+"""The finding for a problem of a machine, where it has another name than the problem's code."""
+_EXPLAIN: Final = "For the cause and what to do:"
+
+
+class Scope(Protocol):
+    """What is examined, and when."""
+
+    @property
+    def session(self) -> ClusterReader: ...
+
+    @property
+    def namespace(self) -> str | None: ...
+
+    @property
+    def now(self) -> datetime: ...
+
+    @property
+    def up_within(self) -> timedelta | None:
+        """The time after which a start counts as stuck although it is not late."""
+
+    async def foreign_kinds(self) -> Container[Resource]:
+        """Return the lendable kinds that another program serves."""
+
+
+async def check_providers(scope: Scope, result: CheckResult) -> None:
+    """Check that every schedule has a current verdict."""
+    listed, now = await list_schedules(scope.session, scope.namespace), scope.now
+    for error in listed.errors.values():
+        result.unreadable(error)
+    for schedule, obj in listed.objects.items():
+        summary = summarize_schedule(schedule.kind, obj)
+        kind, problem = schedule.kind, summary.problem(now)
+        if (summary.outdated or not summary.reported) and _just_edited(obj, now):
+            continue
+        if summary.reported and summary.active is None:
+            advice = "Its machines keep the last verdict meanwhile. For what to do:"
+            result.error(
+                "ScheduleNotReady",
+                f"{schedule} {problem}",
+                advice,
+                f"fivespot why {schedule}",
+                cause=Cause((kind, problem), schedule),
+            )
+        elif problem:
+            advice = (
+                f"Check that a manager runs {kind.lower()} (--controllers) in that namespace (--namespaces)."
+                if kind in SHIPPED
+                else f"{kind} has a controller of its own. Check that it runs, and may write the status."
+            )
+            result.error("ProviderSilent", f"{schedule} {problem}", advice, cause=Cause(kind, schedule))
+        elif summary.warnings:
+            advice = "Check that it does what you mean:"
+            result.warning(
+                "ScheduleWarning",
+                f"{schedule}: {summary.warnings}",
+                advice,
+                f"fivespot timeline {schedule}",
+                cause=Cause(summary.warnings, schedule),
+            )
+    kinds = {schedule.kind for schedule in listed.objects}
+    result.summary = f"{count(len(listed.objects), 'schedule')} of {count(len(kinds), 'kind')}, none failing or late"
+
+
+async def check_machines(scope: Scope, result: CheckResult) -> None:
+    """Find machines that have failed, are ignored or late, would not come up, share a host, or are kept for ever."""
+    machines, now = await scope.session.machines(scope.namespace), scope.now
+    reclaimed: list[str] = []
+    causes = CauseKeys()
+    for obj in machines:
+        machine, key = summarize(MACHINES, obj), obj.key
+        if _ignored(machine, obj, now):
+            advice = "Check that a manager runs, and serves that namespace (--namespaces)."
+            problem = f"no controller has reported on the current spec of {key}"
+            result.error("MachineIgnored", problem, advice, cause=Cause("", key))
+        for code, each in _machine_findings(machine, obj, scope):
+            report = result.error if each.severity is Severity.ERROR else result.warning
+            advice = _EXPLAIN
+            if each.code is Code.WORKLOAD_ACCESS:
+                advice = f"Emergency reclaim, kata or edits of nodeTaints may not take effect. {advice}"
+            cause = Cause((each.code, causes.of(key.name, each.message)), key)
+            report(code, _sentence(machine, each), advice, f"fivespot why {key}", cause=cause)
+        if machine.pause is not None and machine.pause.until is None:
+            advice = "It does not follow its schedule, and uninstalling would hang. If the hold was forgotten:"
+            result.warning("HeldForever", f"{key} is {machine.pause}", advice, f"fivespot release {key} --force")
+        if (reclaim := machine.reclaimed(now)) is not None:
+            reclaimed.append(f"{key} is {reclaim}")
+            if reclaim.until is None and not reclaim.until_opening:
+                advice = "It stays down whatever its schedule says. If the reclaim was forgotten:"
+                result.warning("ReclaimedForever", reclaimed[-1], advice, f"fivespot reclaim {key} --end --force")
+    await _check_others(scope, machines, result)
+    check_servers(machines, result)
+    if len(reclaimed) > _LISTED:
+        reclaimed[_LISTED:] = [f"{len(reclaimed) - _LISTED} more reclaimed"]
+    result.summary = "; ".join([f"{count(len(machines), 'machine')}, none failed or stuck", *reclaimed])
+
+
+def _machine_findings(machine: LendingSummary, obj: Object, scope: Scope) -> Iterator[tuple[str, Problem]]:
+    health, ready = machine.health, machine.status.condition(ConditionType.READY)
+    problems = _worth_reporting(machine, obj)
+    explained = any(map(health.problem, (Code.LATE, Code.FAILED, Code.HELD)))
+    since = ready.since or scope.now
+    overdue = scope.up_within is not None and scope.now - since >= scope.up_within
+    if health.state is State.STARTING and overdue and not explained:
+        message = f"not ready since {rfc3339(since)}: {machine.status.message}"
+        yield "MachineStuck", Problem(Code.FAILED, ready.reason, message)
+        problems = [each for each in problems if each.code is not Code.PENDING]
+    for each in problems:
+        stuck = each.code is Code.LATE and each.reason in _NOT_UP
+        yield "MachineStuck" if stuck else _FINDINGS.get(each.code, each.code.value), each
+
+
+def _worth_reporting(lending: LendingSummary, obj: Object) -> list[Problem]:
+    """Return the troubles, or else the reason for which it waits. What is being deleted needs no next launch."""
+    troubles = lending.health.distinct_troubles
+    if obj.head.deleting:
+        return [each for each in troubles if each.code not in (Code.NOT_LAUNCHABLE, Code.UNKNOWN_FIELDS)]
+    return troubles or [each for each in lending.health.problems if each.code is Code.PENDING]
+
+
+def _sentence(lending: LendingSummary, problem: Problem) -> str:
+    return f"{lending.path} is {lending.status.phase} ({problem.reason}): {problem_line(problem)}"
+
+
+def _ignored(lending: LendingSummary, obj: Object, now: datetime) -> bool:
+    return not lending.health.current and not obj.head.deleting and not _just_edited(obj, now)
+
+
+async def _check_others(scope: Scope, machines: Sequence[Object], result: CheckResult) -> None:
+    found, refusals = await optional_lendings(scope.session, scope.namespace)
+    if not refusals:
+        check_members(machines, {obj.key for kind, obj in found if kind.children is Children.MEMBERS}, result)
+    foreign = await scope.foreign_kinds()
+    for kind, obj in found:
+        if kind.resource in foreign:
+            continue
+        lending = summarize(kind, obj)
+        if _ignored(lending, obj, scope.now):
+            problem = f"no controller has reported on the current spec of {lending.path}"
+            advice = "Check that the fleet Deployment runs, and serves that namespace (--namespaces)."
+            result.error("FleetObjectIgnored", problem, advice, cause=Cause(kind, lending.path))
+        if kind.children is Children.MEMBERS:
+            check_set(lending, result)
+            continue
+        for each in _worth_reporting(lending, obj):
+            report = result.error if each.severity is Severity.ERROR else result.warning
+            command, cause = f"fivespot why {lending.path}", Cause((kind, each.code, each.message), lending.path)
+            report("FleetObjectInTrouble", _sentence(lending, each), _EXPLAIN, command, cause=cause)
+
+
+def _just_edited(obj: Object, now: datetime) -> bool:
+    """Whether the object was written so recently that its controller may not have reported yet."""
+    writes = items_at(obj.decode(truncate=True), "metadata", "managedFields")
+    times = [
+        obj.head.creation_timestamp,
+        *(text_at(each, "time") for each in writes if not text_at(each, "subresource")),
+    ]
+    return any(instant and now - instant < PATIENCE for instant in map(read_instant, times))

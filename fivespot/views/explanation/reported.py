@@ -1,0 +1,103 @@
+"""Explains a set or a capacity by its status: only its controller may read all that it decides by."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import asdict, dataclass
+from datetime import datetime
+from typing import Any
+
+from fivespot.api import Reason, names
+from fivespot.lending.kinds import Children
+from fivespot.lending.status import HostNote
+from fivespot.runtime import ApiError, ConfigError
+from fivespot.runtime.objects import rfc3339
+from fivespot.views.causes import SharedCause, by_cause
+from fivespot.views.explanation.verdict import Remedy, Settled
+from fivespot.views.reader import ClusterReader, schedule_state, set_of
+from fivespot.views.summaries import LendingSummary, health_json, summarize_machine
+from fivespot.views.wording import stable_word
+
+
+@dataclass(frozen=True, slots=True)
+class ReportedExplanation:
+    """The report of the controller, and the state of the schedule.
+
+    :param causes: what is wrong with the hosts of a set.
+    """
+
+    subject: LendingSummary
+    at: datetime
+    schedule_state: str
+    causes: tuple[SharedCause, ...]
+    remedies: tuple[Remedy, ...]
+
+    @property
+    def settled(self) -> Settled:
+        health = self.subject.health
+        return Settled.of(health) if health.current else Settled.CANNOT_TELL
+
+    @property
+    def headline(self) -> str:
+        subject = self.subject
+        if not subject.health.current:
+            return f"no controller has reported on the current spec of {subject.path}"
+        return f"{subject.path} is {subject.status.phase}: {subject.headline}"
+
+    def to_json(self) -> dict[str, Any]:
+        """Convert it to plain values. Later releases may add fields and do not rename any."""
+        subject, status = self.subject, self.subject.status
+        return {
+            "kind": subject.kind.resource.kind,
+            "object": str(subject.key),
+            "at": rfc3339(self.at),
+            "verdict": self.settled.value,
+            "headline": self.headline,
+            "health": health_json(subject.health),
+            "phase": status.phase,
+            "schedule": {"name": str(subject.schedule), "state": stable_word(self.schedule_state)},
+            "conditions": [
+                {"type": each.type, "status": each.status, "reason": each.reason, "message": each.message}
+                for each in status.conditions
+            ],
+            "trouble": [note._asdict() for note in status.trouble],
+            "causes": [cause._asdict() for cause in self.causes],
+            "remedies": [asdict(remedy) for remedy in self.remedies],
+        }
+
+
+async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: datetime) -> ReportedExplanation:
+    """Read the object's schedule and members, and explain the object."""
+    health, target, (namespace, name) = subject.health, subject.status.target, subject.key
+    has_members, fine = subject.kind.children is Children.MEMBERS, health.as_wanted and health.trouble is None
+    causes = by_cause(await _host_notes(reader, subject)) if has_members else []
+    remedies = []
+    if not health.current:
+        advice = "to see whether the fleet Deployment runs and serves the namespace"
+        remedies.append(Remedy("CheckManager", advice, "fivespot doctor"))
+    state = await schedule_state(reader, subject.schedule)
+    if state.undecided:
+        advice = "the schedule gives no verdict; to see why"
+        remedies.append(Remedy("ExplainSchedule", advice, f"fivespot why {subject.schedule}"))
+    if target is not None and not fine:
+        command = f"kubectl -n {namespace} describe {target.kind.lower()}/{target.name}"
+        remedies.append(Remedy("DescribeTarget", "to see the target", command))
+    if causes and causes[0].reason != Reason.MEMBER_REFUSED:
+        remedies.append(Remedy("ExplainMachine", "to explain a host", f"fivespot why {namespace}/{causes[0].hosts[0]}"))
+    if has_members and not fine:
+        command = f"fivespot why -n {namespace} -l {names.LABEL_SET}={name}"
+        remedies.append(Remedy("ExplainMembers", "for a line about each host", command))
+    return ReportedExplanation(subject, now, state.word, tuple(causes), tuple(remedies))
+
+
+async def _host_notes(reader: ClusterReader, subject: LendingSummary) -> list[HostNote]:
+    """Return the notes of the set's status, and one for each further member in trouble: status names 20 at most."""
+    notes = {note.name: note for note in subject.status.trouble}
+    with suppress(ApiError, ConfigError):
+        for obj in await reader.machines(subject.key.namespace) if notes else ():
+            if set_of(obj) == subject.key and (problem := summarize_machine(obj).health.trouble) is not None:
+                # The set shortens messages, so its copy of a cause would not equal the original.
+                noted = notes.get(obj.head.name)
+                if noted is None or noted.reason == problem.reason:
+                    notes[obj.head.name] = HostNote(obj.head.name, problem.reason, problem.message)
+    return list(notes.values())

@@ -1,0 +1,32 @@
+"""What the explanations of all kinds of objects have in common."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+from fivespot.lending.health import Health
+
+
+class Settled(StrEnum):
+    """The answer in one word."""
+
+    AS_WANTED = "AsWanted"
+    NOT_AS_WANTED = "NotAsWanted"
+    CANNOT_TELL = "CannotTell"
+
+    @classmethod
+    def of(cls, health: Health) -> Settled:
+        return cls.AS_WANTED if health.as_wanted else cls.NOT_AS_WANTED
+
+
+@dataclass(frozen=True, slots=True)
+class Remedy:
+    """A problem, and a command that solves it or shows more.
+
+    :param code: a stable name for scripts; the wording of ``problem`` may change.
+    """
+
+    code: str
+    problem: str
+    command: str

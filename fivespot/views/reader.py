@@ -1,0 +1,106 @@
+"""Reads schedules and lendings of all kinds, through a reader that the command provides."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import NamedTuple, Protocol
+
+from fivespot.api import names
+from fivespot.lending.kinds import OPTIONAL, LendableKind, ScheduleId
+from fivespot.runtime import ApiError, ForbiddenError, GroupKind, Key, Object, Resource
+from fivespot.views.summaries import summarize_schedule
+
+
+class ServedKind(Protocol):
+    @property
+    def resource(self) -> Resource: ...
+
+
+class ClusterReader(Protocol):
+    """Reads with the user's rights. A namespace of None means all, and lists are sorted as they are shown."""
+
+    async def now(self) -> datetime: ...
+
+    async def schedule_kinds(self) -> Sequence[ServedKind]: ...
+
+    async def resource(self, kind: GroupKind) -> Resource | None: ...
+
+    async def find(self, kind: GroupKind, key: Key, *, metadata_only: bool = False) -> Object | None: ...
+
+    async def objects(self, resource: Resource, namespace: str | None) -> list[Object]: ...
+
+    async def machines(self, namespace: str | None) -> list[Object]: ...
+
+
+async def optional_lendings(
+    reader: ClusterReader, namespace: str | None
+) -> tuple[list[tuple[LendableKind, Object]], list[ForbiddenError]]:
+    """List the objects of all lendable kinds but machines, and the refusals for kinds that may not be listed."""
+    found, refusals = [], []
+    for resource, kind in OPTIONAL.items():
+        try:
+            if await reader.resource(resource.group_kind) is not None:
+                found += [(kind, obj) for obj in await reader.objects(resource, namespace)]
+        except ForbiddenError as error:
+            refusals.append(error)
+    return found, refusals
+
+
+def set_of(machine: Object) -> Key:
+    """Return the set that a machine belongs to; its name is "" if there is none."""
+    return Key(machine.head.namespace, machine.head.labels.get(names.LABEL_SET, ""))
+
+
+@dataclass(slots=True)
+class ScheduleList:
+    """The schedules that could be listed, and by kind the errors of those that could not."""
+
+    objects: dict[ScheduleId, Object] = field(default_factory=dict)
+    errors: dict[str, ApiError] = field(default_factory=dict)
+
+
+async def list_schedules(reader: ClusterReader, namespace: str | None) -> ScheduleList:
+    """List the schedules of a namespace, or (None) of all. One kind that cannot be read does not hide the others."""
+    found = ScheduleList()
+    for served in await reader.schedule_kinds():
+        kind = served.resource.kind
+        try:
+            for obj in await reader.objects(served.resource, namespace):
+                found.objects[ScheduleId(obj.head.namespace, kind, obj.head.name)] = obj
+        except ApiError as error:
+            found.errors[kind] = error
+    return found
+
+
+async def find_schedule(reader: ClusterReader, schedule: ScheduleId) -> Object | None:
+    """Read a schedule; None if it or its kind does not exist."""
+    return await reader.find(GroupKind(names.PROVIDER_GROUP, schedule.kind), schedule.key)
+
+
+class ScheduleState(NamedTuple):
+    """A schedule in a word or two, also if it cannot be read.
+
+    :param undecided: it exists, and gives no verdict.
+    """
+
+    word: str
+    undecided: bool = False
+
+
+async def schedule_state(reader: ClusterReader, schedule: ScheduleId) -> ScheduleState:
+    try:
+        obj = await find_schedule(reader, schedule)
+    except ApiError:
+        return ScheduleState("not readable")
+    if obj is None:
+        return ScheduleState("not found")
+    summary = summarize_schedule(schedule.kind, obj)
+    return ScheduleState(summary.state, summary.active is None)
+
+
+async def sources_of(reader: ClusterReader, kind: str, obj: Object) -> list[ScheduleId]:
+    """Return the references of a schedule whose kinds are kinds of schedules in this cluster."""
+    served = {each.resource.kind for each in await reader.schedule_kinds()}
+    return [source for source in summarize_schedule(kind, obj).sources if source.kind in served]

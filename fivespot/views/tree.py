@@ -1,0 +1,182 @@
+"""Builds the tree from the cluster. Of bootstrap and infrastructure objects only the metadata is read."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass, field
+from datetime import datetime
+from typing import Any
+
+from fivespot.api import Reason, names
+from fivespot.api.names import CapacityCondition
+from fivespot.contract import clean
+from fivespot.controllers.scheduledmachine import (
+    MACHINE_KIND,
+    MachineView,
+    child_is_ours,
+    machine_is_ours,
+    named_kinds,
+    read_machine,
+    read_references,
+    read_stored_status,
+)
+from fivespot.lending.kinds import LENDABLE, MACHINES, Children, ScheduleId
+from fivespot.runtime import ApiError, ForbiddenError, Key, Object, Resource
+from fivespot.views.reader import ClusterReader, find_schedule, list_schedules, optional_lendings, set_of
+from fivespot.views.summaries import (
+    LendingSummary,
+    health_json,
+    summarize,
+    summarize_cluster_machine,
+    summarize_schedule,
+)
+from fivespot.views.wording import natural, stable_word
+
+
+@dataclass(slots=True)
+class Branch:
+    """An object and what depends on it; its fields are those of ``-o json``.
+
+    :param ok: False while it is in transition, missing, or in trouble.
+    :param health: the state and problems of a machine, a set or a capacity.
+    """
+
+    kind: str
+    namespace: str
+    name: str
+    state: str
+    ok: bool = False
+    detail: str = ""
+    children: list[Branch] = field(default_factory=list)
+    health: dict[str, Any] | None = None
+
+    def to_json(self) -> dict[str, Any]:
+        return asdict(self) | {"state": stable_word(self.state)}
+
+
+_Lendings = list[tuple[LendingSummary, Object]]
+
+
+async def whole_tree(reader: ClusterReader, namespace: str | None) -> list[Branch]:
+    """Return a branch for each schedule, also for one that something refers to and that does not exist."""
+    listed = await list_schedules(reader, namespace)
+    unlisted = [_unreadable(kind, Key(namespace or "", "*"), error) for kind, error in listed.errors.items()]
+    return await _roots(reader, list(listed.objects), await _lendings(reader, namespace)) + unlisted
+
+
+async def tree_of(reader: ClusterReader, resource: Resource, obj: Object) -> list[Branch]:
+    """Return the part of the tree that one schedule, machine, set or capacity is in."""
+    namespace, name = obj.key
+    if (kind := LENDABLE.get(resource)) is None:
+        schedule = ScheduleId(namespace, resource.kind, name)
+        followers = [each for each in await _lendings(reader, namespace) if each[0].schedule == schedule]
+        return await _roots(reader, [schedule], followers)
+    found = [(summarize(kind, obj), obj)]
+    if kind.children is Children.MEMBERS:
+        machines = await reader.machines(namespace)
+        found += [(summarize(MACHINES, each), each) for each in machines if set_of(each) == obj.key]
+    return await _roots(reader, [], found)
+
+
+async def _lendings(reader: ClusterReader, namespace: str | None) -> _Lendings:
+    machines = [(MACHINES, obj) for obj in await reader.machines(namespace)]
+    # Whoever may not list the other kinds does not use them.
+    others, _ = await optional_lendings(reader, namespace)
+    return [(summarize(kind, obj), obj) for kind, obj in (*others, *machines)]
+
+
+async def _roots(reader: ClusterReader, schedules: list[ScheduleId], lendings: _Lendings) -> list[Branch]:
+    """Hang lendings below their schedules. Sets have to come before their members."""
+    now, named = await reader.now(), {*schedules, *(summary.schedule for summary, _ in lendings)}
+    roots = {schedule: await _schedule(reader, schedule, now) for schedule in sorted(named, key=natural)}
+    sets: dict[tuple[ScheduleId, Key], Branch] = {}
+    for summary, obj in lendings:
+        branch, parent = await _lending(reader, summary, obj), roots[summary.schedule]
+        if summary.kind is MACHINES:
+            parent = sets.get((summary.schedule, set_of(obj)), parent)
+        elif summary.kind.children is Children.MEMBERS:
+            sets[summary.schedule, summary.key] = branch
+        parent.children.append(branch)
+    for branch in sets.values():
+        branch.children.sort(key=lambda member: member.ok)
+    return list(roots.values())
+
+
+async def _schedule(reader: ClusterReader, schedule: ScheduleId, now: datetime) -> Branch:
+    try:
+        obj = await find_schedule(reader, schedule)
+    except ApiError as error:
+        return _unreadable(schedule.kind, schedule.key, error)
+    if obj is None:
+        return Branch(schedule.kind, *schedule.key, "not found")
+    summary = summarize_schedule(schedule.kind, obj)
+    problem = summary.problem(now)
+    return Branch(schedule.kind, *schedule.key, summary.state, not problem, problem or summary.message)
+
+
+async def _lending(reader: ClusterReader, summary: LendingSummary, obj: Object) -> Branch:
+    status, health, namespace = summary.status, summary.health, summary.key.namespace
+    children = await _machine(reader, obj) if summary.kind.children is Children.MACHINE else []
+    children += [
+        Branch(names.KIND, namespace, note.name, "not written", detail=note.message)
+        for note in status.trouble
+        if note.reason in (Reason.MEMBER_REFUSED, Reason.MEMBER_NAME_TAKEN)
+    ]
+    if (target := status.target) is not None:
+        written = status.condition(CapacityCondition.CAPACITY_WRITTEN).is_true
+        counts = {"in use": target.in_use, "ready": target.ready}
+        detail = ", ".join(f"{number} {word}" for word, number in counts.items() if number is not None)
+        children.append(
+            Branch(target.kind, namespace, target.name, "scaled" if written else "not scaled", written, detail)
+        )
+    state, ok = status.phase or "no status", health.as_wanted and health.trouble is None
+    return Branch(summary.kind.resource.kind, *summary.key, state, ok, summary.headline, children, health_json(health))
+
+
+async def _machine(reader: ClusterReader, owner: Object) -> list[Branch]:
+    """Return the Machine with its objects below it; without a Machine of ours, those objects by themselves."""
+    try:
+        obj = await reader.find(MACHINE_KIND, owner.key)
+    except ApiError as error:
+        return [_unreadable(MACHINE_KIND.kind, owner.key, error)]
+    if obj is None:
+        return await _children(reader, owner, None)
+    view, summary = read_machine(obj), summarize_cluster_machine(obj)
+    children = await _children(reader, owner, view)
+    if not machine_is_ours(obj.head, owner.head.uid):
+        return [_foreign(MACHINE_KIND.kind, obj.key), *children]
+    if summary.node:
+        children.append(Branch("Node", "", summary.node, summary.node_state, summary.node_state == "ready"))
+    detail = view.deleting_message or view.ready_message or clean(view.provider_id, 256)
+    return [Branch(MACHINE_KIND.kind, *obj.key, summary.phase, view.ready and not view.deleting, detail, children)]
+
+
+async def _children(reader: ClusterReader, owner: Object, machine: MachineView | None) -> list[Branch]:
+    body, key = owner.decode(truncate=True), owner.key
+    needed = {ref.group_kind for ref in (machine.bootstrap, machine.infrastructure) if ref} if machine else set()
+    named = named_kinds(read_references(body), read_stored_status(body), machine)
+    found = []
+    for kind in dict.fromkeys(each.group_kind for each in named):
+        shown = clean(kind.kind, 64)
+        try:
+            obj = await reader.find(kind, key, metadata_only=True)
+        except ApiError as error:
+            found.append(_unreadable(shown, key, error))
+            continue
+        if obj is None:
+            found += [Branch(shown, *key, "not found")] if kind in needed else []
+        elif not child_is_ours(obj.head, kind, owner_uid=owner.head.uid, owner_name=key.name, machine=machine):
+            found.append(_foreign(shown, key))
+        elif obj.head.deleting:
+            found.append(Branch(shown, *key, "deleting", detail=f"waits for {', '.join(obj.head.finalizers)}"))
+        else:
+            found.append(Branch(shown, *key, "exists", ok=True))
+    return found
+
+
+def _foreign(kind: str, key: Key) -> Branch:
+    return Branch(kind, *key, "foreign", detail="has the name, and belongs to somebody else")
+
+
+def _unreadable(kind: str, key: Key, error: ApiError) -> Branch:
+    detail = f"you may not {error.request}" if isinstance(error, ForbiddenError) else str(error)
+    return Branch(kind, *key, "not readable", detail=clean(detail, 256))
