@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fivespot.api.names import CLUSTER_API_GROUP, PROVIDER_GROUP
+from fivespot.api.names import CLUSTER_API_GROUP, GROUP, PROVIDER_GROUP
 from fivespot.runtime import Cache, Client, GroupKind, KindAbsent, KindUnknown
 from fivespot.runtime.cache.informer import Subscription
 from fivespot.runtime.objects import KindState
@@ -39,7 +39,7 @@ class Definitions:
         return self._watched.in_group(group)
 
     def _watch(self, group: str) -> None:
-        if group in (PROVIDER_GROUP, CLUSTER_API_GROUP):
+        if group in (GROUP, PROVIDER_GROUP, CLUSTER_API_GROUP):
             self._watched.watch_group(group)
             return
         self._held[group] = self._held.pop(group) if group in self._held else self._watched.hold_group(group)

@@ -13,9 +13,9 @@ from fivespot.runtime.telemetry.events import EVENTS
 from fivespot.views.explanation.document import to_json
 from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import judge_object
+from fivespot.views.rows import seconds, text
 
 from .cached_inputs import CachedInputs
-from .rows import seconds, text
 
 _LISTED_EVENTS: Final = 20
 _REFRESH: Final = 1.0

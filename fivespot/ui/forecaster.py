@@ -17,10 +17,10 @@ from fivespot.providers.registry import SHIPPED, shipped_provider
 from fivespot.providers.sdk import Provider
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime import Clock, Key, Object, Offload
+from fivespot.views.rows import RowOutlook, ScheduleRow, forecast_inputs, schedule_id
 
 from .feed import Feed, Scope
 from .outlook import no_outlook, outlook, outlook_id
-from .rows import RowOutlook, ScheduleRow, forecast_inputs, schedule_id
 
 _LIFETIME: Final = 6 * 3600.0
 """Seconds after which all outlooks are computed again, so that they keep reaching a month ahead."""

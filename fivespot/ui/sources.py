@@ -1,4 +1,4 @@
-"""Keeps the feed current from the informers of ScheduledMachines and of every kind of schedule."""
+"""Keeps the feed current from the informers of machines, capacities and every kind of schedule."""
 
 from __future__ import annotations
 
@@ -10,19 +10,19 @@ from functools import partial
 from typing import Final
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.lending import kinds
 from fivespot.runtime import Cache, Change, ChangeType, Clock, ForbiddenError, Informer, KindUnknown, Resource
 from fivespot.runtime.cache import InformerStatus
-from fivespot.runtime.cache.dynamic_informers import DynamicInformers
+from fivespot.runtime.cache.dynamic_informers import DynamicInformers, KindFacts
 from fivespot.runtime.errors import KindNotServedError, NotServedError
-from fivespot.runtime.objects import FULL, share
+from fivespot.runtime.objects import FULL, KindState, share
+from fivespot.views.rows import STATUS_ONLY, Removed, lending_id, lending_row, schedule_id, schedule_row
 
 from .definitions import Definitions
 from .feed import Feed, Scope
 from .forecaster import Forecaster
-from .rows import STATUS_ONLY, Removed, machine_row, schedule_id, schedule_row
 
-MACHINES: Final = SCHEDULED_MACHINES.qualified
+MACHINES: Final = kinds.MACHINES.resource.qualified
 
 
 class Sources:
@@ -42,15 +42,16 @@ class Sources:
         self._forecaster = forecaster
         self.machines: Informer
         self.schedules = DynamicInformers(self._open_schedules)
+        self._capacities = DynamicInformers(self._open_capacities)
         self.synced = False
         self.gaps: deque[tuple[int, int | None]] = deque(maxlen=32)
 
     async def run(self) -> None:
         """Follow the objects until cancelled."""
         with ExitStack() as stack:
-            self.machines = self._cache.informer(SCHEDULED_MACHINES)
+            self.machines = self._cache.informer(kinds.MACHINES.resource)
             stack.callback(self._release)
-            self.machines.subscribe(self._machine_changed, on_synced=self._machines_synced)
+            self.machines.subscribe(partial(self._lending_changed, kinds.MACHINES), on_synced=self._machines_synced)
             self.machines.on_status(self._track_gaps)
             stack.enter_context(closing(self._definitions.subscribe(lambda _: self._follow_kinds())))
             self._follow_kinds()
@@ -63,18 +64,19 @@ class Sources:
         if problem := _problem(self.machines.status):
             yield f"ScheduledMachines cannot be watched: {problem}. The page may be out of date."
             return
-        kinds: dict[str, list[str]] = {}
-        for informer in self.schedules.informers():
+        unread: dict[str, list[str]] = {}
+        for informer in (*self._capacities.informers(), *self.schedules.informers()):
             if problem := _problem(informer.status):
-                kinds.setdefault(problem, []).append(informer.resource.kind)
-        for problem, affected in kinds.items():
+                unread.setdefault(problem, []).append(informer.resource.kind)
+        for problem, affected in unread.items():
             yield f"{', '.join(affected)} objects cannot be watched: {problem}."
 
-    def _machine_changed(self, change: Change) -> None:
+    def _lending_changed(self, kind: kinds.LendableKind, change: Change) -> None:
         if change.type is ChangeType.DELETED:
-            self._feed.remove(str(change.key))
+            self._feed.remove(lending_id(kind, change.key))
         else:
-            self._feed.put(Scope(change.head.namespace, MACHINES), machine_row(change.object), self._now())
+            scope = Scope(change.head.namespace, share(kind.resource.qualified))
+            self._feed.put(scope, lending_row(change.object, kind), self._now())
 
     def _machines_synced(self) -> None:
         self.synced = True
@@ -94,11 +96,20 @@ class Sources:
         self._forecaster.remove(row_id)
 
     def _follow_kinds(self) -> None:
+        # A set is drawn from its members.
+        others = [each for each, kind in kinds.OPTIONAL.items() if kind.children is not kinds.Children.MEMBERS]
+        defined = [each for each in others if _is_usable(self._definitions.lookup(each.group_kind))]
+        self._capacities.follow(defined, closed=self._remove_rows)
         states = self._definitions.in_group(names.PROVIDER_GROUP)
         if isinstance(states, KindUnknown):
             return
         served = [state.resource() for state in states if state.usable and state.namespaced]
-        self.schedules.follow(served, closed=self._remove_schedules)
+        self.schedules.follow(served, closed=self._remove_rows)
+
+    def _open_capacities(self, resource: Resource) -> Informer:
+        informer = self._cache.informer(resource)
+        informer.subscribe(partial(self._lending_changed, kinds.LENDABLE[resource]))
+        return informer
 
     def _open_schedules(self, resource: Resource) -> Informer:
         projection = FULL if self._forecaster.reads(resource.kind) else STATUS_ONLY
@@ -106,7 +117,7 @@ class Sources:
         informer.subscribe(partial(self._schedule_changed, resource))
         return informer
 
-    def _remove_schedules(self, resource: Resource) -> None:
+    def _remove_rows(self, resource: Resource) -> None:
         # The feed is searched, because the informer may have dropped objects whose deletion it had not delivered yet.
         for entry in self._feed.after(0):
             if entry.scope.resource == resource.qualified and not isinstance(entry.row, Removed):
@@ -122,9 +133,14 @@ class Sources:
     def _release(self) -> None:
         self.machines.release()
         self.schedules.close_except()
+        self._capacities.close_except()
 
     def _now(self) -> int:
         return int(self._clock.now().timestamp())
+
+
+def _is_usable(facts: KindFacts) -> bool:
+    return isinstance(facts, KindState) and facts.usable
 
 
 def _problem(status: InformerStatus) -> str:

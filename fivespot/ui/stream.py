@@ -17,11 +17,11 @@ from aiohttp import web
 
 from fivespot.runtime import Clock, Key
 from fivespot.runtime.telemetry.events import EVENTS
+from fivespot.views.rows import Removed
 
 from .assets import accepts_gzip
 from .detail import MachineDetail
 from .feed import Feed, Scope
-from .rows import Removed
 from .sources import MACHINES, Sources
 from .viewers import Denied, Viewer, Viewers, covers
 

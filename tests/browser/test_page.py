@@ -85,6 +85,7 @@ def test_hostile_texts_stay_text(visit: Visit) -> None:
     name = "w" * 63
     with open_site(NOW) as site:
         site.call(site.system.cluster.install, TIDE_DEFINITION)
+        site.call(site.system.add_cluster, "default")
         site.call(site.client.create, TIDES, body(TIDES, "default/constructor", {}, status=status))
         site.call(site.client.create, SCHEDULED_MACHINES, machine(f"default/{name}", TIDES, "constructor"))
         page = visit(site.address(f"machine=default/{name}&zone={HOSTILE}&zoom=constructor&from=1e99"), **PHONE)
@@ -172,7 +173,8 @@ def test_the_timeline_shows_every_state_at_its_time(bank: Site, visit: Visit) ->
         ("pricing-3", november(24, 15), "Late start\nTue 24 Nov 13:45 – 16:15"),
         ("pricing-1", november(24, 22, 5), "Grace and drain"),
         ("pricing-1", november(25, 3), "Down"),
-        ("pricing-gpu", november(25, 15), "Error"),
+        ("pricing-gpu", november(25, 14), "Error"),
+        ("pricing-gpu", november(25, 15), "Late"),
         ("stress-1", november(25, 14), "Up, and held"),
         ("stress-1", november(26, 14), "Unknown"),
         ("var-1", november(26, 2), "Up (planned)"),
@@ -251,8 +253,8 @@ def test_nothing_is_promised_after_the_end_of_a_calendar(visit: Visit) -> None:
 def test_filters_and_the_zone_are_in_the_address(bank: Site, visit: Visit) -> None:
     page = visit(bank.address("view=fleet"))
     machines = page.locator(".row.machine .name")
-    page.get_by_role("link", name="1 late in equities").click()
-    expect(machines).to_have_text(["pricing-3"])
+    page.get_by_role("link", name="2 late in equities").click()
+    expect(machines).to_have_text(["pricing-3", "pricing-gpu"])
     page.get_by_role("link", name="Clear filters").click()
     page.get_by_label("Namespace", exact=True).select_option("risk")
     page.get_by_label("Time zone").select_option("America/New_York")
@@ -262,7 +264,7 @@ def test_filters_and_the_zone_are_in_the_address(bank: Site, visit: Visit) -> No
     expect(machines).to_have_text(["var-1", "var-2"])
     expect(row(page, "var-1")).to_contain_text("Down until 14:00")
     page.go_back()
-    expect(machines).to_have_text(["var-1", "var-2", "stress-1"])
+    expect(machines).to_have_text(["stress-1", "var-1", "var-2"])
 
 
 def test_days_keep_their_length_when_the_clock_changes(bank: Site, visit: Visit) -> None:

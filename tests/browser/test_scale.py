@@ -26,6 +26,13 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
 SCHEDULES, EACH = 50, 100
 FRAMES = 100
+WANTED = {
+    "type": "Scheduled",
+    "status": "True",
+    "reason": "ScheduleActive",
+    "message": "",
+    "lastTransitionTime": "2026-11-25T07:00:00Z",
+}
 
 _SHOWN_AT = """text => new Promise(resolve => {
     const look = () => document.querySelector('.figure')?.textContent === text
@@ -113,7 +120,7 @@ def test_five_thousand_machines_load_update_and_scroll(visit: Visit, tmp_path: P
                 viewed = resident_bytes(manager.pid)
                 # A hidden page disconnects, so that it gets all changes as one update.
                 page.evaluate(_SET_HIDDEN, True)
-                site.call(set_status, site, machines, {"phase": "Active", "ready": True})
+                site.call(set_status, site, machines, {"phase": "Active", "ready": True, "conditions": [WANTED]})
                 wait_for_runs(manager)
                 update(page, meter)
                 scroll(page, meter)
@@ -132,7 +139,7 @@ def load(page: Page) -> Meter:
     report("First contentful paint", f"{painted:.0f} ms")
     meter = Meter(page)
     used, began = meter.milliseconds(), page.evaluate("document.forms[0].requestSubmit(), performance.now()")
-    taken = page.evaluate(_SHOWN_AT, "0 of 5,000 machines ready") - began
+    taken = page.evaluate(_SHOWN_AT, "0 of 5,000 back") - began
     report(
         "From signing in to 5,000 machines", f"{taken:.0f} ms; {meter.milliseconds() - used:.0f} ms of CPU in the page"
     )
@@ -147,7 +154,7 @@ def load(page: Page) -> Meter:
 
 def update(page: Page, meter: Meter) -> None:
     used, meter.bytes, began = meter.milliseconds(), 0, page.evaluate(_SET_HIDDEN, False)
-    taken = page.evaluate(_SHOWN_AT, "5,000 of 5,000 machines ready") - began
+    taken = page.evaluate(_SHOWN_AT, "5,000 of 5,000 lent") - began
     used = meter.milliseconds() - used
     wait_for_heartbeat(page, meter)
     report(

@@ -17,9 +17,9 @@ from fivespot.runtime.objects import rfc3339
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import run_virtual
-from fivespot.ui.rows import machine_row
 from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import judge
+from fivespot.views.rows import lending_row
 from harness.providers import provider_crd
 from support.schedule_kinds import body
 
@@ -112,7 +112,7 @@ def test_previews_know_the_shortest_grace_before_it_begins_and_after_it_is_lifte
         await asyncio.sleep(300)
         client = system.cluster.client
         answer = explain(await judge(client, system.cluster.clock, WEB))
-        return machine_row(await client.get(SCHEDULED_MACHINES, WEB)).grace, answer.next[-1].what
+        return lending_row(await client.get(SCHEDULED_MACHINES, WEB)).grace, answer.next[-1].what
 
     async def run():
         async with lent("1m", active=True, nextTransitionTime=ONE) as system:

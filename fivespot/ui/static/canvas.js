@@ -136,12 +136,13 @@ export function paintTrack(canvas, scale, height, { segments, marks, named }) {
   });
   // Segments that touch form one bar, which is rounded at its ends only.
   const shown = segments.filter(visible);
-  const bars = shown.filter(({ look }) => !FLAT.has(look));
+  const bars = shown.filter(({ look, thin }) => !thin && !FLAT.has(look));
   const [starts, ends] = ["start", "end"].map((edge) => new Set(bars.map((each) => each[edge])));
   for (const each of shown) {
     const [left, right] = [ends.has(each.start) ? 0 : 3, starts.has(each.end) ? 0 : 3];
     const width = Math.max(x(each.end) - x(each.start) + !right, MINOR.has(each.look) ? 0 : 2);
-    if (width) paintSegment(pen, each, [x(each.start), height - BAR - 10, width, BAR], [left, right, right, left]);
+    if (each.thin) pen.box(each.look, x(each.start), height - 7, width, 3);
+    else if (width) paintSegment(pen, each, [x(each.start), height - BAR - 10, width, BAR], [left, right, right, left]);
   }
   pen.box("text", x(scale.now) - 0.75, 0, 1.5, height);
 }

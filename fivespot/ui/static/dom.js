@@ -47,6 +47,13 @@ export function patch(parent, ...children) {
 
 export const number = new Intl.NumberFormat("en").format;
 export const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
+/** Rows by their type in words, such as ["3 machines", "1 capacity"]. */
+export function counted(rows) {
+  const capacities = rows.filter(({ type }) => type === "capacity").length;
+  const pools = capacities === 1 ? "1 capacity" : `${number(capacities)} capacities`;
+  const machines = rows.length - capacities;
+  return [(machines || !capacities) && count(machines, "machine"), capacities && pools].filter(Boolean);
+}
 export const sentence = (text = "") => text.replace(/^[a-z](?=[a-z]*( |$))/, (first) => first.toUpperCase());
 export const dot = (tone) => h(`i.dot.${tone}`);
 export const badge = ({ tone, label }) => h(`span.badge.${tone}`, label);

@@ -1,7 +1,9 @@
 // The fleet in numbers: the three summary cards, and the table by namespace and Cluster.
 
-import { badge, count, dot, h, number, sentence } from "./dom.js";
-import { compare, LABELS, phases, PROBLEMS, status } from "./model.js";
+import { badge, count, counted, dot, h, number, sentence } from "./dom.js";
+import { answers, inWords, rest } from "./headline.js";
+import { compare, LABELS, phases, status } from "./model.js";
+import { problemOf, PROBLEMS, troubleFirst } from "./problems.js";
 import { href, panelHref } from "./route.js";
 import { DAY, relative } from "./time.js";
 
@@ -10,8 +12,7 @@ const LISTED = 3;
 const CALENDAR_NOTICE = 60 * DAY;
 const TABLE_ROWS = 200;
 
-const ready = (machines) => machines.filter((machine) => machine.ready).length;
-const withProblem = (rows, kind) => rows.filter((row) => row.problem?.kind === kind);
+const withProblem = (rows, kind) => rows.filter((row) => problemOf(row, kind));
 const meter = (counts) =>
   h(
     "div.meter",
@@ -32,36 +33,37 @@ const card = (title, extra, ...body) =>
 export function summary(groups, chosen, view) {
   const machines = groups.flatMap((group) => group.machines);
   const counts = phases(machines);
+  const [main, other] = answers(machines);
   return [
     card(
-      "Up now",
+      "Now",
       null,
-      h("p.figure", h("b", number(ready(machines))), ` of ${count(machines.length, "machine")} ready`),
+      h("p.figure", main ? [h("b", number(main.n)), rest(main)] : "No machines"),
+      other && h("p.besides", `On other schedules: ${inWords(other)}`),
       meter(counts),
       h(
         "div.chips",
         counts.map(({ phase, tone, n }) => chip(chosen, "phase", phase, tone, phase, n)),
       ),
     ),
-    card("Coming next", null, nextChanges(groups, view)),
     attention(groups, machines, chosen, view),
+    card("Coming next", null, nextChanges(groups, view)),
   ];
 }
 
 function nextChanges(groups, { zone, now }) {
   const changes = groups.flatMap(({ schedule, machines }) =>
-    [...Map.groupBy(machines, (machine) => machine.change?.at)]
-      .filter(([at]) => at)
-      .map(([at, members]) => ({ at, up: members[0].change.up, schedule, n: members.length })),
+    machines.filter(({ change }) => change).map((row) => ({ ...row.change, schedule, row })),
   );
   if (!changes.length) return h("p.calm", "No change is scheduled.");
   changes.sort((a, b) => a.at - b.at);
   const waves = [...Map.groupBy(changes, ({ at, up }) => `${at} ${up}`).values()].slice(0, LISTED);
   const entry = (wave) => {
     const [{ at, up, schedule }] = wave;
-    const n = wave.reduce((sum, change) => sum + change.n, 0);
-    const what = `${count(n, "machine")} ${up ? "start" : "stop"}${n === 1 ? "s" : ""}`;
-    const where = `${schedule.namespace}/${schedule.name}${wave.length > 1 ? ` and ${wave.length - 1} more` : ""}`;
+    const more = new Set(wave.map((change) => change.schedule)).size - 1;
+    const who = counted(wave.map(({ row }) => row)).join(" and ");
+    const what = `${who} ${up ? "start" : "stop"}${wave.length === 1 ? "s" : ""}`;
+    const where = `${schedule.namespace}/${schedule.name}${more ? ` and ${more} more` : ""}`;
     return h(
       "a.entry",
       { href: panelHref(schedule) },
@@ -77,15 +79,19 @@ function attention(groups, machines, chosen, { zone, now }) {
   // The problem of a schedule shows in its machines, unless it has none.
   const rows = [...machines, ...groups.filter((group) => !group.machines.length).map((group) => group.schedule)];
   const kinds = PROBLEMS.map((kind) => [kind, withProblem(rows, kind)]).filter(([, found]) => found.length);
-  const listed = [...kinds.map(([, found]) => found[0]), ...kinds.flatMap(([, found]) => found.slice(1, LISTED))];
-  const entry = (row, text = row.problem.text, state = status(row)) =>
+  // One of each kind, so that a crowd with one problem hides no other; a row counts under its most urgent.
+  const worst = kinds.map(([kind, found]) => found.filter((row) => row.problem.kind === kind));
+  const listed = [...worst.flatMap((found) => found.slice(0, 1)), ...worst.flatMap((found) => found.slice(1, LISTED))];
+  // That a machine is late does not say why.
+  const causes = ({ problem, troubles }) => (problem.kind === "late" ? troubles.slice(0, 2) : [problem]);
+  const entry = (row, text = causes(row).map((each) => each.text).join("; "), state = status(row)) =>
     h(
       "a.entry",
       { href: panelHref(row) },
       h("span.name", h("b.clip", `${row.namespace}/${row.name}`), h("small.cause", sentence(zone.text(text, now)))),
       badge(state),
     );
-  const entries = listed.slice(0, LISTED).map((row) => entry(row));
+  const entries = troubleFirst(listed.slice(0, LISTED)).map((row) => entry(row));
   for (const { schedule } of groups) {
     const end = schedule.outlook?.marks?.find((mark) => mark.kind === "horizon")?.start;
     if (entries.length < LISTED && end < now + CALENDAR_NOTICE) {
@@ -120,7 +126,7 @@ export function fleetTable(groups, { zone, now }) {
       "tr",
       h("th", { scope: "row" }, h("a", { href: href({ view: "", namespace }) }, namespace)),
       h("td", h("a", { href: href({ view: "", namespace, cluster }) }, cluster || "(none)")),
-      h("td.number", h("b", number(ready(machines))), h("span.muted", ` / ${number(machines.length)}`)),
+      h("td", answers(machines).map((answer) => h("div", h("b", number(answer.n)), rest({ ...answer, late: 0 })))),
       h(
         "td.phases",
         meter(phases(machines)),
@@ -140,7 +146,7 @@ export function fleetTable(groups, { zone, now }) {
       ),
     );
   };
-  const head = [h("th", "Namespace"), h("th", "Cluster"), h("th.number", "Ready"), h("th", "Phases")];
+  const head = [h("th", "Namespace"), h("th", "Cluster"), h("th", "Now"), h("th", "Phases")];
   head.push(
     PROBLEMS.map((kind) => h("th.number", LABELS[kind])),
     h("th", "Next change"),

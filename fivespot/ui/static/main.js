@@ -85,9 +85,10 @@ function renderFleet() {
   if ($("timeline").hidden) clearTimeline();
   else renderTimeline(groups, shown, view);
 
-  const id = chosen.machine || chosen.schedule;
+  const lent = chosen.machine || chosen.capacity;
+  const id = lent || chosen.schedule;
   if (!id) return $("panel").close();
-  const row = (chosen.machine ? schedules.flatMap((each) => each.machines) : schedules).find((each) => each.id === id);
+  const row = (lent ? schedules.flatMap((each) => each.machines) : schedules).find((each) => each.id === id);
   patch($("panel"), panel(id, row, stream.detail, view));
   if (!$("panel").open) $("panel").showModal();
 }

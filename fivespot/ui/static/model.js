@@ -1,11 +1,8 @@
-// Derives what the views show from the rows: groups, problems and next changes. Pure.
+// Derives what the views show from the rows: groups and next changes. Pure.
+// A capacity has the fields of a machine, and is listed with them.
 
-import { duration, MINUTE } from "./time.js";
+import { machineTroubles, problemOf, rank, scheduleTroubles } from "./problems.js";
 
-/** Time for a controller to report a change that is due. */
-const PATIENCE = MINUTE;
-
-export const PROBLEMS = ["error", "late", "stale", "unlaunchable", "held"];
 export const LABELS = {
   unknown: "Unknown",
   down: "Down",
@@ -22,6 +19,7 @@ export const LABELS = {
   late: "Late",
   stale: "Out of date",
   unlaunchable: "Not launchable",
+  warning: "Warning",
   held: "Held",
   reclaimed: "Reclaimed",
   margin: "Lead or lag",
@@ -31,6 +29,8 @@ const PHASE_TONES = new Map([
   ["Pending", "starting"],
   ["ShuttingDown", "grace"],
   ["EmergencyRemove", "grace"],
+  ["HandingBack", "grace"],
+  ["HandbackTimedOut", "late"],
   ["Error", "error"],
   ["Inactive", "down"],
   ["Disabled", "off"],
@@ -40,14 +40,15 @@ const PHASE_TONES = new Map([
 export const compare = new Intl.Collator("en", { numeric: true }).compare;
 export const isActive = (schedule) => schedule.state === "active" || schedule.state === "forced-on";
 export const hasVerdict = (schedule) => schedule.state !== "unresolved" && schedule.state !== "unknown";
-export const followsSchedule = (machine) => !machine.pinned && !machine.held && hasVerdict(machine.parent);
+export const isLendable = (row) => row.type === "machine" || row.type === "capacity";
+export const isReclaimed = (machine) => machine.cause === "Reclaimed" && !machine.paused;
+export const followsSchedule = (machine) => !machine.cause && !machine.held && hasVerdict(machine.parent);
+export const canStart = (machine) => !machine.disabled && !problemOf(machine, "unlaunchable");
 
-export function status(row) {
-  const tone = row.problem?.kind ?? row.state;
-  if (row.type === "schedule" && row.problem) return { tone, label: tone === "stale" ? "Overdue" : "No verdict" };
-  if (tone === "late" && !row.late) return { tone, label: "Will be late" };
-  if (tone === "inactive" && row.reason === "Frozen") return { tone, label: "Frozen" };
-  return { tone, label: (tone === "down" && row.pinned) || LABELS[tone] };
+export function status({ problem, state, reason, pinned }) {
+  if (problem) return { tone: problem.kind, label: problem.label ?? LABELS[problem.kind] };
+  if (state === "inactive" && reason === "Frozen") return { tone: state, label: "Frozen" };
+  return { tone: state, label: (state === "down" && pinned) || LABELS[state] };
 }
 
 /** Link machines, schedules and outlooks, and sort them. Returns the schedules, each with its machines. */
@@ -58,7 +59,7 @@ export function link(rows) {
       schedules.set(row.id, { ...row, outlook: rows.get(`${row.id}/outlook`), machines: [] });
   }
   for (const row of rows.values()) {
-    if (row.type !== "machine") continue;
+    if (!isLendable(row)) continue;
     const id = `${row.namespace}/${row.schedule}`;
     if (!schedules.has(id)) schedules.set(id, placeholder(id));
     row.parent = schedules.get(id);
@@ -74,22 +75,19 @@ function placeholder(id) {
   return { type: "schedule", id, namespace, kind, name, message, state: "unknown", machines: [] };
 }
 
-/** Set `problem` and `change` of every schedule and machine, as of `now`. */
+/** Set `troubles`, the most urgent of them as `problem`, and `change` of every schedule and machine, as of `now`. */
 export function assess(schedules, now) {
   for (const schedule of schedules) {
-    schedule.problem = scheduleProblem(schedule, now);
+    schedule.troubles = scheduleTroubles(schedule, now);
+    schedule.problem = schedule.troubles[0];
     schedule.change = scheduleChange(schedule, now);
     for (const machine of schedule.machines) {
-      machine.problem = machineProblem(machine, schedule, now) ?? obstacle(machine);
-      machine.change = machineChange(machine, schedule, now);
+      machine.troubles = machineTroubles(machine, followsSchedule(machine) ? isActive(schedule) : undefined, now);
+      machine.problem = machine.troubles[0];
+      const change = machineChange(machine, schedule, now);
+      machine.change = change?.up && !canStart(machine) ? null : change;
     }
   }
-}
-
-function scheduleProblem({ state, message, next }, now) {
-  if (state === "unresolved") return { kind: "held", text: message };
-  if (next && now > next + PATIENCE) return { kind: "stale", text: `its change is ${duration(now - next)} overdue` };
-  return null;
 }
 
 function scheduleChange(schedule, now) {
@@ -98,30 +96,6 @@ function scheduleChange(schedule, now) {
   const { windows = [], end } = schedule.outlook ?? {};
   const at = schedule.next ?? windows.map((span) => span[up ? 0 : 1]).find((edge) => edge > now && edge < end);
   return at > now ? { at, up } : null;
-}
-
-const obstacle = (machine) => (machine.obstacle ? { kind: "unlaunchable", text: machine.obstacle } : null);
-
-function machineProblem(machine, schedule, now) {
-  const { state, message, lateness } = machine;
-  if (state === "error") return { kind: "error", text: message };
-  if (lateness) return { kind: "late", text: lateness };
-  if (machine.held) return { kind: "held", text: message };
-  const silence = unreported(machine, schedule, now);
-  return silence ? { kind: "stale", text: silence } : null;
-}
-
-/** What a controller should have written by now. One that does not run cannot say that a machine is late. */
-function unreported(machine, schedule, now) {
-  const { state, since, cleanup, verdict } = machine;
-  if (state === "unknown" && now > since + PATIENCE) return "no controller has reported on it";
-  if (state === "grace" && now > cleanup + PATIENCE) return "no controller has reported the end of its grace period";
-  if (!followsSchedule(machine)) return "";
-  if (schedule.problem) return `schedule ${schedule.name} has not changed as announced`;
-  if (verdict === !isActive(schedule) && now > schedule.since + PATIENCE) {
-    return `no controller has reported on it for ${duration(now - schedule.since)} since its schedule changed`;
-  }
-  return "";
 }
 
 /** The way down for a close: when the machine is no longer wanted, when its drain begins, and when it is gone. */
@@ -160,7 +134,7 @@ export function lendings(machine, windows, end, now) {
 }
 
 function machineChange(machine, schedule, now) {
-  if (machine.state === "error" || machine.pinned === "Paused") return null;
+  if (machine.state === "error" || machine.paused) return null;
   const scheduled = scheduledChange(machine, schedule, now);
   if (machine.state === "grace" && machine.cleanup > now) {
     return scheduled?.at < machine.cleanup ? null : { at: machine.cleanup, up: false };
@@ -169,7 +143,7 @@ function machineChange(machine, schedule, now) {
 }
 
 function scheduledChange(machine, { change, outlook }, now) {
-  if (!followsSchedule(machine) && !(machine.pinned === "Reclaimed" && outlook)) return null;
+  if (!followsSchedule(machine) && !(isReclaimed(machine) && outlook)) return null;
   if (!machine.handback && !machine.reclaim) return change;
   const away = machine.reclaim || goneUntil(machine, now);
   const stops = !away && change && !change.up && shutdown(machine, change.at).unwanted;
@@ -179,11 +153,11 @@ function scheduledChange(machine, { change, outlook }, now) {
   return next ? { at: next.start, up: true } : null;
 }
 
-/** The schedules and machines that pass the filters, as [{schedule, machines}]. */
+/** The schedules and machines that pass the filters, as [{schedule, machines}]: trouble first, the unused last. */
 export function filtered(schedules, { q = "", namespace, cluster, phase, problem }) {
   const text = q.trim().toLowerCase();
   const named = (row) => !text || row.id.toLowerCase().includes(text);
-  const troubled = (row) => !problem || (row.problem && (problem === "any" || row.problem.kind === problem));
+  const troubled = (row) => !problem || (problem === "any" ? row.problem : problemOf(row, problem));
   const groups = [];
   for (const schedule of schedules) {
     if (namespace && schedule.namespace !== namespace) continue;
@@ -193,7 +167,9 @@ export function filtered(schedules, { q = "", namespace, cluster, phase, problem
     );
     if (machines.length || (all && !cluster && !phase && troubled(schedule))) groups.push({ schedule, machines });
   }
-  return groups;
+  const worst = ({ schedule, machines }) => machines.reduce((least, m) => Math.min(least, rank(m)), rank(schedule));
+  const order = new Map(groups.map((group) => [group, 2 * worst(group) + !group.machines.length]));
+  return groups.sort((a, b) => order.get(a) - order.get(b));
 }
 
 /** Count machines by phase, the usual phases first. */

@@ -1,6 +1,6 @@
-// The side panel of one machine or schedule.
+// The side panel of one machine, capacity or schedule.
 
-import { badge, count, dot, h, sentence } from "./dom.js";
+import { badge, counted, dot, h, sentence } from "./dom.js";
 import { status } from "./model.js";
 import { recorded } from "./past.js";
 import { panelHref } from "./route.js";
@@ -13,7 +13,7 @@ const VERDICTS = {
   NotAsWanted: ["late", "Not as wanted"],
   CannotTell: ["off", "Cannot tell"],
 };
-const BESIDES = { unlaunchable: ", but not launchable", held: ", and held", late: ", but will be late" };
+const BESIDES = { unlaunchable: ", but not launchable", held: ", and held", warning: ", with a warning" };
 
 const seconds = (text) => text && Date.parse(text) / 1000;
 // Cluster API lists the causes of a condition with asterisks.
@@ -36,6 +36,7 @@ export function panel(id, row, detail, view) {
   );
   let body = h("p.empty", "It does not exist, or you may not see it.");
   if (row?.type === "schedule") body = schedule(row, view);
+  else if (row?.type === "capacity") body = capacity(row, view);
   else if (row) body = detail?.id === id ? machine(row, detail, view) : h("p.empty", "Loading…");
   return [
     head,
@@ -112,6 +113,22 @@ function machine(row, { why, tree, events, eventsNote, error }, view) {
   ];
 }
 
+function capacity(row, view) {
+  const { tone, label } = status(row);
+  const said = (text) => h("p", sentence(view.zone.text(text, view.now)));
+  const texts = new Set(row.problem ? row.troubles.map(({ text }) => text) : [row.message]);
+  return [
+    h(`div.callout.${tone}`, h("b", label), [...texts].map(said)),
+    section("Now", "dl", [
+      fact("Phase", row.phase),
+      fact("Target", row.target),
+      fact("Schedule", h("a", { href: panelHref(row.parent) }, row.parent.name)),
+      fact(row.change?.up ? "Grows" : "Shrinks", row.change && moment(row.change.at, view)),
+    ]),
+    section("The whole explanation", "div", [command(`fivespot why ${row.id.replace(/^[^/]*\//, "")} -n ${row.namespace}`)]),
+  ];
+}
+
 const branch = ({ kind, name, state, children }) =>
   h(
     "li",
@@ -144,7 +161,7 @@ function schedule(row, view) {
       fact("Last change", row.since && moment(row.since, view)),
       fact("Next change", row.change && moment(row.change.at, view)),
       fact("Time zone", row.outlook?.zone),
-      fact("Followed by", count(row.machines.length, "machine")),
+      fact("Followed by", counted(row.machines).join(" and ")),
       fact("Forecast", end > now ? `Until ${zone.brief(end, now)}` : "None", h("small", sentence(zone.text(beyond, now)))),
     ]),
     section("Next windows", "ol.ladder", coming.map(window)),

@@ -7,7 +7,7 @@ const derived = new WeakMap();
 
 /** The states of a machine or schedule up to now, oldest first. */
 export function recorded(row, now) {
-  const found = row.type === "machine" ? machinePast(row, now) : schedulePast(row, now);
+  const found = row.type === "schedule" ? schedulePast(row, now) : machinePast(row, now);
   // A late start or hand-back stays whole, under its own name.
   const told = ({ start, state }) =>
     state === "late" && found.some((each) => each.look === "late" && each.start <= start && start < each.end);
@@ -80,5 +80,5 @@ function wantedTimes(machines) {
     reached = earlier.at(-1).end = Math.max(reached, unwanted ?? Infinity);
   }
   earlier.push(idle(reached, Infinity));
-  return { earlier, heldSince: earliest(({ pinned, held_since }) => (pinned ? null : held_since)) };
+  return { earlier, heldSince: earliest(({ paused, held_since }) => (paused ? null : held_since)) };
 }

@@ -27,8 +27,8 @@ export function href(changes) {
   return `?${query}`.replaceAll("%2F", "/");
 }
 
-/** The address of the panel of a machine or schedule; without one, of the page with no panel. */
-export const panelHref = (row) => href({ machine: "", schedule: "", ...(row && { [row.type]: row.id }) });
+/** The address of the panel of a row; without one, of the page with no panel. */
+export const panelHref = (row) => href({ machine: "", capacity: "", schedule: "", ...(row && { [row.type]: row.id }) });
 
 export function navigate(address, { replace = false } = {}) {
   history[replace ? "replaceState" : "pushState"](null, "", address);

@@ -1,6 +1,6 @@
 // Turns a row into the segments of its timeline: {start, end, look, label, planned}. Later ones lie on top. Pure.
 
-import { followsSchedule, hasVerdict, isActive, LABELS, lendings, reclaimEnd } from "./model.js";
+import { canStart, followsSchedule, hasVerdict, isActive, isReclaimed, LABELS, lendings, reclaimEnd } from "./model.js";
 import { recorded } from "./past.js";
 
 const HANDBACK = "Drain and removal, until the deadline";
@@ -8,10 +8,10 @@ const HANDBACK = "Drain and removal, until the deadline";
 const segment = (start, end, look, label = LABELS[look]) => ({ start, end, look, label });
 
 export function segments(row, now, gaps) {
-  const planned = row.type === "machine" ? machineFuture(row, now) : scheduleFuture(row, now);
+  const planned = row.type === "schedule" ? scheduleFuture(row, now) : machineFuture(row, now);
   return [
     ...past(row, now),
-    ...(row.late && row.state !== "error" ? [segment(row.late_since, now, "late", `Late: ${row.late}`)] : []),
+    ...(row.late ? [segment(row.late_since, now, "late", `Late: ${row.late}`)] : []),
     ...gaps.map(([start, end]) => segment(start, end ?? now, "unknown", "Unknown: the API server was unreachable")),
     ...planned.map((each) => ({ ...each, start: Math.max(each.start, now), planned: true })),
   ].filter(({ start, end }) => end > start);
@@ -49,16 +49,17 @@ function machineFuture(machine, now) {
   const { state, drain, cleanup } = machine;
   const unknown = (from, why) => segment(from, Infinity, "unknown", `Unknown: ${why}`);
   if (state === "error") return [unknown(now, "the machine is in error")];
-  if (machine.pinned === "Paused") return [unknown(now, "the machine is paused")];
+  if (machine.paused) return [unknown(now, "the machine is paused")];
   // A window that opens during the grace period cancels the shutdown.
   const wayDown = (down, reopens = Infinity, label = "Drain, at the longest") => [
     segment(down.unwanted, Math.min(down.drain, reopens), "grace", "Grace period"),
     ...(reopens > down.drain ? [segment(down.drain, down.gone, "draining", label)] : []),
   ];
-  const reclaimed = machine.pinned === "Reclaimed";
+  const reclaimed = isReclaimed(machine);
   const follows = followsSchedule(machine) || (reclaimed && hasVerdict(machine.parent));
   const { windows, end, beyond } = foresight(machine.parent, now);
-  const all = follows ? lendings(machine, windows, end, now) : [];
+  const possible = ({ start }) => canStart(machine) || (start <= now && !machine.back);
+  const all = follows ? lendings(machine, windows, end, now).filter(possible) : [];
   const coming = all.filter(({ used }) => used);
   const found = reclaimed ? [segment(now, reclaimEnd(machine, windows, now), "down", LABELS.reclaimed)] : [];
   const gone = machine.handback_deadline;
@@ -66,7 +67,7 @@ function machineFuture(machine, now) {
     const reopens = coming.find(({ start }) => start > now)?.start;
     found.push(...wayDown({ unwanted: now, drain: cleanup, gone: gone ?? cleanup + drain }, reopens, gone && HANDBACK));
   } else if (state === "draining" && gone) found.push(segment(now, gone, "draining", HANDBACK));
-  if (machine.pinned && !follows) return found;
+  if (machine.cause && !follows) return found;
   if (!follows) return [unknown(now, machine.held ? "the last verdict is held" : beyond), ...found];
   found.unshift(unknown(end, beyond));
   for (const { start, close, used } of all) {

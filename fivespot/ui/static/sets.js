@@ -1,17 +1,17 @@
 // Folds the members of each ScheduledMachineSet into one row. Pure; all that it knows of a set comes from its members.
 
-import { compare, followsSchedule, PROBLEMS } from "./model.js";
+import { answers, inWords } from "./headline.js";
+import { followsSchedule } from "./model.js";
+import { rank, troubleFirst } from "./problems.js";
 import { segments } from "./segments.js";
 
-const WANTED = ["starting", "up", "error"];
 const TROUBLE = ["late", "error"];
 /** The most members whose trouble is drawn on the track of their set. */
 const DRAWN = 20;
+/** The most members in trouble that a closed set shows. */
+const SHOWN = 3;
 
-const rank = ({ problem }) => (problem ? PROBLEMS.indexOf(problem.kind) : PROBLEMS.length);
-const troubleFirst = (machines) => machines.toSorted((a, b) => rank(a) - rank(b));
-
-/** The rows below a schedule: its sets, each followed by its members if it is open, then the other machines. */
+/** The rows below a schedule, trouble first: its sets, each followed by the members that it shows, and the others. */
 export function folded({ schedule, machines }, { open = "", q, phase, problem }) {
   const opened = open.split(",").filter(Boolean);
   const [shown, all] = [machines, schedule.machines].map((each) => Map.groupBy(each, ({ set = "" }) => set));
@@ -22,32 +22,37 @@ export function folded({ schedule, machines }, { open = "", q, phase, problem })
     const listed = opened.includes(key);
     const toggled = (listed ? opened.filter((each) => each !== key) : [...opened, key]).join();
     const expanded = listed !== Boolean(q || phase || problem);
-    return { type: "set", id: `${schedule.id}/set/${name}`, name, parent: schedule, members, expanded, toggled };
+    const id = `${schedule.id}/set/${name}`;
+    return { type: "set", id, name, parent: schedule, members, problem: members[0].problem, expanded, toggled };
   });
-  sets.sort((a, b) => rank(a.members[0]) - rank(b.members[0]) || compare(a.name, b.name));
-  const rows = sets.flatMap((set) => [set, ...(set.expanded ? troubleFirst(shown.get(set.name)) : [])]);
-  return [...rows, ...(shown.get("") ?? [])];
+  const below = ({ name, expanded }) => {
+    const members = troubleFirst(shown.get(name));
+    return expanded ? members : members.slice(0, SHOWN).filter((member) => member.problem);
+  };
+  return troubleFirst([...sets, ...(shown.get("") ?? [])]).flatMap((row) => [row, ...(row.members ? below(row) : [])]);
 }
 
 /** The numbers of a set in words, and the tone of its worst member. */
-export function tally({ members }) {
-  const wanted = members.filter(({ state }) => WANTED.includes(state));
-  const ready = wanted.filter((member) => member.ready).length;
-  const label = wanted.length ? `${ready} of ${wanted.length} ready` : `0 of ${members.length} wanted`;
-  const calm = ready < wanted.length ? "starting" : ready ? "up" : "down";
-  return { label, tone: members[0].problem?.kind ?? calm };
+export function tally({ members, problem }) {
+  const [answer] = answers(members);
+  const calm = answer.word === "back" ? "down" : members.some(({ state }) => state === "starting") ? "starting" : "up";
+  return { label: inWords(answer), tone: problem?.kind ?? calm };
 }
 
-/** The track of a set: that of a member which follows the schedule, and over it the trouble of the others. */
+const lateTimes = ({ past }) => (past?.periods ?? []).filter(([, , , , start, handback]) => start || handback).length;
+
+/** The track of a set: that of its most ordinary member, and below it a thin line for the trouble of the others. */
 export function setSegments({ members }, now, gaps) {
-  const usual = members.findLast(followsSchedule) ?? members.at(-1);
-  const trouble = members
-    .slice(0, DRAWN)
-    .filter((member) => member !== usual)
+  const [usual, ...others] = members.toSorted(
+    (a, b) => followsSchedule(b) - followsSchedule(a) || rank(b) - rank(a) || lateTimes(a) - lateTimes(b),
+  );
+  const trouble = others
+    .filter((member) => member.problem || member.seen || lateTimes(member))
+    .slice(-DRAWN)
     .flatMap((member) =>
       segments(member, now, [])
         .filter(({ look }) => TROUBLE.includes(look))
-        .map((each) => ({ ...each, label: `${member.name}: ${each.label}` })),
+        .map((each) => ({ ...each, label: `${member.name}: ${each.label}`, thin: true })),
     );
   return [...segments(usual, now, gaps), ...trouble];
 }

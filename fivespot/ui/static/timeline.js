@@ -1,16 +1,16 @@
 // The timeline: a list of which only the rows near the viewport exist, each with a canvas for its track.
 
 import { paintAxis, paintTrack, scaleOf } from "./canvas.js";
-import { $, badge, count, dot, h, patch } from "./dom.js";
+import { $, badge, count, counted, dot, h, patch } from "./dom.js";
 import { LABELS, status } from "./model.js";
 import { href, panelHref, route } from "./route.js";
 import { segments } from "./segments.js";
 import { folded, setSegments, tally } from "./sets.js";
 import { zoneOf } from "./time.js";
 
-const TRACK_HEIGHT = { schedule: 50, set: 34, machine: 34 };
+const TRACK_HEIGHT = { schedule: 50, set: 34, machine: 34, capacity: 34 };
 /** On a phone, the label is above the track. */
-const LABEL_HEIGHT = { schedule: 48, set: 24, machine: 24 };
+const LABEL_HEIGHT = { schedule: 48, set: 24, machine: 24, capacity: 24 };
 const OVERSCAN = 200;
 const LEGEND = [
   "active",
@@ -32,7 +32,7 @@ const list = $("rows");
 const tooltip = $("tooltip");
 const elements = new Map();
 /** Rows that have scrolled out of sight, for reuse: a canvas is expensive to create. */
-const spare = { schedule: [], set: [], machine: [] };
+const spare = { schedule: [], set: [], machine: [], capacity: [] };
 let rows = [];
 let offsets = [0];
 let scale = null;
@@ -40,14 +40,14 @@ let gaps = [];
 
 export function renderTimeline(groups, period, view) {
   const chosen = route();
-  const machines = groups.reduce((sum, group) => sum + group.machines.length, 0);
+  const machines = counted(groups.flatMap((group) => group.machines));
   rows = groups.flatMap((group) => [group.schedule, ...folded(group, chosen)]);
   offsets = [0];
   for (const { type } of rows) offsets.push(offsets.at(-1) + TRACK_HEIGHT[type] + phone.matches * LABEL_HEIGHT[type]);
   list.style.height = `${offsets.at(-1)}px`;
   gaps = view.gaps;
   scale = scaleOf(period, $("axis").clientWidth, view.zone, view.now);
-  patch($("count"), `${count(groups.length, "schedule")} · ${count(machines, "machine")}`);
+  patch($("count"), [count(groups.length, "schedule"), ...machines].join(" · "));
   $("axis").ariaLabel = `Time axis: ${view.zone.range(period)}`;
   paintAxis($("axis"), scale);
   showRows(true);
@@ -119,7 +119,7 @@ function labelOf(row) {
   }
   const steady = row.change && (row.state === "up" || row.state === "down" || row.state === "grace");
   const until = steady && ` until ${scale.zone.brief(row.change.at, scale.now)}`;
-  const name = h("span.name.clip", { title: row.name }, row.name);
+  const name = h("span.name.clip", { title: row.name }, row.name, row.kind && h("small", " capacity"));
   return [dot(state.tone), name, row.problem ? badge(state) : h("small", state.label, until)];
 }
 

@@ -28,7 +28,7 @@
   {{- $_ := set $roles "capacity-targets" . }}
 {{- end }}
 {{- if $manager.ui }}
-  {{- $_ := set $roles "ui" (fromYamlArray "[{apiGroups: [events.k8s.io], resources: [events], verbs: [list, watch]}]") }}
+  {{- $_ := set $roles "ui" (fromYamlArray "[{apiGroups: [events.k8s.io], resources: [events], verbs: [list, watch]}, {apiGroups: [5spot.finos.org], resources: [scheduledcapacities], verbs: [list, watch]}]") }}
 {{- end }}
 {{- if or $manager.secureMetrics $manager.ui }}
   {{- $_ := set $roles "metrics-auth" (include "fivespot.rules" (list $root "metrics-auth") | fromJsonArray) }}

@@ -10,7 +10,7 @@ import pytest
 
 from fivespot.runtime import Object
 from fivespot.ui.feed import TOMBSTONES, Feed, Scope
-from fivespot.ui.rows import STATUS_ONLY, machine_row, schedule_row
+from fivespot.views.rows import STATUS_ONLY, lending_row, schedule_row
 
 SCOPE = Scope("a", "things")
 
@@ -22,7 +22,7 @@ def stored(name: str = "m", **fields: Any) -> Object:
 
 def test_a_long_message_keeps_its_cause() -> None:
     status = {"phase": "Error", "message": f"creating the machine failed: {'and so on, ' * 80}the quota is used up"}
-    message = machine_row(stored(status=status)).message
+    message = lending_row(stored(status=status)).message
     assert (message[:8], message[-20:], len(message)) == ("creating", "the quota is used up", 320)
 
 
@@ -35,7 +35,7 @@ def test_the_past_is_known_as_far_as_periods_are_kept(activations: int, since: i
         "periods": "1970-01-01T01:00:00Z - 60 90 late-handback\n",
         "months": f"1970-01 0 {activations} 0 1 1 0 0\n",
     }
-    past = json.loads(bytes(machine_row(stored(status={"history": history})).past))
+    past = json.loads(bytes(lending_row(stored(status={"history": history})).past))
     assert past == {"since": since, "periods": [[3600, None, 3660, 3690, 0, 1], [7200, None, None, None, 0, 0]]}
 
 
@@ -43,7 +43,7 @@ def test_an_emergency_is_drawn_as_a_drain_and_a_reclaim() -> None:
     annotations = {"5spot.finos.org/emergency-reclaim": '{"until": "NextOpening", "reason": "java"}'}
     metadata = {"namespace": "a", "name": "m", "uid": "m", "resourceVersion": "1", "annotations": annotations}
     scheduled = {"type": "Scheduled", "status": "False", "reason": "Reclaimed"}
-    row = machine_row(stored(metadata=metadata, status={"phase": "EmergencyRemove", "conditions": [scheduled]}))
+    row = lending_row(stored(metadata=metadata, status={"phase": "EmergencyRemove", "conditions": [scheduled]}))
     assert (row.state, row.pinned, row.reclaim_end) == ("draining", "Reclaimed", "opening")
     assert "java" in row.reclaim
 
@@ -56,7 +56,7 @@ def test_errors_lateness_and_holds_that_are_over_are_remembered_within_a_bound()
 
     def seen_after(first: int) -> list[list[Any]]:
         for now, status in enumerate(statuses, first):
-            feed.put(SCOPE, machine_row(stored(status=status)), now)
+            feed.put(SCOPE, lending_row(stored(status=status)), now)
         return list(json.loads(msgspec.json.encode(feed.after(0)[0].row))["seen"])
 
     assert seen_after(0) == [[1, "error"], [3, "late"], [4, "held"], [5, ""]]
@@ -66,18 +66,18 @@ def test_errors_lateness_and_holds_that_are_over_are_remembered_within_a_bound()
 def test_a_reader_gets_each_changed_row_once() -> None:
     feed = Feed()
     for name in "abc":
-        feed.put(SCOPE, machine_row(stored(name)))
+        feed.put(SCOPE, lending_row(stored(name)))
     seen = feed.revision
     for phase in ("Pending", "Active"):
-        feed.put(SCOPE, machine_row(stored("a", status={"phase": phase})))
-    feed.put(SCOPE, machine_row(stored("b")))
+        feed.put(SCOPE, lending_row(stored("a", status={"phase": phase})))
+    feed.put(SCOPE, lending_row(stored("b")))
     assert [entry.row.id for entry in feed.after(seen)] == ["a/a"]
 
 
 def test_objects_that_come_and_go_leave_a_bounded_trace() -> None:
     feed = Feed()
     for number in range(TOMBSTONES + 10):
-        feed.put(Scope(f"n{number}", "things"), machine_row(stored(f"m{number}")))
+        feed.put(Scope(f"n{number}", "things"), lending_row(stored(f"m{number}")))
         feed.remove(f"a/m{number}")
     assert (len(feed.after(0)), len(feed.scopes), feed.floor) == (TOMBSTONES, TOMBSTONES, 20)
 
@@ -99,6 +99,6 @@ def test_fields_of_any_type_give_a_small_row(junk: Any) -> None:
     )
     for part in (junk, dict.fromkeys(fields, junk), dict.fromkeys(fields, junk) | {"phase": "ShuttingDown"}):
         obj = stored(spec=part, status=part)
-        assert len(msgspec.json.encode(machine_row(obj))) < 400
+        assert len(msgspec.json.encode(lending_row(obj))) < 400
         assert len(STATUS_ONLY.project(obj.raw)) < 400
         assert schedule_row("Kind", obj).state == "unresolved"

@@ -14,7 +14,7 @@ from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.runtime import Key, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.system import EmbeddedSystem
-from fivespot.ui.rows import machine_row
+from fivespot.views.rows import lending_row
 from simulation.fleet import SCHEDULED_MACHINES, SCHEDULES, add_machine, add_schedule
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("C15")]
@@ -45,7 +45,7 @@ class Night:
 
     async def row(self, minute):
         await asyncio.sleep(self.midnight + 60 * minute - self.clock.now().timestamp())
-        return machine_row(await self.client.get(SCHEDULED_MACHINES, Key("default", "web")))
+        return lending_row(await self.client.get(SCHEDULED_MACHINES, Key("default", "web")))
 
     async def preview(self, minute, close):
         """Return the next change and the planned segments."""

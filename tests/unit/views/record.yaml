@@ -93,7 +93,7 @@ held-up:
   doctor: exit=0 warning:HeldForever
   top: held
   report: activations=1
-  ui: up held
+  ui: up Held
 held-down:
   status: Pending Ready=False Paused
   why: exit=1 NotAsWanted ScheduleActive
@@ -101,7 +101,7 @@ held-down:
   doctor: exit=0 warning:HeldForever
   top: held
   report: activations=1
-  ui: down held
+  ui: down Held
 held-past-close:
   status: ShuttingDown Ready=False Paused
   why: exit=1 NotAsWanted ScheduleInactive HeldPastClose
@@ -109,7 +109,7 @@ held-past-close:
   doctor: exit=1 error:HandbackLate warning:HeldForever
   top: in trouble
   report: activations=1 handbacks=1 lateHandbacks=1
-  ui: up HeldPastClose held
+  ui: up Late Held
 cluster-paused:
   status: Active Ready=True MachineReady
   why: exit=0 AsWanted ScheduleActive
@@ -117,7 +117,7 @@ cluster-paused:
   doctor: exit=0
   top: held
   report: activations=1
-  ui: up held
+  ui: up Held
 late-start:
   status: Active Ready=False MachineCreated
   why: exit=1 NotAsWanted ScheduleActive NotReadyInTime
@@ -125,7 +125,7 @@ late-start:
   doctor: exit=1 error:MachineStuck
   top: in trouble
   report: activations=1 lateStarts=1
-  ui: starting NotReadyInTime
+  ui: starting Late
 node-lost:
   status: Active Ready=False MachineCreated
   why: exit=1 NotAsWanted ScheduleActive NodeLost
@@ -133,7 +133,7 @@ node-lost:
   doctor: exit=1 error:MachineStuck
   top: in trouble
   report: activations=1
-  ui: starting NodeLost
+  ui: starting Late
 not-back:
   status: ShuttingDown Ready=False NodeDraining
   why: exit=1 NotAsWanted ScheduleInactive HandbackOverdue
@@ -141,7 +141,7 @@ not-back:
   doctor: exit=1 error:HandbackLate
   top: in trouble
   report: activations=1 handbacks=1 lateHandbacks=1
-  ui: draining HandbackOverdue
+  ui: draining Late
 teardown-fails:
   status: ShuttingDown Ready=False DeletionStalled
   why: exit=1 NotAsWanted ScheduleInactive HandbackOverdue
@@ -149,7 +149,7 @@ teardown-fails:
   doctor: exit=1 error:HandbackLate error:MachineFailed
   top: in trouble
   report: activations=1 handbacks=1 lateHandbacks=1
-  ui: error HandbackOverdue
+  ui: error Late Failed
 provisioning-fails:
   status: Active Ready=False ProvisioningStalled
   why: exit=1 NotAsWanted ScheduleActive
@@ -157,7 +157,7 @@ provisioning-fails:
   doctor: exit=1 error:MachineFailed
   top: in trouble
   report: activations=1
-  ui: error
+  ui: error Failed
 kind-missing:
   status: Error Ready=False MachineCreationFailed
   why: exit=1 NotAsWanted ScheduleActive
@@ -165,7 +165,7 @@ kind-missing:
   doctor: exit=1 error:MachineFailed
   top: in trouble
   report: activations=1
-  ui: error unlaunchable
+  ui: error Failed NotLaunchable
 kind-missing-by-day:
   status: Inactive Ready=True ScheduleInactive
   why: exit=1 NotAsWanted ScheduleInactive
@@ -173,7 +173,7 @@ kind-missing-by-day:
   doctor: exit=1 error:NotLaunchable
   top: in trouble
   report: ''
-  ui: down unlaunchable
+  ui: down NotLaunchable
 cluster-missing:
   status: Pending Ready=False ClusterNotFound
   why: exit=1 NotAsWanted ScheduleActive
@@ -181,7 +181,7 @@ cluster-missing:
   doctor: exit=1 error:NotLaunchable
   top: in trouble
   report: activations=1
-  ui: starting unlaunchable
+  ui: starting NotLaunchable Pending
 unknown-field:
   status: Active Ready=True MachineReady
   why: exit=0 AsWanted ScheduleActive
@@ -189,7 +189,7 @@ unknown-field:
   doctor: exit=0 warning:NotLaunchable
   top: in trouble
   report: activations=1
-  ui: up unlaunchable
+  ui: up UnknownFields
 schedule-missing:
   status: Inactive Ready=False ProviderNotFound
   why: exit=1 NotAsWanted ScheduleInactive
@@ -197,7 +197,7 @@ schedule-missing:
   doctor: exit=1 error:MachineFailed
   top: in trouble
   report: ''
-  ui: down held
+  ui: down NoVerdict
 schedule-fails:
   status: Active Ready=False ProviderNotReady
   why: exit=1 NotAsWanted ScheduleActive
@@ -205,7 +205,7 @@ schedule-fails:
   doctor: exit=1 error:MachineFailed
   top: in trouble
   report: activations=1
-  ui: up held
+  ui: up NoVerdict
 schedule-fails-held:
   status: Active Ready=False ProviderNotReady
   why: exit=1 NotAsWanted ScheduleActive
@@ -213,7 +213,7 @@ schedule-fails-held:
   doctor: exit=1 error:MachineFailed warning:HeldForever
   top: in trouble
   report: activations=1
-  ui: up held
+  ui: up NoVerdict Held
 schedule-unreadable:
   status: Active Ready=Unknown ProviderUnreadable
   why: exit=1 NotAsWanted ScheduleActive
@@ -221,7 +221,7 @@ schedule-unreadable:
   doctor: exit=1 error:MachineFailed
   top: in trouble
   report: activations=1
-  ui: up held
+  ui: up NoVerdict
 machines-unreadable:
   status: Active Ready=Unknown MachineUnreadable
   why: exit=1 NotAsWanted ScheduleActive
@@ -229,7 +229,7 @@ machines-unreadable:
   doctor: exit=1 error:MachineFailed
   top: in trouble
   report: activations=1
-  ui: starting
+  ui: unknown Unreadable
 at-risk:
   status: Active Ready=True MachineReady
   why: exit=0 AsWanted ScheduleActive HandbackAtRisk
@@ -237,7 +237,7 @@ at-risk:
   doctor: exit=0 warning:HandbackAtRisk
   top: in trouble
   report: activations=1
-  ui: up
+  ui: up HandbackAtRisk
 not-armed:
   status: Active Ready=True MachineReady
   why: exit=1 NotAsWanted ScheduleActive
@@ -245,7 +245,7 @@ not-armed:
   doctor: exit=1 error:WorkloadAccessFailed
   top: in trouble
   report: activations=1
-  ui: up
+  ui: up WorkloadAccessFailed
 workload-unreachable:
   status: Active Ready=True MachineReady
   why: exit=1 NotAsWanted ScheduleActive
@@ -253,7 +253,7 @@ workload-unreachable:
   doctor: exit=1 error:WorkloadAccessFailed
   top: in trouble
   report: activations=1
-  ui: up
+  ui: up WorkloadAccessFailed
 node-returned:
   status: Inactive Ready=True ScheduleInactive
   why: exit=1 NotAsWanted ScheduleInactive HandbackOverdue
@@ -261,7 +261,7 @@ node-returned:
   doctor: exit=1 error:HandbackLate
   top: in trouble
   report: activations=1 handbacks=1
-  ui: down HandbackOverdue
+  ui: draining Late
 edit-unseen:
   status: Active Ready=True MachineReady
   why: exit=0 AsWanted ScheduleActive
@@ -349,6 +349,7 @@ capacity-up:
   doctor: exit=0
   top: up
   report: activations=1
+  ui: up
 capacity-down:
   status: Inactive Ready=True ScheduleInactive
   why: exit=0 AsWanted
@@ -356,6 +357,7 @@ capacity-down:
   doctor: exit=0
   top: down
   report: activations=1 handbacks=1
+  ui: down
 capacity-target-missing:
   status: Pending Ready=False TargetNotFound
   why: exit=1 NotAsWanted
@@ -363,6 +365,7 @@ capacity-target-missing:
   doctor: exit=0 warning:FleetObjectInTrouble
   top: changing
   report: activations=1
+  ui: starting Pending
 capacity-schedule-missing:
   status: Pending Ready=False ProviderNotFound
   why: exit=1 NotAsWanted
@@ -370,3 +373,4 @@ capacity-schedule-missing:
   doctor: exit=1 error:FleetObjectInTrouble
   top: in trouble
   report: ''
+  ui: down NoVerdict Pending

@@ -21,7 +21,7 @@ from fivespot.lending.kinds import LENDABLE
 from fivespot.runtime import Key
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop
-from fivespot.ui.rows import machine_row
+from fivespot.views.rows import lending_row
 from fivespot.views.summaries import summarize
 from simulation.fleet import SCHEDULED_MACHINES
 from support.rig import in_memory
@@ -73,12 +73,13 @@ def views_of(rig, namespace, branches, rows):
         "report": words(*(f"{field}={rows[namespace][field]}" for field in COUNTED if rows[namespace][field])),
     }
     if is_machine:
-        row = machine_row(obj)
         said["why"] = words(said["why"], answer["wanted"]["decidedBy"], (answer["late"] or {}).get("reason"))
-        said["ui"] = words(row.state, row.late, row.held and "held", row.obstacle and "unlaunchable")
     elif "hosts" in status:
         counts = (f"{field}={status[field]}" for field in ("wanted", "ready", "late", "notLaunchable") if status[field])
         said["counts"] = words(*counts, *(f"{note['name']}:{note['reason']}" for note in status.get("trouble", ())))
+    if "hosts" not in status:
+        row = lending_row(obj, LENDABLE[resource])
+        said["ui"] = words(row.state, *(each.code for each in row.problems))
     return said
 
 

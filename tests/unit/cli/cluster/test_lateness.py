@@ -12,7 +12,7 @@ from fivespot.runtime import Key
 from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi.workload import set_node_ready
 from fivespot.testing.faults import Fail, Rule
-from fivespot.ui.rows import machine_row
+from fivespot.views.rows import lending_row
 from fivespot.views.summaries import summarize_machine
 from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
 from support.rig import Rig
@@ -42,7 +42,7 @@ def opinions(rig: Rig, name: str) -> dict[str, Any]:
         "why": (rig.json(f"why {name}")["late"] or {}).get("reason"),
         "doctor": [each["code"] for each in check["findings"]],
         "board": _mark(summarize_machine(obj)) == _FAILED,
-        "ui": machine_row(obj).late,
+        "ui": lending_row(obj).late,
     }
 
 
@@ -58,7 +58,7 @@ def test_why_timeline_and_the_page_foresee_the_drain_that_then_begins(rig: Rig) 
     [window] = rig.json("timeline web")["machines"][0]["windows"]
     assert window.items() >= expected.items()
     obj = rig.do(rig.client.get(SCHEDULED_MACHINES, Key(rig.namespace, "web")))
-    assert machine_row(obj).handback == (-180, -180, 0)
+    assert lending_row(obj).handback == (-180, -180, 0)
 
     rig.wait((drain - now(rig)).total_seconds() - 1)
     assert rig.status["phase"] == "Active"
@@ -145,7 +145,7 @@ def test_a_machine_that_is_reclaimed_does_not_go_for_the_close(rig: Rig) -> None
     [result] = rig.json("reclaim web --for 1h")
     rig.wait(5)
     obj = rig.do(rig.client.get(SCHEDULED_MACHINES, Key(rig.namespace, "web")))
-    assert (machine_row(obj).state, machine_row(obj).handback_deadline) == ("grace", None)
+    assert (lending_row(obj).state, lending_row(obj).handback_deadline) == ("grace", None)
     assert rfc3339(close) not in [each["at"] for each in result["next"]]
 
 

@@ -15,9 +15,9 @@ from fivespot.testing.clusterapi import SIMULATED, KindFamily
 from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.faults import Fail, HalfOpen, Rule
 from fivespot.testing.system import EmbeddedSystem
-from fivespot.ui.rows import machine_row
 from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import judge
+from fivespot.views.rows import lending_row
 from simulation.fleet import SCHEDULED_MACHINES, add_machine, add_schedule, add_switch
 from support.rig import KEY, in_memory, one_machine
 
@@ -63,7 +63,7 @@ async def test_a_mistake_shows_while_the_schedule_is_closed(fivespot_cluster, sp
         explanation = explain(await judge(client, rig.cluster.clock, KEY))
         assert launchable["message"] in explanation.headline
         assert explanation.remedies
-        assert machine_row(await client.get(SCHEDULED_MACHINES, KEY)).obstacle
+        assert lending_row(await client.get(SCHEDULED_MACHINES, KEY)).obstacle
         series = f'fivespot_machines_not_launchable{{namespace="default",reason="{reason}"}} 1'
         assert series in rig.running.manager.context.metrics.render().decode()
 

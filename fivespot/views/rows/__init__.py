@@ -1,0 +1,26 @@
+"""The rows that the web UI receives, and how they are read from objects. Pure.
+
+Only the fields that are named in ``model`` leave the process; embedded specs are not even decoded. Texts are truncated
+and cleaned, and instants are seconds since the epoch.
+"""
+
+from .lendings import lending_id, lending_row
+from .model import MachineRow, Mark, Removed, Row, RowOutlook, ScheduleRow, seconds, text
+from .schedules import STATUS_ONLY, forecast_inputs, schedule_id, schedule_row
+
+__all__ = [
+    "STATUS_ONLY",
+    "MachineRow",
+    "Mark",
+    "Removed",
+    "Row",
+    "RowOutlook",
+    "ScheduleRow",
+    "forecast_inputs",
+    "lending_id",
+    "lending_row",
+    "schedule_id",
+    "schedule_row",
+    "seconds",
+    "text",
+]

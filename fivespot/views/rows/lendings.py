@@ -1,0 +1,167 @@
+"""The row of a machine or a capacity. Its state and its problems are those of :func:`health_of`."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from functools import lru_cache, partial
+from typing import Any, Final, Literal
+
+import msgspec
+
+from fivespot.api import ConditionType, names
+from fivespot.contract.reclaim import Reclaim, read_reclaim
+from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace
+from fivespot.forecast.lending import ShutdownTerms
+from fivespot.lending.controls import CAUSES, Want
+from fivespot.lending.health import Code, Health, State, health_of
+from fivespot.lending.kinds import MACHINES, Children, LendableKind
+from fivespot.lending.status import Status, read_instant
+from fivespot.runtime import Key, Object
+from fivespot.runtime.errors import ProtocolError
+from fivespot.runtime.objects import share
+
+from .model import CapacityRow, MachineRow, RowProblem, stamp, text
+from .past import past
+
+_OUTRANK_SCHEDULE: Final = frozenset(want for want, cause in CAUSES.items() if not cause.by_schedule)
+_LABELS: Final[dict[str, str]] = {
+    Want.KILLED: "Kill switch",
+    Want.DISABLED: "Disabled",
+    Want.CLUSTER_DELETING: "Cluster deleting",
+    Want.TAKEN_BACK: "Taken back",
+}
+"""For the causes whose code does not read well."""
+_ANY_CLOSE: Final = datetime(2000, 1, 1, tzinfo=UTC)
+
+
+class _Spec(msgspec.Struct, rename="camel"):
+    schedule: Any = None
+    cluster_name: Any = None
+    enabled: Any = None
+    graceful_shutdown_timeout: Any = None
+    node_drain_timeout: Any = None
+    handback: Any = None
+
+
+class _Body(msgspec.Struct):
+    spec: _Spec = msgspec.field(default_factory=_Spec)
+    status: dict[str, Any] = {}
+
+
+_body: Final = msgspec.json.Decoder(_Body)
+
+
+def lending_id(kind: LendableKind, key: Key) -> str:
+    """Return the id of the row of a machine or capacity."""
+    return f"{key.namespace}/{kind.label(key.name)}"
+
+
+def lending_row(obj: Object, kind: LendableKind = MACHINES) -> MachineRow:
+    """Read an object of a kind that has no members. Never raises for what the object holds."""
+    try:
+        body = obj.decode_as(_body, truncate=True)
+    except ProtocolError:
+        body = _Body()
+    head, spec, status = obj.head, body.spec, Status(body.status)
+    health = health_of(status, head.generation)
+    failed, late, paused = health.problem(Code.FAILED), health.problem(Code.LATE), health.problem(Code.HELD)
+    lateness, obstacle = late or health.problem(Code.AT_RISK), health.problem(Code.NOT_LAUNCHABLE)
+    cause = Want.DELETED if head.deleting else status.decided_by if status.decided_by in _OUTRANK_SCHEDULE else ""
+    held = paused or (None if cause else health.problem(Code.NO_VERDICT))
+    state: Any = "error" if failed else health.state.value
+    reported = health.state is not State.UNKNOWN or bool(health.problems)
+    since = read_instant(head.creation_timestamp) if not reported else None if failed else _since(status, health)
+    reclaim = read_reclaim(head.annotations) if status.decided_by == Want.RECLAIMED else None
+    # A machine that is taken away in the middle of a window does not go for that window's close.
+    times = Status(None) if cause and status.in_schedule else status
+    reference = spec.schedule if isinstance(spec.schedule, dict) else {}
+    row = _machine(spec, status) if kind.children is Children.MACHINE else _capacity(kind, status)
+    quiet = state in (State.UP, State.DOWN) and kind.children is Children.MACHINE
+    return row(
+        id=lending_id(kind, obj.key),
+        namespace=head.namespace,
+        name=head.name,
+        cluster=share(text(spec.cluster_name)),
+        schedule=share(f"{text(reference.get('kind'))}/{text(reference.get('name'))}"),
+        phase=share(text(status.phase)) if reported else "Unknown",
+        state=state,
+        problems=tuple(
+            RowProblem(each.code, each.severity.name.lower(), _shortened(each.message)) for each in health.problems
+        ),
+        wanted=health.wanted,
+        lent=health.lent,
+        back=health.back,
+        since=stamp(since),
+        cleanup=stamp(status.next_cleanup),
+        ready=status.ready,
+        held=held is not None,
+        paused=paused is not None,
+        disabled=spec.enabled is False,
+        cause=share(cause),
+        pinned="Paused" if paused and not head.deleting else share(_LABELS.get(cause, cause)),
+        obstacle=_shortened(obstacle.message) if obstacle else "",
+        message=_shortened(held.message if held and not failed else "" if quiet else status.message),
+        verdict=status.in_schedule,
+        late=text(late.reason) if late else "",
+        late_since=stamp(lateness and lateness.since),
+        lateness=_shortened(lateness.message) if lateness else "",
+        handback_close=stamp(times.handback_close),
+        handback_start=stamp(times.handback_start),
+        handback_deadline=stamp(times.handback_deadline),
+        reclaim=str(reclaim or ""),
+        reclaim_end=_reclaim_end(reclaim) if reclaim is not None else None,
+        set=head.labels.get(names.LABEL_SET, ""),
+        entered=stamp(failed.since if failed else _entered(status, health)),
+        held_since=stamp(held and held.since),
+        past=past(status.raw.get("history")),
+    )
+
+
+def _machine(spec: _Spec, status: Status) -> partial[MachineRow]:
+    terms = ShutdownTerms(
+        read_duration(spec.graceful_shutdown_timeout),
+        read_duration(spec.node_drain_timeout),
+        read_shortest_grace(status.raw),
+        read_handback({"handback": spec.handback}),
+    )
+    return partial(
+        MachineRow,
+        grace=int(max(terms.grace, terms.shortest_grace).total_seconds()),
+        drain=int(terms.drain.total_seconds()),
+        handback=_offsets(terms) if terms.handback is not None else (),
+    )
+
+
+def _capacity(kind: LendableKind, status: Status) -> partial[MachineRow]:
+    target = text(f"{status.target.kind}/{status.target.name}") if status.target else ""
+    return partial(CapacityRow, grace=0, drain=0, kind=kind.resource.kind, target=target)
+
+
+def _reclaim_end(reclaim: Reclaim) -> int | Literal["opening"] | None:
+    return "opening" if reclaim.until_opening else stamp(reclaim.until)
+
+
+@lru_cache(maxsize=128)
+def _offsets(terms: ShutdownTerms) -> tuple[int, ...]:
+    return tuple(int((at - _ANY_CLOSE).total_seconds()) for at in terms.shutdown(_ANY_CLOSE) if at is not None)
+
+
+def _since(status: Status, health: Health) -> datetime | None:
+    """Return the beginning of the start or the drain that is under way."""
+    if health.state is State.DRAINING:
+        return status.shutdown_requested
+    if health.state is not State.STARTING:
+        return None
+    changes = (status.condition(each).since for each in (ConditionType.SCHEDULED, ConditionType.MACHINE_READY))
+    return max(filter(None, changes), default=None)
+
+
+def _entered(status: Status, health: Health) -> datetime | None:
+    if health.state is State.GRACE:
+        return status.shutdown_requested
+    return _since(status, health) or status.condition(ConditionType.MACHINE_READY).since
+
+
+def _shortened(message: str) -> str:
+    """Return a message as one line; a long one loses its middle, because the cause comes last."""
+    return message if len(message) <= 320 else f"{message[:120]} … {message[-197:]}"

@@ -1,0 +1,174 @@
+"""The fields of each row."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import Literal, TypeAlias
+
+import msgspec
+
+from fivespot.contract import clean
+from fivespot.lending.status import read_instant
+
+from .past import NO_PAST
+
+State: TypeAlias = Literal[
+    "unknown", "down", "starting", "up", "grace", "draining", "error",
+    "active", "inactive", "forced-on", "forced-off", "unresolved",
+]  # fmt: skip
+"""The states of machines, then those of schedules."""
+
+
+class _Row(msgspec.Struct, frozen=True, gc=False, omit_defaults=True):
+    id: str
+
+
+class Removed(_Row, frozen=True, tag="removed"):
+    """Stands in for a row whose object was deleted."""
+
+
+class RowProblem(msgspec.Struct, frozen=True, gc=False):
+    """A :class:`~fivespot.lending.health.Problem`."""
+
+    code: str
+    severity: str
+    text: str
+
+
+class MachineRow(_Row, frozen=True, tag="machine"):
+    """A ScheduledMachine, by its status.
+
+    :param schedule: ``KIND/NAME``.
+    :param state: that of its health, or "error" with the problem Failed. ``lent`` and ``back`` then say where it is.
+    :param since: the beginning of a start or a shutdown; without a status, the creation of the object.
+    :param grace: ``gracefulShutdownTimeout``, or the manager's shortest grace if that is longer, in seconds.
+    :param drain: ``nodeDrainTimeout`` in seconds.
+    :param cleanup: the end of the grace period that is under way.
+    :param held: it stays as it is, because it is paused or its schedule gives no verdict.
+    :param cause: the control that outranks its schedule, as a value of :class:`~fivespot.lending.controls.Want`.
+    :param pinned: that control, or the pause, in words.
+    :param obstacle: why it is not launchable.
+    :param verdict: that of its schedule, as the controller last saw it.
+    :param late: the reason of condition Late, if that is True.
+    :param lateness: the message of that condition; without ``late`` it warns of a deadline that will be missed.
+    :param handback: with a deadline, the seconds from an announced close to the instants of a
+        :class:`~fivespot.forecast.lending.Shutdown`.
+    :param handback_close: the close for which status has ``handback_start`` and ``handback_deadline``.
+    :param reclaim: by whom, until when and why it is reclaimed; ``reclaim_end`` is None if that has no end.
+    :param set: the ScheduledMachineSet that it is a member of.
+    :param entered: the beginning of ``state``, for where ``past`` does not have it.
+    :param seen: what no status keeps, as far as this process saw it; the feed sets it.
+    """
+
+    namespace: str
+    name: str
+    cluster: str
+    schedule: str
+    phase: str
+    state: State
+    grace: int
+    drain: int
+    problems: tuple[RowProblem, ...] = ()
+    wanted: bool = False
+    lent: bool = False
+    back: bool = False
+    since: int | None = None
+    cleanup: int | None = None
+    ready: bool = False
+    held: bool = False
+    paused: bool = False
+    disabled: bool = False
+    cause: str = ""
+    pinned: str = ""
+    obstacle: str = ""
+    message: str = ""
+    verdict: bool | None = None
+    late: str = ""
+    late_since: int | None = None
+    lateness: str = ""
+    handback: tuple[int, ...] = ()
+    handback_close: int | None = None
+    handback_start: int | None = None
+    handback_deadline: int | None = None
+    reclaim: str = ""
+    reclaim_end: int | Literal["opening"] | None = None
+    set: str = ""
+    entered: int | None = None
+    held_since: int | None = None
+    past: msgspec.Raw = NO_PAST
+    seen: tuple[tuple[int, str], ...] = ()
+
+    @property
+    def unusual(self) -> str:
+        return "late" if self.late else "error" if self.state == "error" else "held" if self.held else ""
+
+
+class CapacityRow(MachineRow, frozen=True, tag="capacity"):
+    """An object that lends by scaling a target, which is given as ``KIND/NAME``."""
+
+    kind: str = ""
+    target: str = ""
+
+
+class ScheduleRow(_Row, frozen=True, tag="schedule"):
+    """A schedule of any kind, by the status fields of the provider contract."""
+
+    namespace: str
+    kind: str
+    name: str
+    state: State
+    reason: str
+    message: str
+    since: int | None = None
+    next: int | None = None
+    seen: tuple[tuple[int, str], ...] = ()
+
+    @property
+    def unusual(self) -> str:
+        return "" if self.state in ("active", "inactive") else self.state
+
+
+class Mark(msgspec.Struct, frozen=True, gc=False):
+    """A named time of a schedule."""
+
+    start: int
+    end: int
+    kind: Literal["day", "override", "horizon"]
+    label: str
+
+
+class RowOutlook(_Row, frozen=True, tag="outlook"):
+    """The forecast of a schedule.
+
+    :param end: the instant up to which it is known; 0 if there is no forecast.
+    :param beyond: the reason why no more is known.
+    :param margins: the parts of ``windows`` that are lead or lag time.
+    :param overrides: the times in which an override decides, with its verdict.
+    """
+
+    end: int
+    beyond: str
+    windows: Sequence[tuple[int, int]]
+    margins: Sequence[tuple[int, int]] = ()
+    overrides: Sequence[tuple[int, int, bool]] = ()
+    marks: Sequence[Mark] = ()
+    zone: str = ""
+
+
+Row: TypeAlias = MachineRow | ScheduleRow | RowOutlook | Removed
+
+
+def text(value: object) -> str:
+    """Return one printable line of at most 320 bytes; "" for anything but a string."""
+    return clean(value, 320) if isinstance(value, str) else ""
+
+
+def seconds(value: object) -> int | None:
+    """Convert an RFC 3339 instant to seconds since the epoch; None for anything else."""
+    return stamp(read_instant(value))
+
+
+def stamp(instant: datetime | None) -> int | None:
+    """Convert an instant, if there is one, to seconds since the epoch."""
+    return int(instant.timestamp()) if instant is not None else None

@@ -1,0 +1,82 @@
+"""The row of a schedule of any kind."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import msgspec
+
+from fivespot.contract import Resolved, cut_provider, read_provider
+from fivespot.providers.sdk.overrides import OVERRIDDEN
+from fivespot.runtime import Key, Object, Projection
+
+from .model import ScheduleRow, State, seconds, text
+
+
+class _Announcement(msgspec.Struct, rename="camel"):
+    next_transition_time: Any = None
+    observed_generation: Any = None
+    overrides: msgspec.Raw = msgspec.Raw()
+
+
+class _Schedule(msgspec.Struct):
+    spec: msgspec.Raw = msgspec.Raw()
+    status: _Announcement = msgspec.field(default_factory=_Announcement)
+
+
+_schedule: Final = msgspec.json.Decoder(_Schedule)
+
+
+def schedule_id(kind: str, key: Key) -> str:
+    """Return the id of a schedule's row."""
+    return f"{key.namespace}/{kind}/{key.name}"
+
+
+def schedule_row(kind: str, obj: Object) -> ScheduleRow:
+    """Read a schedule as the machine controller does. Never raises for what the object holds."""
+    head = obj.head
+    found = read_provider(obj.raw, name=head.name, generation=head.generation)
+    display = found.display
+    state: State
+    if not isinstance(found, Resolved):
+        state, message = "unresolved", text(found.message)
+    elif display.reason == OVERRIDDEN:
+        state, message = "forced-on" if found.active else "forced-off", display.message
+    else:
+        state, message = "active" if found.active else "inactive", display.message
+    return ScheduleRow(
+        id=schedule_id(kind, obj.key),
+        namespace=head.namespace,
+        kind=kind,
+        name=head.name,
+        state=state,
+        reason=display.reason,
+        message=message,
+        since=seconds(display.last_transition_time),
+        next=seconds(_read_schedule(obj.raw).status.next_transition_time),
+    )
+
+
+def forecast_inputs(row: ScheduleRow, obj: Object) -> object:
+    """Return a value that changes when a schedule's forecast may, and not with each of its transitions."""
+    body = _read_schedule(obj.raw)
+    # By content: after etcd is restored from a backup, a generation can come again with another spec.
+    content = hash((bytes(body.spec), bytes(body.status.overrides)))
+    return obj.head.uid, content, body.status.observed_generation, row.state == "unresolved"
+
+
+def _read_schedule(raw: bytes | msgspec.Raw) -> _Schedule:
+    try:
+        return _schedule.decode(raw)
+    except (msgspec.DecodeError, ValueError, RecursionError):
+        return _Schedule()
+
+
+def _keep_status(raw: bytes | msgspec.Raw) -> bytes:
+    kept = msgspec.json.decode(cut_provider(raw))
+    kept["status"]["nextTransitionTime"] = text(_read_schedule(raw).status.next_transition_time)
+    return msgspec.json.encode(kept)
+
+
+STATUS_ONLY: Final = Projection("schedule status", _keep_status, frozenset())
+"""For the kinds of other providers, whose specs may be large or hold credentials."""
