@@ -1,4 +1,4 @@
-"""Measure commands of the kubectl plugin from start to exit, on a real API server with one active machine.
+"""Measure commands of the kubectl plugin from start to exit, on a real API server with 40 active machines.
 
 Most of their time is the import of modules. The commands of several checkouts take turns.
 """
@@ -18,7 +18,9 @@ from ._manager import Build, add_build_options, builds, running
 from ._report import Row, parser, positive, progress, report
 from .footprint import NAMESPACE, Installation
 
-_COMMANDS = ("version", "why m0", "tree", "timeline m0")
+_COMMANDS = ("version", "why --help", "why m0", "tree", "report", "timeline m0", "reclaim --all --end")
+_BEFORE = {"reclaim --all --end": "reclaim --all --for 1h"}
+"""What runs before each start of a command, unmeasured, so that it has work to do."""
 
 
 def _run(build: Build, command: str, kubeconfig: Path) -> dict[str, float]:
@@ -41,6 +43,7 @@ def _cpu_of_children() -> float:
 def main() -> None:
     options = parser("plugin", __doc__)
     options.add_argument("--starts", type=positive, default=7, metavar="N", help="of each command (default: 7)")
+    options.add_argument("--machines", type=positive, default=40, metavar="N", help="(default: 40)")
     add_build_options(options)
     given = options.parse_args()
     measured = builds(given)
@@ -50,19 +53,21 @@ def main() -> None:
         with running(measured[0], account) as manager:
             objects = Installation(plane, manager)
             objects.add_schedules(["ManualSchedule"])
-            objects.scale(1)
+            objects.scale(given.machines)
         kubeconfig = plane.kubeconfig(plane.folder / "plugin.kubeconfig", namespace=NAMESPACE)
         for command in _COMMANDS:
             progress(f"fivespot {command}")
             for number in range(given.starts):
                 for build in reversed(measured) if number % 2 else measured:
+                    if command in _BEFORE:
+                        _run(build, _BEFORE[command], kubeconfig)
                     for figure, value in _run(build, command, kubeconfig).items():
                         found[f"{command}: {figure}"][build].append(value)
     rows: list[Row] = [
         {"what": what} | {str(build): median(values) for build, values in by_build.items()}
         for what, by_build in found.items()
     ]
-    report(given, f"medians of {given.starts} starts", rows)
+    report(given, f"{given.machines} machines, medians of {given.starts} starts", rows)
 
 
 if __name__ == "__main__":
