@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import atexit
 import difflib
+import gc
 import sys
 from importlib import import_module
 
@@ -129,6 +131,8 @@ def version() -> None:
 
 def main(name: str = "fivespot") -> None:
     """Entry point of the console script. Exit codes: 0 success, 1 failure, 2 unusable input."""
+    # Python would search all objects for cycles several times on its way out, in a quarter of a short command's time.
+    atexit.register(gc.freeze)
     try:
         cli(prog_name=name)
     except Exception as error:

@@ -4,22 +4,23 @@ from __future__ import annotations
 
 import re
 from datetime import UTC, date, datetime, timedelta
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fivespot.cli.zones import at_reading, local, stamp
-from fivespot.providers.sdk.override_spec import FOREVER, NEXT_TRANSITION
-from fivespot.providers.sdk.overrides import Until
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 from fivespot.schedule.durations import whole_seconds
 from fivespot.schedule.grammar import DAYS
 
+if TYPE_CHECKING:  # hold and reclaim need nothing else of the SDK
+    from fivespot.providers.sdk.overrides import Until
+
 _TIME: Final = re.compile(r"(?:([a-z]{3}) +)?([01]?[0-9]|2[0-3]):([0-5][0-9])", re.ASCII)
 _LONGEST: Final = timedelta(days=3660)
 _FORMS: Final = (
     'write a time of day such as 20:00, a weekday and a time such as "fri 20:00", a date such as 2027-03-12 or '
-    f'"2027-03-12 20:00", an instant such as 2027-03-12T19:00:00Z, {NEXT_TRANSITION} or {FOREVER}'
+    '"2027-03-12 20:00", an instant such as 2027-03-12T19:00:00Z, nextTransition or forever'
 )
 
 
@@ -32,7 +33,7 @@ def read_duration(text: str) -> timedelta:
     if not seconds:
         raise ConfigError(f"--for {text!r} is not a duration: write 90m, 2h, 2h30m or 3d")
     if seconds > _LONGEST.total_seconds():
-        raise ConfigError(f"--for {text} is more than ten years; write --until {FOREVER}")
+        raise ConfigError(f"--for {text} is more than ten years; write --until forever")
     return timedelta(seconds=seconds)
 
 
@@ -42,15 +43,15 @@ def read_until(text: str, now: datetime, zone: Zone | None) -> Until:
     :raises ConfigError: it cannot be read, it is past, or it has no offset and there is no zone.
     """
     written = " ".join(text.split())
-    if written.lower() == NEXT_TRANSITION.lower():
+    if written.lower() == "nexttransition":
         return "nextTransition"
-    if written.lower() == FOREVER:
+    if written.lower() == "forever":
         return "forever"
     end = _read(text, written, now, zone)
     if end <= now:
         raise ConfigError(f"--until {text} is in the past: it is {stamp(zone, now) if zone else rfc3339(now)}")
     if end - now > _LONGEST:
-        raise ConfigError(f"--until {text} is more than ten years ahead; write {FOREVER}")
+        raise ConfigError(f"--until {text} is more than ten years ahead; write forever")
     return end
 
 

@@ -2,30 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Container, Sequence
 from dataclasses import dataclass
-from typing import Any, Final
-
-import msgspec
 
 from fivespot.api import names
-from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
-from fivespot.cli.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE
+from fivespot.cli.cluster.kinds import OPTIONAL_KINDS
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.console import warn
-from fivespot.contract import clean
 from fivespot.contract.history import History, read_history
 from fivespot.contract.replica_time import ReplicaTime, read_replica_time
-from fivespot.controllers.scheduledmachineset import SETS, Account, read_ledger
-from fivespot.lending.status import text_at, value_at
+from fivespot.lending.kinds import MACHINES, OPTIONAL, Children, LendableKind
+from fivespot.lending.ledger import Account, read_ledger
+from fivespot.lending.status import Status, value_at
 from fivespot.runtime import ForbiddenError, Object, Resource
-from fivespot.runtime.errors import NotServedError, ProtocolError
+from fivespot.runtime.errors import NotServedError
 from fivespot.runtime.objects import Selector
-
-KINDS: Final[tuple[Resource, ...]] = (SCHEDULED_MACHINE.resource, SCHEDULED_CAPACITIES)
-"""The kinds with ``spec.schedule`` and ``status.history``. All but the first may be missing from a cluster."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +28,7 @@ class Record:
     :param history: of a set, the totals of its former hosts.
     """
 
-    kind: str
+    kind: LendableKind
     namespace: str
     name: str
     schedule: str
@@ -47,40 +39,24 @@ class Record:
     @property
     def known_as(self) -> set[str]:
         """``KIND/NAME`` of itself and of the objects that stand for it."""
-        return {f"{self.kind}/{self.name}", f"{names.SET_KIND}/{self.set_name}", self.schedule}
-
-
-class _Reference(msgspec.Struct):
-    kind: str = ""
-    name: str = ""
-
-
-class _Spec(msgspec.Struct):
-    schedule: _Reference = msgspec.field(default_factory=_Reference)
-
-
-class _Status(msgspec.Struct):
-    history: Any = None
-
-
-class _Body(msgspec.Struct):
-    spec: _Spec = msgspec.field(default_factory=_Spec)
-    status: _Status = msgspec.field(default_factory=_Status)
-
-
-_body: Final = msgspec.json.Decoder(_Body)
+        return {f"{self.kind.resource.kind}/{self.name}", f"{names.SET_KIND}/{self.set_name}", self.schedule}
 
 
 async def read_records(session: Session, namespace: str | None, selector: Selector) -> list[Record]:
     """List the objects of a namespace, or (None) of all, that have the labels, and the former hosts of sets."""
-    # Sets first: a member that is deleted between the two lists would otherwise count twice.
-    sets = await _if_possible(session, SETS, namespace, "their former hosts")
-    machines = await session.machines(namespace)
-    found: dict[str, Sequence[Object]] = {KINDS[0].kind: machines}
-    for resource in KINDS[1:]:
-        found[resource.kind] = await _if_possible(session, resource, namespace, "they")
-    records = [_record(kind, obj) for kind, each in found.items() for obj in each if selector.matches(obj.head.labels)]
-    return [*records, *_former_hosts(sets, {obj.head.uid for obj in machines}, selector)]
+    found: dict[LendableKind, Sequence[Object]] = {}
+    for kind in OPTIONAL.values():
+        what = "their former hosts" if kind.children is Children.MEMBERS else "they"
+        found[kind] = await _if_possible(session, kind.resource, namespace, what)
+    # After the sets: a member that is deleted between the two lists would otherwise count twice.
+    found[MACHINES] = await session.machines(namespace)
+    existing = {obj.head.uid for obj in found[MACHINES]}
+    records = (
+        _former_hosts(kind, obj, existing, selector) if kind.children is Children.MEMBERS else _own(kind, obj, selector)
+        for kind, objects in found.items()
+        for obj in objects
+    )
+    return [record for record in records if record is not None]
 
 
 async def read_named(session: Session, targets: Sequence[str], selector: Selector) -> list[Record]:
@@ -106,22 +82,19 @@ async def _if_possible(session: Session, resource: Resource, namespace: str | No
         return ()
 
 
-def _former_hosts(sets: Sequence[Object], existing: Container[str], selector: Selector) -> Iterator[Record]:
-    for obj in sets:
-        body, (namespace, name) = obj.decode(truncate=True), obj.key
-        template, account = value_at(body, "spec", "template"), read_ledger(body.get("status") or {}).without(existing)
-        labels = {**(value_at(template, "metadata", "labels") or {}), names.LABEL_SET: name}
-        if account is not None and selector.matches(labels):
-            schedule = "/".join(text_at(template, "spec", "schedule", field) for field in ("kind", "name"))
-            yield Record(names.SET_KIND, namespace, name, schedule, account, name)
+def _own(kind: LendableKind, obj: Object, selector: Selector) -> Record | None:
+    if not selector.matches(obj.head.labels):
+        return None
+    body = obj.decode(truncate=True)
+    stored, schedule = Status(body.get("status")).raw.get("history"), kind.schedule_of(obj.key.namespace, body).label
+    set_name = obj.head.labels.get(names.LABEL_SET, "")
+    return Record(kind, *obj.key, schedule, read_history(stored), set_name, read_replica_time(stored))
 
 
-def _record(kind: str, obj: Object) -> Record:
-    body = _Body()
-    with suppress(ProtocolError):
-        body = obj.decode_as(_body, truncate=True)
-    schedule = clean(f"{body.spec.schedule.kind}/{body.spec.schedule.name}", 320)
-    history, owner = read_history(body.status.history), obj.head.labels.get(names.LABEL_SET, "")
-    return Record(
-        kind, obj.head.namespace, obj.head.name, schedule, history, owner, read_replica_time(body.status.history)
-    )
+def _former_hosts(kind: LendableKind, obj: Object, existing: Container[str], selector: Selector) -> Record | None:
+    body, (namespace, name) = obj.decode(truncate=True), obj.key
+    account = read_ledger(Status(body.get("status")).raw).without(existing)
+    labels = {**(value_at(body, "spec", "template", "metadata", "labels") or {}), names.LABEL_SET: name}
+    if account is None or not selector.matches(labels):
+        return None
+    return Record(kind, namespace, name, kind.schedule_of(namespace, body).label, account, name)

@@ -10,17 +10,16 @@ from datetime import UTC, datetime, timedelta
 from functools import reduce
 from typing import Final
 
-from fivespot.api import names
-from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.contract.history import Totals
+from fivespot.lending.kinds import Children
 from fivespot.views.wording import natural
 
 from .records import Record
 
-_ROW_NAMES: Final = {names.KIND: "{0.name}", names.SET_KIND: "former hosts of {0.name}"}
+_ROW_NAMES: Final = {Children.MACHINE: "{0.name}", Children.MEMBERS: "former hosts of {0.name}"}
 
 GROUPS: Final[Mapping[str, Callable[[Record], str]]] = {
-    "machine": lambda record: _ROW_NAMES.get(record.kind, "{0.kind}/{0.name}").format(record),
+    "machine": lambda record: _ROW_NAMES.get(record.kind.children, "{0.kind.resource.kind}/{0.name}").format(record),
     "set": lambda record: record.set_name or "(none)",
     "schedule": lambda record: record.schedule,
     "namespace": lambda record: "",
@@ -95,13 +94,13 @@ def build_report(records: Sequence[Record], month: str | None, by: str, now: dat
 
 
 def _row(record: Record, month: str | None, start: datetime, now: datetime) -> Row:
-    history, objects = record.history, int(record.kind != names.SET_KIND)
+    history, objects = record.history, int(record.kind.children is not Children.MEMBERS)
     if history is None or (month is not None and f"{history.since:%Y-%m}" > month):
         return Row(record.namespace, record.name, objects, objects, None, Totals())
     chosen = (totals for name, totals in history.totals(now).items() if month in (None, name))
     total = reduce(Totals.plus, chosen, Totals())
     replicas = total.ready_seconds
-    if record.kind == SCHEDULED_CAPACITIES.kind:
+    if record.kind.children is Children.TARGET:
         months = record.replicas.seconds(now) if record.replicas else {}
         replicas = sum(seconds for name, seconds in months.items() if month in (None, name))
     return Row(record.namespace, record.name, objects, 0, max(history.since, start), total, replicas)

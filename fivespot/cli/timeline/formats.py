@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from fivespot.cli.timeline.days import ClockChange, DaySpan
 from fivespot.cli.zones import at_reading, local
 from fivespot.schedule import Zone
+
+if TYPE_CHECKING:  # the report uses these formats without the forecast
+    from fivespot.cli.timeline.days import ClockChange, DaySpan
 
 _SECOND: Final = timedelta(seconds=1)
 

@@ -1,12 +1,11 @@
 """The ScheduledMachineSet controller: ``hosts`` and ``member`` read, ``decide`` and ``turns`` plan, ``writes``,
-``status``, ``ledger`` and ``events`` say what is sent, and ``reconciler`` sends it.
+``status`` and ``events`` say what is sent, and ``reconciler`` sends it.
 
 Other packages import from this module alone. None of it is public API.
 """
 
 from .hosts import SETS, expand, read_set
-from .ledger import Account, read_ledger
 from .member import left_by_set, stopped_by_set
 from .reconciler import build
 
-__all__ = ["SETS", "Account", "build", "expand", "left_by_set", "read_ledger", "read_set", "stopped_by_set"]
+__all__ = ["SETS", "build", "expand", "left_by_set", "read_set", "stopped_by_set"]

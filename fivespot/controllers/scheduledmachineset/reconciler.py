@@ -16,6 +16,7 @@ from fivespot.api import Reason, names
 from fivespot.contract import clean
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Restrictions, conceal
+from fivespot.lending.ledger import Account, Ledger, account_of, read_ledger
 from fivespot.lending.servers import server_of
 from fivespot.runtime import (
     DONE,
@@ -51,7 +52,6 @@ from fivespot.runtime.telemetry import EventNote
 from . import events, writes
 from .decide import Action, Obstacle, Snapshot, Step, decide, is_over
 from .hosts import SETS, SetSpec, host_keys, read_set, server_keys
-from .ledger import Account, Ledger, account_of, read_ledger
 from .member import Member, Note, Stage, left_by_set, read_member
 from .status import build_status
 

@@ -10,7 +10,6 @@ import os
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
-from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from types import TracebackType
 from typing import Final, Self
@@ -275,6 +274,8 @@ async def _load_with_proxy(load: Load, environ: Mapping[str, str], now: datetime
 
 
 def default_user_agent() -> str:
+    from importlib.metadata import PackageNotFoundError, version  # noqa: PLC0415 - it loads email and zipfile
+
     try:
         return f"fivespot/{version('fivespot')}"
     except PackageNotFoundError:

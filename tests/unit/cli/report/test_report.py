@@ -14,6 +14,7 @@ from fivespot.cli.report.records import Record
 from fivespot.cli.report.rows import build_report
 from fivespot.contract.history import read_history
 from fivespot.contract.replica_time import advance_replica_time, read_replica_time
+from fivespot.lending.kinds import CAPACITIES, MACHINES
 from simulation.fleet import SWITCHES
 
 NOW = datetime(2027, 2, 1, 3, tzinfo=UTC)
@@ -21,7 +22,7 @@ NOW = datetime(2027, 2, 1, 3, tzinfo=UTC)
 
 def record(name, months="", *, namespace="a", schedule="Kind/nights", since="2026-12-05T00:00:00Z", **more):
     history = read_history({"since": since, "updated": "2027-01-31T22:00:00Z", "months": months, **more})
-    return Record("ScheduledMachine", namespace, name, schedule, history)
+    return Record(MACHINES, namespace, name, schedule, history)
 
 
 UP = {"wanted": "2027-01-31T22:00:00Z", "readySince": "2027-01-31T22:00:00Z"}
@@ -66,7 +67,7 @@ def test_the_replicas_of_a_capacity_count_in_the_month_in_which_they_were_ready(
     for at, ready in (("01-31T22", 40), ("01-31T23", None), ("02-01T01", 7)):
         now = datetime.fromisoformat(f"2027-{at}:00Z")
         stored = read_replica_time({"replicas": advance_replica_time(stored, ready, now)})
-    pool = replace(record("pool"), kind="ScheduledCapacity", replicas=stored)
+    pool = replace(record("pool"), kind=CAPACITIES, replicas=stored)
     report = build_report([pool, FLEET[1]], month, "machine", NOW)
     total = as_json(report)["total"]
     assert total["replicaHours"] == hours + total["hoursReady"]
