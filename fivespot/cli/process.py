@@ -35,7 +35,7 @@ from fivespot.runtime.clock import ThreadOffload, system_random
 from fivespot.runtime.errors import StopError
 from fivespot.runtime.manager import ControllerFactory, ControllerSettings
 from fivespot.runtime.manager import assemble as manager_on
-from fivespot.runtime.manager.election import LEASES
+from fivespot.runtime.manager.candidacy import LEASES
 from fivespot.runtime.manager.entrypoint import loop_factory, stop_on_signals, unless_stopped
 from fivespot.runtime.telemetry import tracer_from
 from fivespot.schedule.zones import TZDATA_RELEASE

@@ -34,7 +34,7 @@ from fivespot.controllers.scheduledmachine.report import reporter
 from fivespot.controllers.scheduledmachine.report.reporter import Reporter
 from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.providers.sdk import Verdict, broken_status
-from fivespot.providers.sdk import reconciler as provider_reconciler
+from fivespot.providers.sdk import reporter as provider_reporter
 from fivespot.providers.sdk.decider import Decider
 from fivespot.runtime import (
     Client,
@@ -251,7 +251,7 @@ def no_verdict_is_inactive(patch: pytest.MonkeyPatch) -> None:
     def closed(*rest: Any, **more: Any) -> dict[str, Any]:
         return {**broken_status(*rest, **more), "active": False}
 
-    patch.setattr(provider_reconciler, "broken_status", closed)
+    patch.setattr(provider_reporter, "broken_status", closed)
 
 
 def kill_switch_is_ignored(patch: pytest.MonkeyPatch) -> None:
@@ -351,12 +351,12 @@ def another_leaders_lease_is_released(patch: pytest.MonkeyPatch) -> None:
 
 
 def a_provider_reports_once(patch: pytest.MonkeyPatch) -> None:
-    write = provider_reconciler.ProviderReconciler._write
+    write = provider_reporter.ScheduleReporter._write
 
     async def first(self, obj, state, status, wanted):
         return await write(self, obj, state, status, status if "active" in status else wanted)
 
-    patch.setattr(provider_reconciler.ProviderReconciler, "_write", first)
+    patch.setattr(provider_reporter.ScheduleReporter, "_write", first)
 
 
 def every_child_is_an_orphan(patch: pytest.MonkeyPatch) -> None:

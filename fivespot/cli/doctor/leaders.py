@@ -12,8 +12,8 @@ from fivespot.cli.cluster.session import Session
 from fivespot.contract import clean
 from fivespot.lending.status import read_instant
 from fivespot.runtime import Key, NotFoundError
+from fivespot.runtime.manager.candidacy import LEASES
 from fivespot.runtime.manager.clock_skew import SKEW_LIMIT
-from fivespot.runtime.manager.election import LEASES
 from fivespot.runtime.manager.lease import ElectionTimings, Lease, read_lease
 from fivespot.views.checks.findings import CheckResult
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Callable, Mapping
-from contextlib import suppress
-from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final, Generic, TypeVar
 
@@ -17,62 +15,37 @@ from fivespot.runtime import (
     DONE,
     Key,
     ManagerContext,
-    NotFoundError,
     Object,
     Records,
     Result,
-    find_condition,
-    merge_diff,
 )
-from fivespot.runtime.backoff import Backoff
-from fivespot.runtime.errors import ProtocolError, StaleReadError
-from fivespot.runtime.objects import decode, members, rfc3339
-from fivespot.runtime.status_writer import StatusRules, StatusWriter, Written
-from fivespot.runtime.telemetry import EventNote
+from fivespot.runtime.errors import ProtocolError
+from fivespot.runtime.objects import decode, members
 from fivespot.runtime.turn_budget import TurnBudget
 from fivespot.schedule.work import SliceOver, work_slice
 
-from .calendar_end import with_calendar_end
 from .context import Context, NoDependencies
 from .decider import Decider, DecisionFailure, PreparedSpec
 from .definition import Provider
 from .dependencies import Dependencies
 from .due_batch import DueBatch
-from .events import ScheduleEvents, with_setter, with_switch
-from .kept_close import NOTHING_KNOWN, kept_close, with_kept_close
 from .object_state import Decision, ObjectState
 from .override_spec import read_records
 from .overrides import OverrideOutcome, apply_overrides
+from .reporter import ScheduleReporter
 from .requeue_delays import RequeueDelays
 from .status import (
     INVALID_SPEC,
-    OVERRIDE_HELD,
-    broken_status,
-    decided_status,
-    only_generations_differ,
-    only_messages_differ,
     override_patience,
     stored_active,
     stored_overridden,
     stored_since,
-    summary,
-    with_conditions,
 )
 from .verdict import Verdict
 
 _TURN_BYTES: Final = 65_536
 """Bytes of objects that are evaluated in one turn of the loop: some tens of ordinary schedules, or one of the largest
 that the definitions admit, whose evaluation takes a few hundredths of a second."""
-_MESSAGE_INTERVAL: Final = 300.0
-"""Seconds between writes that change nothing but a message, such as one with a measured value."""
-_STATUS: Final = StatusRules(
-    summary=summary,
-    corrections=Backoff(base=5.0, cap=300.0),  # C13
-    prompt_corrections=2,
-    spare_writes=9,
-    always=("active",),  # C9
-    unwritten_reason="StatusNotWritten",
-)
 
 _log = structlog.get_logger("fivespot.provider")
 
@@ -111,29 +84,13 @@ class ProviderReconciler(Generic[Spec]):
         self._get = get
         self._clock = context.clock
         self._delays = RequeueDelays(context.clock, context.rng, provider.poll)
-        self._plans = context.plans if context.settings.dry_run else None
         self._dependencies = dependencies
         self._decider = Decider(provider)
-        reporter = provider.reporter or ""
-        self._writer = StatusWriter(context, provider.resource, get, replace(_STATUS, reporter=reporter))
-        self._events = ScheduleEvents(provider.resource, context.events, reporter)
+        self._reporter = ScheduleReporter(provider, get, context)
         self._states = states
         # Decisions that wait for answers or read other objects cannot be made in a batch.
         self._due = DueBatch(context.clock, self._decide_due, self._spend) if provider.pure else None
         self._budget = TurnBudget(context.clock.monotonic, _TURN_BYTES)
-        labels = ("namespace", "name")
-        self._active = context.metrics.gauge(
-            f"{provider.metrics}_active", f"Whether a {provider.kind} is active.", labels, leader_only=True
-        )
-        self._transitions = context.metrics.counter(
-            f"{provider.metrics}_transitions_total", f"Changes of the verdict of a {provider.kind}.", labels
-        )
-        self._horizon = context.metrics.gauge(
-            "fivespot_calendar_end_timestamp_seconds",
-            "The time at which a schedule runs out of calendar data.",
-            ("kind", *labels),
-            leader_only=True,
-        )
 
     async def reconcile(self, key: Key) -> Result:
         obj = self._get(key)
@@ -151,8 +108,8 @@ class ProviderReconciler(Generic[Spec]):
         if failure is not None:
             if self._dependencies is not None:
                 self._dependencies.forget(key)
-            current = await self._not_ready(obj, state, status, failure, now)
-            waits = self._delays.held(state) if current else [self._delays.after_outdated_write()]
+            current = await self._reporter.not_ready(obj, state, status, failure, now)
+            waits = self._delays.until_write(state) if current else [self._delays.after_outdated_write()]
             return Result(requeue_after=min(waits, default=None), phase="Invalid")
         try:
             base, now = await self._base(key, state, status, now)
@@ -170,10 +127,10 @@ class ProviderReconciler(Generic[Spec]):
                 return Result(requeue_after=wait, phase="Failed")
         if outcome.verdict is None:
             assert isinstance(base, DecisionFailure)
-            await self._not_ready(obj, state, status, base, now, outcome)
+            await self._reporter.not_ready(obj, state, status, base, now, outcome)
             return Result(requeue_after=self._delays.after_failure(state, base, outcome, now), phase="Failed")
         verdict = outcome.verdict
-        if not await self._decided(obj, state, status, verdict, outcome, now, base):
+        if not await self._reporter.decided(obj, state, status, verdict, outcome, now, base):
             return Result(requeue_after=self._delays.after_outdated_write())
         if self._due is not None and isinstance(base, Verdict):
             self._due.add(key, base.until)
@@ -195,10 +152,7 @@ class ProviderReconciler(Generic[Spec]):
             prepared = self._decider.prepare(head.uid, head.generation, _spec(spec))
         except ProtocolError as error:
             prepared = PreparedSpec(head.uid, head.generation, failure=_undecodable(f"spec: {error}"))
-        if prepared.almanac is not None and prepared.almanac.horizon is not None:
-            self._horizon.child(self._provider.kind, key.namespace, key.name).set(prepared.almanac.horizon.timestamp())
-        else:
-            self._horizon.remove(self._provider.kind, key.namespace, key.name)
+        self._reporter.prepared(key, prepared)
         found.prepared, found.size, found.checksum = prepared, len(obj.raw), checksum
         # Failures of an earlier spec say nothing about this one.
         found.failures, found.failing, found.looked_ahead = 0, None, None
@@ -298,115 +252,13 @@ class ProviderReconciler(Generic[Spec]):
             self.state,
         )
 
-    async def _decided(
-        self,
-        obj: Object,
-        state: ObjectState,
-        status: Mapping[str, Any],
-        verdict: Verdict,
-        outcome: OverrideOutcome,
-        now: datetime,
-        base: Verdict | DecisionFailure,
-    ) -> bool:
-        """Report a verdict; False if the object has changed since it was read."""
-        key, generation, prepared = obj.key, obj.head.generation, state.prepared
-        announced = with_kept_close(status, verdict, base, outcome.records, now)
-        wanted = decided_status(
-            status, announced, generation=generation, now=now, records=outcome.records, advice=prepared.advice
-        )
-        base = with_calendar_end(base, outcome.records) if isinstance(base, Verdict) else base
-        conditions = base.conditions if isinstance(base, Verdict) else ()
-        wanted = with_conditions(wanted, self._provider.conditions, conditions, now)
-        before = stored_active(status)
-        written = await self._write(obj, state, status, {**wanted, **(base.status or {})})
-        if written is None:
-            return False
-        self._active.child(key.namespace, key.name).set(float(verdict.active))
-        if written.undone:
-            return True
-        answer = written.answer
-        if before is not None and before is not verdict.active:
-            self._transitions.child(key.namespace, key.name).inc()
-            edited = answer if status.get("observedGeneration") != generation else None
-            message = with_switch(verdict.message, edited, now)
-            self._events.record(obj, EventNote(reason=verdict.reason, message=message, warning=False))
-            _log.info(
-                "the verdict changed", kind=self._provider.kind, object=str(key), active=verdict.active,
-                reason=verdict.reason, message=verdict.message,
-            )  # fmt: skip
-        for condition in conditions if answer is not None else ():
-            if (find_condition(status.get("conditions"), condition.type) or {}).get("message") != condition.message:
-                self._events.record(obj, EventNote(reason=condition.reason, message=condition.message, warning=True))
-        for note in (*verdict.notes, *(with_setter(note, answer) for note in outcome.notes)):
-            self._events.record(obj, note)
-        return True
-
-    async def _not_ready(
-        self,
-        obj: Object,
-        state: ObjectState,
-        status: Mapping[str, Any],
-        failure: DecisionFailure,
-        now: datetime,
-        outcome: OverrideOutcome | None = None,
-    ) -> bool:
-        """Report a failure; False if the object has changed since it was read."""
-        wanted = broken_status(
-            status,
-            failure.reason,
-            failure.message,
-            generation=obj.head.generation,
-            now=now,
-            ready=failure.ready,
-            records=outcome.records if outcome is not None else None,
-        )
-        close = None
-        if self._provider.reads_schedules and stored_active(status):
-            close = kept_close(status, failure.doubt or NOTHING_KNOWN, outcome.records if outcome else (), now)
-        wanted = with_conditions(wanted, self._provider.conditions, close.conditions if close else (), now)
-        wanted = {**wanted, "nextTransitionTime": close and rfc3339(close.time), **(failure.status or {})}
-        written = await self._write(obj, state, status, wanted)
-        if written is None:
-            return False
-        if written.answer is not None and not only_messages_differ(status, wanted):
-            self._events.record(obj, EventNote(reason=failure.reason, message=failure.message, warning=True))
-            held = find_condition(wanted["conditions"], OVERRIDE_HELD)
-            if held is not None and stored_overridden(status):
-                self._events.record(obj, EventNote(reason=OVERRIDE_HELD, message=held["message"], warning=True))
-        for note in outcome.notes if outcome is not None else ():
-            self._events.record(obj, note)
-        return True
-
-    async def _write(
-        self, obj: Object, state: ObjectState, status: Mapping[str, Any], wanted: Mapping[str, Any]
-    ) -> Written | None:
-        """Write the status; None if the object has changed or is gone, which causes another run."""
-        if obj.head.deleting and only_generations_differ(status, wanted):
-            # The deletion is what made the new generation; the verdict is as true as it was.
-            wanted = status
-        if self._plans is not None:
-            self._plans.note(self._provider.name, obj.key, {"status": merge_diff(status, wanted)})
-
-        def interval() -> float:
-            return _MESSAGE_INTERVAL if only_messages_differ(status, wanted) else 0.0
-
-        with self._events.kept_back(), suppress(StaleReadError, NotFoundError):
-            return await self._writer.write(obj, state.status, status, wanted, interval=interval)
-        return None
-
     def forget(self, key: Key) -> None:
         """Remove what is kept of an object outside its record."""
         if self._due is not None:
             self._due.forget(key)
         if self._dependencies is not None:
             self._dependencies.forget(key)
-        self._active.remove(key.namespace, key.name)
-        self._horizon.remove(self._provider.kind, key.namespace, key.name)
-        if self._get(key) is None:
-            # A counter that began again in each term would hide flips from increase().
-            self._transitions.remove(key.namespace, key.name)
-        if self._plans is not None:
-            self._plans.forget(self._provider.name, key)
+        self._reporter.forget(key)
 
 
 _NO_CONTEXT: Final = Context("", "")

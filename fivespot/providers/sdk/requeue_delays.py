@@ -49,7 +49,7 @@ class RequeueDelays:
             waits += _seconds(now, base.again)
             if outcome.overridden:
                 waits += _seconds(now, base.until)
-        waits += self.held(state)
+        waits += self.until_write(state)
         if self._poll is not None:
             waits.append(self._poll * self._rng.uniform(0.9, 1.1))
         return min(waits)
@@ -69,13 +69,13 @@ class RequeueDelays:
         self, state: ObjectState, failure: DecisionFailure, outcome: OverrideOutcome, now: datetime
     ) -> float:
         """Return the delay after a failure that was reported."""
-        return min([self._retry(state, failure), *_seconds(now, outcome.again), *self.held(state)])
+        return min([self._retry(state, failure), *_seconds(now, outcome.again), *self.until_write(state)])
 
     def after_outdated_write(self) -> float:
         """Return the delay after a write to an object that had changed, in case its watch event never arrives."""
         return _OUTDATED_RETRY * self._rng.uniform(0.8, 1.2)
 
-    def held(self, state: ObjectState) -> list[float]:
+    def until_write(self, state: ObjectState) -> list[float]:
         """Return the delay until a status that was held back is written; empty if none was."""
         until = state.status.due
         return [max(until - self._clock.monotonic(), 0.0) + _MARGIN] if until is not None else []

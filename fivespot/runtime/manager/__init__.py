@@ -2,9 +2,10 @@
 
 from fivespot._deprecated import keep_old_names
 
+from .candidacy import ElectionSettings
 from .context import ControllerFactory, ControllerSettings, ManagerContext
 from .debug import PlanBook
-from .election import Election, ElectionSettings
+from .election import Election
 from .endpoints import Serving, ServingSettings
 from .entrypoint import assemble, open_manager, run
 from .health import Check, Connectivity, Health, HealthReport

@@ -18,8 +18,9 @@ from fivespot.runtime.telemetry.logs import LogLimiter, traceback_text
 
 from . import debug
 from .access_review import AccessReview
+from .candidacy import ElectionSettings
 from .context import ControllerFactory, ManagerContext
-from .election import Election, ElectionSettings
+from .election import Election
 from .endpoints import DebugView, Serving, ServingSettings
 from .gc_policy import CollectorPolicy
 from .health import Connectivity, Health
@@ -312,7 +313,7 @@ class Manager:
         if self.settings.strict:
             controller.strict = True
         if unwatched:
-            controller._wait_also_for(unwatched)
+            controller._sources.wait_also_for(unwatched)
         return controller
 
     def _start_controller(self, controller: Controller) -> None:

@@ -2,33 +2,30 @@
 
 from __future__ import annotations
 
-import asyncio
 import math
-from collections.abc import AsyncIterable, Awaitable, Callable, Container, Coroutine, Iterable
+from collections.abc import AsyncIterable, Awaitable, Callable, Container, Coroutine
 from contextlib import AbstractAsyncContextManager
-from contextvars import copy_context
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 import structlog
 
 from fivespot._deprecated import renamed
-from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.client.client import RunWrites
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import FivespotError
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key, KindState, Object, Resource
 from fivespot.runtime.telemetry import NULL_TRACER, Tracer
-from fivespot.runtime.telemetry.logs import traceback_text
 from fivespot.runtime.workqueue import Backoff, QueueMetrics, WorkQueue
 
 from .echoes import Echoes
+from .priority import INITIAL_PRIORITY, safe_priority
 from .reconciler import AnyReconciler, as_reconciler
 from .records import Records
 from .runner import ControllerMetrics, ReconcileRunner
-from .sources import InformerSource, KindSource, Source, SourceInformer, SourceKinds
+from .source_set import SourceSet
+from .sources import InformerSource, KindSource, SourceInformer, SourceKinds
 from .triggers import Mapper, Predicate, enqueue_self, owner_of
-from .unwatched import wait_for_unwatched
 from .workers import Workers
 
 if TYPE_CHECKING:
@@ -39,12 +36,6 @@ if TYPE_CHECKING:
 
 
 _log = structlog.get_logger(__name__)
-
-_REASONS_SHOWN = 5
-
-INITIAL_PRIORITY: Final = -100
-"""Priority of keys that are wanted because of objects that existed before the start, as in controller-runtime: a new
-object does not wait behind thousands of old ones. A priority from the controller's own function takes its place."""
 
 
 @renamed(chance="rng", not_ready="not_ready_reason", stale="stale_reason")
@@ -121,6 +112,7 @@ class Controller:
         self.workers = workers
         self.order = order
         self.queue = WorkQueue(name, clock=clock, rng=rng, backoff=backoff, metrics=queue_metrics)
+        self._priority_of = safe_priority(name, priority)
         self._runner = ReconcileRunner(
             name,
             as_reconciler(reconciler),
@@ -141,10 +133,7 @@ class Controller:
         self._per_object: Background | None = None
         self._lifespan: Lifespan | None = None
         self._own_informer: SourceInformer | None = None
-        self._priority = priority
-        self._sources: list[Source] = []
-        self._unwatched: list[SourceInformer] = []
-        self._attached = False
+        self._sources = SourceSet(name, clock)
         self._running = False
         self._at_start: list[Callable[[], None]] = []
         self._workers: Workers | None = None
@@ -152,7 +141,6 @@ class Controller:
         self._records = records
         # For each running key, the objects that were deleted during the run.
         self._deleted: dict[Key, list[str]] = {}
-        self._source_changed = asyncio.Event()
         if metrics is not None:
             metrics.workers(workers)
 
@@ -180,8 +168,8 @@ class Controller:
         :param gate: whether start and readiness wait for it; False for kinds that are named in users' objects.
         """
         deliver = partial(self.deliver, informer.resource.group_kind, mapper=mapper, predicate=predicate)
-        source = InformerSource(informer, deliver, self._source_changed.set, self._drop, gate=gate)
-        self._adopt(source)
+        source = InformerSource(informer, deliver, self._sources.changed.set, self._sources.remove, gate=gate)
+        self._sources.add(source)
         if self._kind is None and mapper is enqueue_self:
             self._kind, self._own_informer = informer.resource, informer
         return source
@@ -221,14 +209,14 @@ class Controller:
             gk,
             open_,
             partial(self.deliver, gk, mapper=mapper, predicate=predicate),
-            self._source_changed.set,
-            self._drop,
+            self._sources.changed.set,
+            self._sources.remove,
             gate=gate,
             required=required,
             on_change=on_change,
             version=version,
         )
-        self._adopt(source)
+        self._sources.add(source)
         return source
 
     def watches_stream(self, open_: Callable[[], AsyncIterable[Key]]) -> None:
@@ -275,7 +263,7 @@ class Controller:
         try:
             if predicate is None or predicate(change):
                 for key in mapper(change):
-                    if not self._echoes.hold(key, kind, change, predicate):
+                    if not self._echoes.defer(key, kind, change, predicate):
                         self.queue.add(key, priority=self._priority_of(key) or priority)
         except Exception as error:
             self._found_bug(error)
@@ -295,24 +283,17 @@ class Controller:
 
     def close_sources(self) -> None:
         """Close all sources of a controller that does not run any more."""
-        for source in list(self._sources):
-            source.close()
+        self._sources.close()
 
     @property
     def ready(self) -> bool:
         """Whether every gating source is synced; may be true of a standby that does not run."""
-        return not any(source.gate and source.not_ready_reason for source in self._sources)
+        return not self._sources.not_ready_reason()
 
     @property
     def not_ready_reason(self) -> str:
         """The sources that are waited for, and why; "" when ready."""
-        return self._not_ready_reason(self._sources)
-
-    @staticmethod
-    def _not_ready_reason(sources: Iterable[Source]) -> str:
-        reasons = [reason for source in sources if source.gate and (reason := source.not_ready_reason)]
-        more = len(reasons) - _REASONS_SHOWN
-        return "; ".join(reasons[:_REASONS_SHOWN]) + (f"; and {more} more" if more > 0 else "")
+        return self._sources.not_ready_reason()
 
     @property
     def first_pass_done(self) -> bool:
@@ -321,28 +302,15 @@ class Controller:
         Also true while a kind that it requires is not installed, because then there are no objects to run for.
         """
         over = self._workers is not None and self._workers.first_pass_done
-        return over or any(source.gate and source.kind_missing for source in self._sources)
+        return over or self._sources.kind_missing
 
     def stale_reason(self, limit: float) -> str:
         """Gating sources that have been unreadable for more than ``limit`` seconds, and why; "" when none."""
-        return self._stale_reason(self._sources, limit)
+        return self._sources.stale_reason(limit)
 
     def _readiness(self, limit: float, excused: Container[GroupKind]) -> str:
         """For the manager: why it is not ready or is stale, apart from informers of some kinds."""
-        sources = [each for each in self._sources if not each.status or each.status.resource.group_kind not in excused]
-        return self._not_ready_reason(sources) or self._stale_reason(sources, limit)
-
-    def _stale_reason(self, sources: Iterable[Source], limit: float) -> str:
-        now = self._clock.monotonic()
-        stale = [
-            f"{status.resource} has been unreadable for {now - status.error_since:.0f} s: {status.last_error}"
-            for source in sources
-            if source.gate and (status := source.status) is not None
-            if status.error_since is not None and now - status.error_since > limit
-        ]
-        if self._lifespan is not None and (failing := self._lifespan.failing_reason(limit)):
-            stale.insert(0, failing)
-        return "; ".join(stale[:_REASONS_SHOWN])
+        return self._sources.not_ready_reason(excused) or self._sources.stale_reason(limit, excused)
 
     # Running
 
@@ -370,54 +338,23 @@ class Controller:
         if self.queue.closed:
             self.queue.reopen()
         try:
-            self._attached = True
-            for source in list(self._sources):
-                source.attach()
-            await self._wait_for_sources()
+            self._sources.attach()
+            await self._sources.wait(self._start_within)
             if self._records is not None:
                 self._records.clear()
             for begin in self._at_start:
                 begin()
             self._workers = Workers(self.name, self.workers, self.queue, self._run_key)
             _log.info("controller started", controller=self.name, workers=self.workers, keys=len(self.queue))
-            async with asyncio.TaskGroup() as group:
-                beside = [group.create_task(work()) for work in self._beside]
-                try:
-                    await asyncio.wait({self._workers.start(group, copy_context())})
-                finally:
-                    # Before the group cancels the workers: a closed queue tells them a stop from a cancellation inside
-                    # a run, and no key can be taken from it even by a run that swallows its cancellation.
-                    self.queue.shut_down()
-                    for task in beside:
-                        task.cancel()
+            await self._workers.run(self._beside)
         finally:
-            self._attached = False
             self._workers = None
             self._echoes = Echoes(self.name)
             self._deleted.clear()
-            for source in self._sources:
-                source.detach()
+            self._sources.detach()
             self.queue.shut_down()
         if self._bug is not None:
             raise self._bug
-
-    async def _wait_for_sources(self) -> None:
-        if not self._all_delivered() and self.not_ready_reason:
-            _log.info("waiting for sources", controller=self.name, waiting_for=self.not_ready_reason)
-        try:
-            async with asyncio.timeout(None if math.isinf(self._start_within) else self._start_within) as limit:
-                if self._unwatched:
-                    await wait_for_unwatched(self.name, self._unwatched, self._clock)
-                while not self._all_delivered():
-                    self._source_changed.clear()
-                    await self._source_changed.wait()
-        except TimeoutError:
-            if not limit.expired():
-                raise
-            _log.warning("starting before all sources are read", controller=self.name, missing=self.not_ready_reason)
-
-    def _all_delivered(self) -> bool:
-        return all(source.delivered for source in self._sources if source.gate)
 
     async def _run_key(self, key: Key, writes: RunWrites) -> None:
         if self._per_object is not None:
@@ -433,11 +370,6 @@ class Controller:
             self.enqueue(key)
 
     # Internals
-
-    def _wait_also_for(self, informers: Iterable[SourceInformer]) -> None:
-        """For the manager, with those that the factory opened and did not subscribe to."""
-        optional = {each.status.resource for each in self._sources if not each.gate and each.status}
-        self._unwatched += [each for each in informers if each.resource not in optional]
 
     def _background(self) -> Background:
         from .background import Background  # noqa: PLC0415 - few controllers need it
@@ -455,6 +387,7 @@ class Controller:
         from .lifespan import Lifespan  # noqa: PLC0415 - few controllers need it
 
         self._lifespan = Lifespan(open_, entered, clock=self._clock, rng=self._rng, timeout=self._run_limit)
+        self._sources.other_failure = self._lifespan.failing_reason
 
     def _is_bug(self, error: BaseException) -> bool:
         return self.strict and not isinstance(error, (FivespotError, TimeoutError))
@@ -463,29 +396,3 @@ class Controller:
         if self._bug is None and self._is_bug(error):
             self._bug = error
             self.queue.shut_down()
-
-    def _priority_of(self, key: Key) -> int:
-        if self._priority is None:
-            return 0
-        try:
-            return int(self._priority(key))
-        except CALLBACK_ERRORS as error:
-            # User code. A key with the wrong priority is better than a lost change.
-            _log.error(
-                "the priority function failed",
-                controller=self.name,
-                namespace=key.namespace,
-                name=key.name,
-                exception=traceback_text(error),
-            )
-            return 0
-
-    def _adopt(self, source: Source) -> None:
-        self._sources.append(source)
-        if self._attached:
-            source.attach()
-
-    def _drop(self, source: Source) -> None:
-        if source in self._sources:
-            self._sources.remove(source)
-        self._source_changed.set()

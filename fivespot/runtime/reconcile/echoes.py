@@ -21,7 +21,7 @@ _MOST: Final = 16
 """Changes that are told apart in one run. Further ones cause another run even if they are its own."""
 
 
-class _Held(NamedTuple):
+class _Deferred(NamedTuple):
     """What decides about a change.
 
     :param status_of: the kind, if nothing changed but the status of the key's own object.
@@ -41,40 +41,40 @@ class Echoes:
 
     def __init__(self, writer: str) -> None:
         self._writer = writer
-        self._held: dict[Key, set[_Held]] = {}
+        self._deferred: dict[Key, set[_Deferred]] = {}
         self._failed: dict[Key, GroupKind] = {}
 
-    def hold(self, key: Key, kind: GroupKind, change: Change, predicate: Predicate | None) -> bool:
+    def defer(self, key: Key, kind: GroupKind, change: Change, predicate: Predicate | None) -> bool:
         """Take a change that has passed its predicate; False if it needs a run for certain."""
-        held = self._held.get(key)
-        if held is None:
+        deferred = self._deferred.get(key)
+        if deferred is None:
             return self._failed.get(key) == kind and _only_status(key, change)
         status_of, versions = kind if _only_status(key, change) else None, None
-        if len(held) >= _MOST:
+        if len(deferred) >= _MOST:
             if status_of is None:
                 return False
         elif not change.own and change.type is not ChangeType.DELETED and self._writer in dropped_writers(predicate):
             versions = (change.old.head.version if change.old is not None else 0, change.head.version)
-        held.add(_Held(change.head.uid, status_of, versions))
+        deferred.add(_Deferred(change.head.uid, status_of, versions))
         return True
 
     def begin_run(self, key: Key) -> None:
-        self._held[key] = set()
+        self._deferred[key] = set()
 
     def keep_only(self, key: Key, uid: str) -> None:
-        """Drop the changes that are held for a running key, except those of one object."""
-        if held := self._held.get(key):
-            self._held[key] = {each for each in held if each.uid == uid}
+        """Drop the changes that are deferred for a running key, except those of one object."""
+        if deferred := self._deferred.get(key):
+            self._deferred[key] = {each for each in deferred if each.uid == uid}
 
     def end_run(self, key: Key, writes: RunWrites, *, failed: bool) -> bool:
-        """Return whether a change that was held needs another run."""
-        held = self._held.pop(key)
+        """Return whether a change that was deferred needs another run."""
+        deferred = self._deferred.pop(key)
         if failed and key in writes.statuses:
             kind = self._failed[key] = writes.statuses[key].group_kind
-            held = {each for each in held if each.status_of != kind}
+            deferred = {each for each in deferred if each.status_of != kind}
         else:
             self._failed.pop(key, None)
-        return any(each.versions is None or (each.uid, *each.versions) not in writes.updates for each in held)
+        return any(each.versions is None or (each.uid, *each.versions) not in writes.updates for each in deferred)
 
 
 def _only_status(key: Key, change: Change) -> bool:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
-from contextvars import Context
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from contextvars import Context, copy_context
+from typing import Any
 
 import structlog
 
@@ -32,7 +33,20 @@ class Workers:
     def first_pass_done(self) -> bool:
         return self._first_pass is None
 
-    def start(self, group: asyncio.TaskGroup, context: Context) -> asyncio.Task[None]:
+    async def run(self, beside: Iterable[Callable[[], Coroutine[Any, Any, None]]]) -> None:
+        """Work until cancelled, or until the queue is closed. The tasks of ``beside`` run for as long."""
+        async with asyncio.TaskGroup() as group:
+            tasks = [group.create_task(work()) for work in beside]
+            try:
+                await asyncio.wait({self._start(group, copy_context())})
+            finally:
+                # Before the group cancels the workers: a closed queue tells them a stop from a cancellation inside a
+                # run, and no key can be taken from it even by a run that swallows its cancellation.
+                self._queue.shut_down()
+                for task in tasks:
+                    task.cancel()
+
+    def _start(self, group: asyncio.TaskGroup, context: Context) -> asyncio.Task[None]:
         """Start a worker. It ends only when the queue is closed, which ends all of them."""
         self._started += 1
         name = f"{self._name} worker {self._started}"
@@ -52,7 +66,7 @@ class Workers:
                 try:
                     # Workers start on demand: one for each waiting key, and one to wait for the next.
                     while self._started < self._limit and self._started <= self._busy + len(self._queue):
-                        _ = self.start(group, context)
+                        _ = self._start(group, context)
                     await self._run_key(key, writes)
                 finally:
                     self._busy -= 1

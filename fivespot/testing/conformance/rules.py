@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Final, TypeAlias
 
-from . import checks, crd_checks, invariants, surroundings
+from . import boundary_checks, checks, crd_checks, invariants, surroundings
 from .harness import Harness
 from .history import Observation
 from .invariants import check_histories
@@ -140,7 +140,7 @@ RULES: Final = (
         "C8",
         "Requeue for the instant itself rather than the next poll, and announce it in status.nextTransitionTime.",
         CheckPhase.LIVE,
-        checks.check_boundary,
+        boundary_checks.check_boundary,
     ),
     ConformanceRule(
         "first-write",

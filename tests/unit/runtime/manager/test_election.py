@@ -606,7 +606,7 @@ async def test_a_holder_with_other_reconcilers_or_none_named_is_stood_by_for_wit
 async def test_a_steady_leader_sends_one_write_per_retry_period_and_reads_nothing(stage: Stage) -> None:
     client = stage.server.client()
     election = stage.process("a")
-    election._client = client
+    election._candidacy._client = client
     task = stage.start(election, "a")
     async with stopping(task):
         await asyncio.sleep(100.5)

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import structlog
 
-from fivespot.runtime.reconcile import controller, runner
+from fivespot.runtime.reconcile import controller, priority, runner, source_set
 
 
 @pytest.fixture(autouse=True)
@@ -21,6 +21,6 @@ def logged(monkeypatch: pytest.MonkeyPatch) -> list[MutableMapping[str, Any]]:
         wrapper_class=structlog.make_filtering_bound_logger(0),
         cache_logger_on_first_use=False,
     )
-    for module in (controller, runner):
+    for module in (controller, priority, source_set, runner):
         monkeypatch.setattr(module, "_log", logger)
     return capture.entries

@@ -1,0 +1,200 @@
+"""Report the decisions of a provider: status, events and metrics."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from datetime import datetime
+from typing import Any, Final
+
+import structlog
+
+from fivespot.runtime import (
+    Key,
+    ManagerContext,
+    NotFoundError,
+    Object,
+    find_condition,
+    merge_diff,
+)
+from fivespot.runtime.backoff import Backoff
+from fivespot.runtime.errors import StaleReadError
+from fivespot.runtime.objects import rfc3339
+from fivespot.runtime.status_writer import StatusRules, StatusWriter, Written
+from fivespot.runtime.telemetry import EventNote
+
+from .calendar_end import with_calendar_end
+from .decider import DecisionFailure, PreparedSpec
+from .definition import Provider
+from .events import ScheduleEvents, with_setter, with_switch
+from .kept_close import NOTHING_KNOWN, kept_close, with_kept_close
+from .object_state import ObjectState
+from .overrides import OverrideOutcome
+from .status import (
+    OVERRIDE_HELD,
+    broken_status,
+    decided_status,
+    only_generations_differ,
+    only_messages_differ,
+    stored_active,
+    stored_overridden,
+    summary,
+    with_conditions,
+)
+from .verdict import Verdict
+
+_MESSAGE_INTERVAL: Final = 300.0
+"""Seconds between writes that change nothing but a message, such as one with a measured value."""
+_STATUS: Final = StatusRules(
+    summary=summary,
+    corrections=Backoff(base=5.0, cap=300.0),  # C13
+    prompt_corrections=2,
+    spare_writes=9,
+    always=("active",),  # C9
+    unwritten_reason="StatusNotWritten",
+)
+
+
+_log = structlog.get_logger("fivespot.provider")
+
+
+class ScheduleReporter:
+    """Reports for one kind of schedule.
+
+    :param get: returns the cached object of a key.
+    """
+
+    def __init__(self, provider: Provider[Any], get: Callable[[Key], Object | None], context: ManagerContext) -> None:
+        self._provider = provider
+        self._get = get
+        self._plans = context.plans if context.settings.dry_run else None
+        reporter = provider.reporter or ""
+        self._writer = StatusWriter(context, provider.resource, get, replace(_STATUS, reporter=reporter))
+        self._events = ScheduleEvents(provider.resource, context.events, reporter)
+        labels = ("namespace", "name")
+        self._active = context.metrics.gauge(
+            f"{provider.metrics}_active", f"Whether a {provider.kind} is active.", labels, leader_only=True
+        )
+        self._transitions = context.metrics.counter(
+            f"{provider.metrics}_transitions_total", f"Changes of the verdict of a {provider.kind}.", labels
+        )
+        self._horizon = context.metrics.gauge(
+            "fivespot_calendar_end_timestamp_seconds",
+            "The time at which a schedule runs out of calendar data.",
+            ("kind", *labels),
+            leader_only=True,
+        )
+
+    def prepared(self, key: Key, prepared: PreparedSpec) -> None:
+        """Show when the calendar of a new spec ends."""
+        if prepared.almanac is not None and prepared.almanac.horizon is not None:
+            self._horizon.child(self._provider.kind, key.namespace, key.name).set(prepared.almanac.horizon.timestamp())
+        else:
+            self._horizon.remove(self._provider.kind, key.namespace, key.name)
+
+    async def decided(
+        self,
+        obj: Object,
+        state: ObjectState,
+        status: Mapping[str, Any],
+        verdict: Verdict,
+        outcome: OverrideOutcome,
+        now: datetime,
+        base: Verdict | DecisionFailure,
+    ) -> bool:
+        """Report a verdict; False if the object has changed since it was read."""
+        key, generation, prepared = obj.key, obj.head.generation, state.prepared
+        announced = with_kept_close(status, verdict, base, outcome.records, now)
+        wanted = decided_status(
+            status, announced, generation=generation, now=now, records=outcome.records, advice=prepared.advice
+        )
+        base = with_calendar_end(base, outcome.records) if isinstance(base, Verdict) else base
+        conditions = base.conditions if isinstance(base, Verdict) else ()
+        wanted = with_conditions(wanted, self._provider.conditions, conditions, now)
+        before = stored_active(status)
+        written = await self._write(obj, state, status, {**wanted, **(base.status or {})})
+        if written is None:
+            return False
+        self._active.child(key.namespace, key.name).set(float(verdict.active))
+        if written.undone:
+            return True
+        answer = written.answer
+        if before is not None and before is not verdict.active:
+            self._transitions.child(key.namespace, key.name).inc()
+            edited = answer if status.get("observedGeneration") != generation else None
+            message = with_switch(verdict.message, edited, now)
+            self._events.record(obj, EventNote(reason=verdict.reason, message=message, warning=False))
+            _log.info(
+                "the verdict changed", kind=self._provider.kind, object=str(key), active=verdict.active,
+                reason=verdict.reason, message=verdict.message,
+            )  # fmt: skip
+        for condition in conditions if answer is not None else ():
+            if (find_condition(status.get("conditions"), condition.type) or {}).get("message") != condition.message:
+                self._events.record(obj, EventNote(reason=condition.reason, message=condition.message, warning=True))
+        for note in (*verdict.notes, *(with_setter(note, answer) for note in outcome.notes)):
+            self._events.record(obj, note)
+        return True
+
+    async def not_ready(
+        self,
+        obj: Object,
+        state: ObjectState,
+        status: Mapping[str, Any],
+        failure: DecisionFailure,
+        now: datetime,
+        outcome: OverrideOutcome | None = None,
+    ) -> bool:
+        """Report a failure; False if the object has changed since it was read."""
+        wanted = broken_status(
+            status,
+            failure.reason,
+            failure.message,
+            generation=obj.head.generation,
+            now=now,
+            ready=failure.ready,
+            records=outcome.records if outcome is not None else None,
+        )
+        close = None
+        if self._provider.reads_schedules and stored_active(status):
+            close = kept_close(status, failure.doubt or NOTHING_KNOWN, outcome.records if outcome else (), now)
+        wanted = with_conditions(wanted, self._provider.conditions, close.conditions if close else (), now)
+        wanted = {**wanted, "nextTransitionTime": close and rfc3339(close.time), **(failure.status or {})}
+        written = await self._write(obj, state, status, wanted)
+        if written is None:
+            return False
+        if written.answer is not None and not only_messages_differ(status, wanted):
+            self._events.record(obj, EventNote(reason=failure.reason, message=failure.message, warning=True))
+            kept = find_condition(wanted["conditions"], OVERRIDE_HELD)
+            if kept is not None and stored_overridden(status):
+                self._events.record(obj, EventNote(reason=OVERRIDE_HELD, message=kept["message"], warning=True))
+        for note in outcome.notes if outcome is not None else ():
+            self._events.record(obj, note)
+        return True
+
+    async def _write(
+        self, obj: Object, state: ObjectState, status: Mapping[str, Any], wanted: Mapping[str, Any]
+    ) -> Written | None:
+        """Write the status; None if the object has changed or is gone, which causes another run."""
+        if obj.head.deleting and only_generations_differ(status, wanted):
+            # The deletion is what made the new generation; the verdict is as true as it was.
+            wanted = status
+        if self._plans is not None:
+            self._plans.note(self._provider.name, obj.key, {"status": merge_diff(status, wanted)})
+
+        def interval() -> float:
+            return _MESSAGE_INTERVAL if only_messages_differ(status, wanted) else 0.0
+
+        with self._events.kept_back(), suppress(StaleReadError, NotFoundError):
+            return await self._writer.write(obj, state.status, status, wanted, interval=interval)
+        return None
+
+    def forget(self, key: Key) -> None:
+        """Remove the metrics and the plan of an object."""
+        self._active.remove(key.namespace, key.name)
+        self._horizon.remove(self._provider.kind, key.namespace, key.name)
+        if self._get(key) is None:
+            # A counter that began again in each term would hide flips from increase().
+            self._transitions.remove(key.namespace, key.name)
+        if self._plans is not None:
+            self._plans.forget(self._provider.name, key)

@@ -1,0 +1,115 @@
+"""All sources of one controller: whether it may start, whether it is ready, and what it waits for."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Callable, Container, Iterable
+from typing import Final
+
+import structlog
+
+from fivespot.runtime.clock import Clock
+from fivespot.runtime.objects import GroupKind
+
+from .sources import Source, SourceInformer
+from .unwatched import wait_for_unwatched
+
+_REASONS_SHOWN: Final = 5
+
+_log = structlog.get_logger(__name__)
+
+
+class SourceSet:
+    """The sources of a controller. They may be added and closed at any time.
+
+    :ivar changed: to be set when the state of a source changes.
+    :ivar other_failure: says what else the controller needs and has lacked for so many seconds, such as its lifespan.
+    """
+
+    def __init__(self, controller: str, clock: Clock) -> None:
+        self.changed = asyncio.Event()
+        self.other_failure: Callable[[float], str] = lambda limit: ""
+        self._controller = controller
+        self._clock = clock
+        self._sources: list[Source] = []
+        self._unwatched: list[SourceInformer] = []
+        self._attached = False
+
+    def add(self, source: Source) -> None:
+        self._sources.append(source)
+        if self._attached:
+            source.attach()
+
+    def remove(self, source: Source) -> None:
+        """Forget a source that was closed."""
+        if source in self._sources:
+            self._sources.remove(source)
+        self.changed.set()
+
+    def wait_also_for(self, informers: Iterable[SourceInformer]) -> None:
+        """Have the start wait for informers that are no source, unless a source of their resource does not gate."""
+        optional = {each.status.resource for each in self._sources if not each.gate and each.status}
+        self._unwatched += [each for each in informers if each.resource not in optional]
+
+    def attach(self) -> None:
+        self._attached = True
+        for source in list(self._sources):
+            source.attach()
+
+    def detach(self) -> None:
+        self._attached = False
+        for source in self._sources:
+            source.detach()
+
+    def close(self) -> None:
+        for source in list(self._sources):
+            source.close()
+
+    async def wait(self, limit: float) -> None:
+        """Wait until every gating source has delivered all its objects, but at most so many seconds."""
+        if not self._all_delivered() and (reason := self.not_ready_reason()):
+            _log.info("waiting for sources", controller=self._controller, waiting_for=reason)
+        try:
+            async with asyncio.timeout(None if math.isinf(limit) else limit) as timeout:
+                if self._unwatched:
+                    await wait_for_unwatched(self._controller, self._unwatched, self._clock)
+                while not self._all_delivered():
+                    self.changed.clear()
+                    await self.changed.wait()
+        except TimeoutError:
+            if not timeout.expired():
+                raise
+            missing = self.not_ready_reason()
+            _log.warning("starting before all sources are read", controller=self._controller, missing=missing)
+
+    @property
+    def kind_missing(self) -> bool:
+        """Whether a kind that the controller requires is not installed."""
+        return any(source.kind_missing for source in self._gating())
+
+    def not_ready_reason(self, excused: Container[GroupKind] = ()) -> str:
+        """The gating sources that are not synced, and why; "" when there is none."""
+        reasons = [reason for source in self._gating(excused) if (reason := source.not_ready_reason)]
+        more = len(reasons) - _REASONS_SHOWN
+        return "; ".join(reasons[:_REASONS_SHOWN]) + (f"; and {more} more" if more > 0 else "")
+
+    def stale_reason(self, limit: float, excused: Container[GroupKind] = ()) -> str:
+        """The gating sources that have been unreadable for more than ``limit`` seconds, and why."""
+        now = self._clock.monotonic()
+        stale = [
+            f"{status.resource} has been unreadable for {now - status.error_since:.0f} s: {status.last_error}"
+            for source in self._gating(excused)
+            if (status := source.status) is not None
+            if status.error_since is not None and now - status.error_since > limit
+        ]
+        if failure := self.other_failure(limit):
+            stale.insert(0, failure)
+        return "; ".join(stale[:_REASONS_SHOWN])
+
+    def _gating(self, excused: Container[GroupKind] = ()) -> list[Source]:
+        gating = (each for each in self._sources if each.gate)
+        return [each for each in gating if not (excused and each.status and each.status.resource.group_kind in excused)]
+
+    def _all_delivered(self) -> bool:
+        return all(source.delivered for source in self._gating())

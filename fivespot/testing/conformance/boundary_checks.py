@@ -1,0 +1,108 @@
+"""The check that a verdict changes at the instant that its spec gives, and the steps that it shares."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from datetime import datetime
+from typing import Final
+
+from fivespot.providers.sdk.status import stored_instant
+from fivespot.runtime import InvalidError, Key
+from fivespot.runtime.objects import rfc3339
+
+from .harness import Harness, InconclusiveError, NoVerdictError, ViolationError
+from .history import Observation
+from .subject import BoundarySpec
+
+_LATE: Final = 2.0
+"""Seconds by which a flip may miss its boundary."""
+_FAR: Final = 30.0
+"""Seconds until a boundary beyond which it is not waited for."""
+
+
+async def check_boundary(harness: Harness) -> str | None:
+    boundaries = {True: harness.subject.boundary, False: harness.subject.opening}
+    if not any(boundaries.values()):
+        raise InconclusiveError("no spec was given that ends within seconds")
+    # At the same time, and both to their end, so that a violation of either is reported.
+    results = await asyncio.gather(
+        *(
+            follow(harness, boundary, active)
+            for follow in (_follow_boundary, _follow_edited_boundary)
+            for active, boundary in boundaries.items()
+            if boundary
+        ),
+        return_exceptions=True,
+    )
+    errors = [result for result in results if isinstance(result, BaseException)]
+    if errors:
+        raise min(errors, key=lambda error: isinstance(error, InconclusiveError))
+    return "; ".join(str(each) for each in results if each) + (
+        "" if boundaries[False] else "; no spec was given that opens within seconds"
+    )
+
+
+async def _before_boundary(
+    harness: Harness, name: str, boundary: BoundarySpec, active: bool
+) -> tuple[Key, Observation, datetime]:
+    """Create an object whose verdict ends within seconds, and wait for that verdict."""
+    spec, ends = boundary(harness.clock.now())
+    ahead = (ends - harness.clock.now()).total_seconds()
+    if ahead > _FAR:
+        raise InconclusiveError(f"the spec given ends only after {ahead:.0f} s")
+    key = await harness.create(name, active=active, spec=spec, ends=ends)
+    try:
+        return key, await harness.verdict(key, active), ends
+    except NoVerdictError as error:
+        raise InconclusiveError(f"the boundary passed before the first verdict: {error}") from None
+
+
+async def changes_at(harness: Harness, key: Key, ends: datetime, *, to: bool) -> bool:
+    ahead = max((ends - harness.clock.now()).total_seconds(), 0.0)
+    return await harness.until(key, lambda seen: seen.active is to, ahead + harness.timing.settle) is not None
+
+
+async def _follow_boundary(harness: Harness, boundary: BoundarySpec, active: bool) -> str:
+    key, before, ends = await _before_boundary(harness, "boundary" if active else "opening", boundary, active)
+    state = "inactive" if active else "active"
+    announced = before.status.get("nextTransitionTime")
+    if not await changes_at(harness, key, ends, to=not active):
+        raise ViolationError(f"it did not become {state} at {rfc3339(ends)}; {harness.describe(key)}")
+    first = next(seen for seen in harness.record(key).seen if seen.active is (not active))
+    late = (first.wall - ends).total_seconds()
+    if abs(late) > _LATE:
+        raise ViolationError(f"it became {state} {late:+.1f} s from {rfc3339(ends)}, by the local clock")
+    if announced is None:
+        return "the boundary was not announced in nextTransitionTime"
+    instant = stored_instant(before.status, "nextTransitionTime")
+    if instant is None or abs(instant.timestamp() - ends.timestamp()) > 1.0:
+        raise ViolationError(f"the boundary at {rfc3339(ends)} was announced as {announced}")
+    return f"{late * 1000:.0f} ms after the boundary"
+
+
+async def _follow_edited_boundary(harness: Harness, boundary: BoundarySpec, active: bool) -> str:
+    """Follow a boundary that an object gets by an edit. What keeps that from being judged is reported elsewhere."""
+    key = await harness.create("edited-boundary" if active else "edited-opening", active=active)
+    with suppress(InconclusiveError, InvalidError):
+        await harness.verdict(key, active)
+        spec, ends = boundary(harness.clock.now())
+        if (ends - harness.clock.now()).total_seconds() > _FAR:
+            return ""
+        await harness.respecify(key, spec, active=active, ends=ends)
+        if not await changes_at(harness, key, ends, to=not active):
+            raise ViolationError(
+                f"it missed the boundary at {rfc3339(ends)} that an edit of the spec gave it; {harness.describe(key)}"
+            )
+    return ""
+
+
+async def pending_boundary(harness: Harness, active: bool) -> tuple[Key, datetime, bool] | None:
+    """Create an object whose verdict ends within seconds; return it, that instant and the verdict after it."""
+    if (boundary := harness.subject.boundary if active else harness.subject.opening) is not None:
+        # The rule on boundaries reports what keeps this part from being judged.
+        with suppress(InconclusiveError):
+            name = "restart-boundary" if active else "restart-opening"
+            key, _, ends = await _before_boundary(harness, name, boundary, active)
+            return key, ends, not active
+    return None
