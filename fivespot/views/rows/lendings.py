@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import UTC, datetime
 from functools import lru_cache, partial
 from typing import Any, Final, Literal
@@ -117,7 +118,7 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES) -> MachineRow:
     )
 
 
-def _machine(spec: _Spec, status: Status) -> partial[MachineRow]:
+def _machine(spec: _Spec, status: Status) -> Callable[..., MachineRow]:
     terms = ShutdownTerms(
         read_duration(spec.graceful_shutdown_timeout),
         read_duration(spec.node_drain_timeout),
@@ -132,7 +133,7 @@ def _machine(spec: _Spec, status: Status) -> partial[MachineRow]:
     )
 
 
-def _capacity(kind: LendableKind, status: Status) -> partial[MachineRow]:
+def _capacity(kind: LendableKind, status: Status) -> Callable[..., MachineRow]:
     target = text(f"{status.target.kind}/{status.target.name}") if status.target else ""
     return partial(CapacityRow, grace=0, drain=0, kind=kind.resource.kind, target=target)
 
