@@ -72,8 +72,8 @@ MOVED: Final = {
 }
 """Old module -> today's module -> names, each as ``old=new``, or alone if it only moved."""
 
-_UNLIKE_THEIR_SUCCESSORS: Final = ("NotSyncedError", "Note", "not_own")
-"""Old names that stand for their old definitions in ``fivespot.runtime._legacy``."""
+_OLD_DEFINITIONS: Final[dict[tuple[str, str], object]] = {}
+"""Today's module and an old name -> what that name stands for, where its successor is used differently."""
 
 
 def deprecated(old: str, new: str, *, depth: int = 1) -> None:
@@ -81,8 +81,12 @@ def deprecated(old: str, new: str, *, depth: int = 1) -> None:
     warnings.warn(f"{old} is deprecated; use {new}", DeprecationWarning, stacklevel=depth + 2)
 
 
-def keep_old_names(module: str) -> None:
-    """Have a module answer to its names in :data:`MOVED`. Call it below the module's own ``__getattr__``, if any."""
+def keep_old_names(module: str, **old_definitions: object) -> None:
+    """Have a module answer to its names in :data:`MOVED`. Call it below the module's own ``__getattr__``, if any.
+
+    :param old_definitions: the values of old names whose successors are in this module, and are used differently.
+    """
+    _OLD_DEFINITIONS.update(((module, old), value) for old, value in old_definitions.items())
     namespace = vars(sys.modules[module])
     current = namespace.get("__getattr__")
 
@@ -91,9 +95,8 @@ def keep_old_names(module: str) -> None:
             for old, _, new in (entry.partition("=") for entry in entries.split() if entry.startswith(name)):
                 if old == name:
                     deprecated(f"{module}.{old}", f"fivespot.{home}.{new or old}")
-                    if old in _UNLIKE_THEIR_SUCCESSORS:
-                        return getattr(import_module("fivespot.runtime._legacy"), old)
-                    return getattr(import_module(f"fivespot.{home}"), new or old)
+                    successor = getattr(import_module(f"fivespot.{home}"), new or old)
+                    return _OLD_DEFINITIONS.get((f"fivespot.{home}", old), successor)
         if current is None:
             raise AttributeError(f"module {module!r} has no attribute {name!r}")
         return current(name)

@@ -291,4 +291,8 @@ def api_error(
     return error_type(status, reason, message, request=request, causes=causes, retry_after=retry_after)
 
 
-keep_old_names(__name__)
+class _NotSyncedError(FivespotError):
+    """Deprecated: an error that programs could catch and that nothing raises."""
+
+
+keep_old_names(__name__, NotSyncedError=_NotSyncedError)

@@ -18,6 +18,7 @@ from fivespot.contract import UNREADABLE_PATIENCE, CalendarEnd, Resolution, Reso
 from fivespot.runtime.crd import Column
 from fivespot.runtime.telemetry import EventNote
 
+from . import events
 from .almanac import Almanac
 from .context import SCHEDULES, Context, Index, Poller, Selection
 from .controller import build_controller
@@ -70,4 +71,4 @@ __all__ = [
 ]
 
 
-keep_old_names(__name__)
+keep_old_names(__name__, Note=events.Note)

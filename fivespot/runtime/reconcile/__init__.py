@@ -2,6 +2,7 @@
 
 from fivespot._deprecated import keep_old_names
 
+from . import triggers
 from .controller import Controller
 from .finalizers import ensure_finalizer, remove_finalizer
 from .reconciler import DONE, Reconciler, Result, reconcile_id
@@ -45,4 +46,4 @@ __all__ = [
 ]
 
 
-keep_old_names(__name__)
+keep_old_names(__name__, not_own=triggers.not_own)

@@ -4,16 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from itertools import accumulate
 from typing import Protocol, Self
 
 import prometheus_client
 from prometheus_client import CollectorRegistry, ProcessCollector
-from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, HistogramMetricFamily, Metric
+from prometheus_client.core import Metric
 from prometheus_client.exposition import choose_encoder
 from prometheus_client.registry import Collector
 
-from .families import CounterFamily, HistogramFamily, MetricFamily, ReadingFamily, readings_of
+from .families import MetricFamily, metric_of
 
 
 class MetricSource(Protocol):
@@ -62,28 +61,6 @@ class Scrape:
     def text(self) -> bytes:
         """Format the samples."""
         return self.encoder(self)
-
-
-def metric_of(family: MetricFamily) -> Metric:
-    """Return the samples of a family."""
-    name, documentation, labels = family.name, family.documentation, family.labels
-    if isinstance(family, HistogramFamily):
-        histogram = HistogramMetricFamily(name, documentation, labels=labels)
-        bounds = [*(str(float(bound)) for bound in family.bounds), "+Inf"]
-        for values, child in family.children():
-            buckets = list(zip(bounds, accumulate(child.counts), strict=True))
-            histogram.add_metric(_texts(values), buckets, child.total)
-        return histogram
-    counts = family.counter if isinstance(family, ReadingFamily) else isinstance(family, CounterFamily)
-    metric = (CounterMetricFamily if counts else GaugeMetricFamily)(name, documentation, labels=labels)
-    for values, value in readings_of(family):
-        metric.add_metric(_texts(values), value)
-    return metric
-
-
-def _texts(values: Iterable[object]) -> list[str]:
-    """Label values that UTF-8 can hold: one lone surrogate would fail the whole scrape."""
-    return [text if text.isascii() else text.encode(errors="replace").decode() for text in map(str, values)]
 
 
 class _Families(Collector):

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence
-from importlib import import_module
-from typing import Any, Generic, TypeAlias, TypeVar
+from itertools import accumulate
+from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar, cast
 
 import structlog
 
@@ -17,6 +17,9 @@ from fivespot._deprecated import deprecated
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 
 from .logs import traceback_text
+
+if TYPE_CHECKING:
+    from prometheus_client.core import Metric
 
 _log = structlog.get_logger(__name__)
 
@@ -97,7 +100,7 @@ class _Children(Generic[C]):
     def collect(self) -> Any:
         """Deprecated: the family as a ``Metric`` of prometheus_client."""
         deprecated(f"{type(self).__name__}.collect", "Metrics.collect")
-        return import_module(".collectors", __package__).metric_of(self)
+        return metric_of(cast("MetricFamily", self))
 
     def child(self, *values: str) -> C:
         """The child with these label values, in the order of the family's labels.
@@ -206,3 +209,27 @@ def readings_of(family: CounterFamily | GaugeFamily | ReadingFamily) -> list[Rea
         return []
     family.failing = False
     return readings
+
+
+def metric_of(family: MetricFamily) -> Metric:
+    """Return the samples of a family."""
+    from prometheus_client import core  # noqa: PLC0415 - it takes 2 MiB, and is needed only for a scrape
+
+    name, documentation, labels = family.name, family.documentation, family.labels
+    if isinstance(family, HistogramFamily):
+        histogram = core.HistogramMetricFamily(name, documentation, labels=labels)
+        bounds = [*(str(float(bound)) for bound in family.bounds), "+Inf"]
+        for values, child in family.children():
+            buckets = list(zip(bounds, accumulate(child.counts), strict=True))
+            histogram.add_metric(_texts(values), buckets, child.total)
+        return histogram
+    counts = family.counter if isinstance(family, ReadingFamily) else isinstance(family, CounterFamily)
+    metric = (core.CounterMetricFamily if counts else core.GaugeMetricFamily)(name, documentation, labels=labels)
+    for values, value in readings_of(family):
+        metric.add_metric(_texts(values), value)
+    return metric
+
+
+def _texts(values: Iterable[object]) -> list[str]:
+    """Label values that UTF-8 can hold: one lone surrogate would fail the whole scrape."""
+    return [text if text.isascii() else text.encode(errors="replace").decode() for text in map(str, values)]
