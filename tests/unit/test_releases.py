@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from compat import RECORDS, RELEASES, REPOSITORY, operations, python, read_record, schemas
+from compat.public import PUBLIC, documented_names
 from compat.stored import GROUP, resource_of, verdict_of
 from controlplane import read_crds
 from controlplane.ports import free_ports
@@ -86,6 +87,13 @@ def test_every_release_in_the_changelog_is_recorded_and_work_in_progress_has_a_h
 def test_nothing_of_a_release_is_gone_or_has_another_meaning(release: str, part: str) -> None:
     lost = sorted(found(release, part) - ACCEPTED)
     assert not lost, "\n".join([REMEDY, *lost])
+
+
+def test_a_release_promises_its_documented_names_and_what_its_programs_import_and_nothing_else() -> None:
+    program = "from fivespot.runtime.cache import Subscription"
+    promised = {re.sub(r"(:\w+)\..*", r"\1", name) for name in python.describe(REPOSITORY, {"a.py": program})}
+    documented = {f"{module}:{name}" for module in PUBLIC for name in documented_names(module)}
+    assert promised == documented | {"fivespot.runtime.cache:Subscription"}
 
 
 def test_no_difference_is_accepted_that_does_not_exist() -> None:

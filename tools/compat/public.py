@@ -1,4 +1,8 @@
-"""The public Python modules, and those of their names that are documented (``docs/reference/support.md``)."""
+"""The public Python modules, and those of their names that are documented (``docs/reference/support.md``).
+
+This list alone makes a name public: neither the place of a module nor its ``__all__`` does. What earlier releases
+offered beyond it is held by their own records in ``tests/releases``.
+"""
 
 from __future__ import annotations
 
@@ -31,19 +35,6 @@ PUBLIC: Final = {
     "fivespot.testing.conformance": "* -MANAGER -RecordingLostError",
 }
 """Module -> its documented names; ``*`` stands for its ``__all__``, and ``-`` takes a name out of that."""
-
-UNDOCUMENTED: Final = (
-    "fivespot.contract",
-    "fivespot.runtime.cache",
-    "fivespot.runtime.cancellation",
-    "fivespot.runtime.clock",
-    "fivespot.runtime.reconcile",
-    "fivespot.runtime.status_writer",
-    "fivespot.runtime.telemetry",
-    "fivespot.runtime.turn_budget",
-    "fivespot.runtime.workqueue",
-)
-"""Modules that 0.3.0 offered as a whole. Their names stay importable, so the records of releases hold them."""
 
 
 def documented_names(module: str) -> list[str]:

@@ -19,7 +19,7 @@ from inspect import Parameter
 from pathlib import Path
 from typing import Any, Final
 
-from .public import PUBLIC, UNDOCUMENTED, documented_names
+from .public import PUBLIC, documented_names
 
 _IMPORT: Final = re.compile(r"^ *from (fivespot[\w.]*) import (\([^)]*\)|.*)", re.MULTILINE)
 _SPECIAL: Final = re.compile(r"__(a?enter|a?exit|a?iter|anext|call|contains|getitem|len)__")
@@ -27,10 +27,10 @@ _POSITIONAL: Final = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD
 
 
 def describe(checkout: Path, programs: dict[str, str]) -> dict[str, str]:
-    """Return ``module:name[.member]`` -> entry, for the public modules and for whatever the programs import."""
+    """Return ``module:name[.member]`` -> entry, for the documented names and for whatever the programs import."""
     files = (checkout / "fivespot").rglob("*.py")
     modules = {".".join(file.relative_to(checkout).with_suffix("").parts).removesuffix(".__init__") for file in files}
-    names = {f"{module}:{name}" for module in modules & {*PUBLIC, *UNDOCUMENTED} for name in _offered(module)}
+    names = {f"{module}:{name}" for module in modules & PUBLIC.keys() for name in documented_names(module)}
     for module, imported in _IMPORT.findall("\n".join(programs.values())):
         names |= {f"{module}:{each.split()[0]}" for each in imported.strip("()").split(",") if each.strip()}
     entries, seen = {}, set()
@@ -42,13 +42,6 @@ def describe(checkout: Path, programs: dict[str, str]) -> dict[str, str]:
             entries |= {f"{name}.{member}": entry for member, entry in _members(value).items()}
         seen.add(id(value))
     return dict(sorted(entries.items()))
-
-
-def _offered(module: str) -> list[str]:
-    # Of these modules no release offered more than the documented names.
-    if module in {"fivespot.providers.registry", "fivespot.testing.clusterapi.core"}:
-        return documented_names(module)
-    return list(getattr(import_module(module), "__all__", ()))
 
 
 def differences(recorded: dict[str, str]) -> Iterator[str]:
