@@ -4,7 +4,7 @@ from fivespot._deprecated import keep_old_names
 
 from .calendar_end import CalendarEnd
 from .due import DUE_PATIENCE, due_wait
-from .hold import EffectiveVerdict, HeldVerdict, effective_verdict
+from .last_verdict import EffectiveVerdict, HeldVerdict, effective_verdict
 from .provider import clean, cut_provider, read_provider
 from .reader import (
     SCHEDULE_PROJECTION,

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from fivespot.runtime.objects import Condition
 
-from .hold import EffectiveVerdict, HeldVerdict
+from .last_verdict import EffectiveVerdict, HeldVerdict
 from .resolution import PROVIDER_UNREADABLE, RESOLVED, Reference, Resolution, Resolved, Unreadable, Unresolved
 
 _CONDITION: Final = "SpotScheduleResolved"

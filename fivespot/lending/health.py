@@ -269,7 +269,7 @@ def _failure(status: Status) -> Iterator[Problem]:
     if stalled.is_true:
         yield _from(Code.FAILED, stalled)
     elif status.phase == Phase.ERROR:
-        # Ready has the schedule's trouble for its reason while there is any.
+        # Reconciling is read, because the reason of Ready names the schedule's problem while it has one.
         cause = status.condition(ConditionType.RECONCILING) or status.condition(ConditionType.READY)
         yield Problem(Code.FAILED, cause.reason, status.message, cause.since)
 

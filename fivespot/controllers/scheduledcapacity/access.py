@@ -138,7 +138,8 @@ class TargetAccess:
             metadata = {"uid": head.uid, "resourceVersion": str(head.version)}
             owned = {"metadata": metadata | {"ownerReferences": body["metadata"]["ownerReferences"]}}
             head = (await self._client.apply(resource, key, owned, field_manager=_ADOPTER)).head
-        # A creation ignores the version, and no object that somebody has created meanwhile can have this one.
+        # With version "1" the apply can only create: a creation ignores the version, and an object that somebody has
+        # created meanwhile has another, which is a conflict.
         body["metadata"] |= (
             {"uid": head.uid, "resourceVersion": str(head.version)} if head else {"resourceVersion": "1"}
         )

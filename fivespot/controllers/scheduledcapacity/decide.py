@@ -224,7 +224,8 @@ def _obstacle(snapshot: Snapshot, plan: Plan, target: Target) -> Obstacle | None
         # Unlike a machine, a target may have been there before: a mistyped reference must not empty it.
         problem = f"{snapshot.target_name} is left alone until {snapshot.reference} gives a verdict"
         return Obstacle(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem)
-    # Also with nothing to write, which would set writtenValue: that is the sign that the author was checked.
+    # status.writtenValue shows that the admission policy has checked the author. Even a run with nothing to write would
+    # set it, so such a run waits too.
     if snapshot.unguarded and (
         "writtenValue" not in snapshot.stored or (plan.write and not _only_lowers(plan, target))
     ):

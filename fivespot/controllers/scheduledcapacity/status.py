@@ -123,7 +123,8 @@ def _history(snapshot: Snapshot, plan: Plan, times: Timeliness) -> dict[str, Any
         ready=times.ready,
         exists=leaving or times.lent or (plan.up and (plan.obstacle is None or times.ready is not False)),
         late=times.late,
-        # A target is polled, so that a handback which is first seen complete after its deadline may have kept it.
+        # No deadline is passed on: the target is polled, so a hand-back that is first seen complete after its deadline
+        # may have been on time.
         deadline=None,
         leaving=leaving and plan.obstacle is None,
     )

@@ -47,7 +47,7 @@ def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
         lent = _lent_size(snapshot)
         return Timeliness(ready=_has_ready(snapshot, lent) if lent else False, lent=bool(lent))
     if deadline is None and back is False and _was_back(snapshot, plan):
-        # Such as the surge of a rolling update.
+        # Extra replicas after the hand-back, such as the surge of a rolling update, do not make it late again.
         return Timeliness(back=True)
     if back or (back is None and deadline is None and snapshot.stored.get("writtenValue", 0) <= plan.high):
         return Timeliness(back=back)

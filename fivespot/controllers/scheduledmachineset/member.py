@@ -149,7 +149,7 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
     spec, status = body.get("spec") or {}, Status(body.get("status"))
     health, created = health_of(status, head.generation), status.created
     patience = timedelta(seconds=whole_seconds(spec.get("readyTimeout") or "") or 0) or ready_timeout
-    # Ready has the schedule's trouble for its reason while there is any.
+    # Reconciling is read, because the reason of Ready names the schedule's problem while it has one.
     reason = status.condition(ConditionType.RECONCILING).reason
     gated = names.ANNOTATION_AWAIT_TURN in head.annotations
     # B1.17: an unwanted machine reports an invalid spec only once nothing is left of it, in place of that phase.
@@ -229,7 +229,7 @@ def _stage(status: Status, health: Health, reason: str, *, gated: bool) -> Stage
         return Stage.ASIDE
     if reason in (Reason.MACHINE_CREATION_FAILED, Reason.ACTIVATION_RATE_LIMITED):
         return Stage.FAILING
-    # Behind the gate it asks for a turn once nothing else holds it back. With a turn it may meet a limit that holds
-    # for all hosts, which is consulted last; it keeps the turn then, or would ask for it again at once.
+    # A gated member is due once it waits for nothing but its turn. One that has a turn may still meet a limit on all
+    # hosts, which is checked last. It stays due then, or it would give up its turn and ask for it again at once.
     due = reason == Reason.WAITING_FOR_TURN if gated else reason != Reason.WAITING_FOR_DELETION
     return Stage.DUE if due else Stage.ASIDE

@@ -150,7 +150,7 @@ class SetReconciler:
         for waiting in filter(None, map(self.records.get, others)):
             waiting.obstacles.pop((Action.CREATE, head.name), None)
         if _MOVED in head.annotations:
-            # It must not be created again before its set follows it.
+            # clusterctl has moved this member. The set must not create it again here before the set is moved too.
             if (record := self.records.get(owner)) is not None:
                 note = Note(Reason.MEMBER_REFUSED, f"clusterctl has moved {names.KIND} {head.name} to another cluster")
                 due = self._context.clock.monotonic() + _MOVE_SECONDS
@@ -279,7 +279,7 @@ class SetReconciler:
         member = snapshot.members[step.name]
         head = member.obj.head
         if step.action is Action.DELETE:
-            # The version, because the member may have been enabled since it was seen to be down.
+            # The version is a precondition, because the member may have been enabled since it was seen to be down.
             with suppress(NotFoundError):
                 await self._client.delete(SCHEDULED_MACHINES, key, uid=head.uid, version=head.version)
             return None
@@ -351,7 +351,7 @@ class SetReconciler:
         staying = {uid for uid in stored.leaving if uid in cached and not cached[uid].deleting}
         vanished = {uid: each.name for uid, each in stored.leaving.items() if uid not in cached and uid not in gone}
         for uid, name in vanished.items():
-            # One that has only lost its label still has its history.
+            # A member that has only lost its label still exists with its history, so its totals are not taken over.
             if (found := await self._find(Key(obj.head.namespace, name))) is not None and found.obj.head.uid == uid:
                 staying.add(uid)
         accounts = {each.obj.head.uid: account for each in going if (account := account_of(each.obj, snapshot.now))}

@@ -335,7 +335,7 @@ def _endpoint(endpoint: _Endpoint) -> tuple[str, ...]:
         # For EKS, Cluster API's AWS provider writes a URL in place of the host.
         bare = f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host
         given = endpoint.host if "://" in endpoint.host else f"https://{bare}"
-        # A path would choose a part of the server.
+        # An endpoint with a path is not accepted: it would let its author choose what is requested from that server.
         if not urlsplit(server := server_url(given)).path:
             return (server if urlsplit(given).port else server_url(f"{given.rstrip('/')}:{endpoint.port}"),)
     return ()

@@ -40,7 +40,7 @@ class _Rule(msgspec.Struct, frozen=True):
     since: datetime
 
     def passed(self, head: Head) -> bool:
-        # A set's controller is not judged, so a spec that it wrote has passed only if the set has.
+        # The policy does not check what the set controller writes, so a member counts as checked only if its set was.
         if (of_set := head.annotations.get(names.ANNOTATION_SET_ADMISSION)) is not None:
             if self.id in of_set.split():
                 return True

@@ -93,7 +93,7 @@ class Reporter:
         try:
             written = await self._writer.write(obj, record, msgspec.to_builtins(stored), msgspec.to_builtins(after))
         except (ConflictError, NotFoundError, StaleReadError):
-            # The change that the write has met causes the next run.
+            # The object has changed or is gone, and that change causes the next run.
             return
         if written.answer is None:
             return

@@ -158,7 +158,7 @@ class EmergencyReconciler:
                 async with found.link.turn() as client, asyncio.timeout(_WRITE_SECONDS):
                     await _arm(client, found, arming)
             except (ConflictError, AlreadyExistsError):
-                # A heartbeat has changed the Node's version, and wakes nobody.
+                # A heartbeat has changed the Node's version. Heartbeats cause no run, so it is retried after a delay.
                 again = 1.0
             except NotLeaderError:
                 raise
@@ -230,7 +230,7 @@ async def _arm(client: Client, found: WorkloadNode, arming: Arming) -> None:
         with suppress(NotFoundError):
             stored = await client.get(CONFIG_MAPS, key)
     if arming.settings is not None:
-        # With the Node goes our access, so the garbage collector has to remove it.
+        # The Node owns the ConfigMap, so the garbage collector removes it: we may have no access once the Node is gone.
         owner = owner_reference(NODES, node, controller=False, block=False)
         metadata = {"name": key.name, "namespace": key.namespace, "labels": _LABELS, "ownerReferences": [owner]}
         body = {"metadata": metadata, "data": {agent.SETTINGS_KEY: arming.settings.toml}}

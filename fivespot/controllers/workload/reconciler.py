@@ -96,8 +96,9 @@ class WorkloadReconciler:
         view, report = read_workload_view(obj), _Report()
         spec = view.spec
         has_machine = self._access.machine_of(obj) is not None
-        # Access outlasts the last field that needs it, so that what that field did to the Node can be undone.
-        # It keeps the kubeconfig that was judged: a spec without such fields stands for no right on the default one.
+        # Access stays after the last field that needs it is removed, so that its changes to the Node can be undone.
+        # It keeps the kubeconfig that admission has checked: the author of a spec without such fields was not checked
+        # for the right to the default one.
         judged = self._access.kubeconfig_of(key) or view.status.kubeconfig
         if (kubeconfig := spec.secret if spec.needs_access else judged if has_machine else None) is not None:
             link = await self._connect(obj, spec, kubeconfig, report)
@@ -157,7 +158,7 @@ class WorkloadReconciler:
                 return link
             status = link.nodes.status
             if status.error_since is None:
-                # A cache that has ended reports nothing any more.
+                # The first list has a time limit, because a cache that has stopped would never report an error.
                 left = link.since + _FIRST_LIST - self._context.clock.monotonic()
                 if left <= 0:
                     raise Problem(*describe(None, "list and watch Nodes"))
@@ -213,7 +214,8 @@ class WorkloadReconciler:
                     async with found.link.turn() as client, asyncio.timeout(_PATCH_SECONDS):
                         await client.patch(NODES, node.key, merge_patch(plan.patch, node.head))
             except (ConflictError, NotFoundError):
-                # A heartbeat has changed the version, and wakes nobody.
+                # A heartbeat has changed the Node's version. Heartbeats cause no run, so the patch is retried after a
+                # delay.
                 report.again = 1.0
                 return
             except NotLeaderError:

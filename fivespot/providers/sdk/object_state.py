@@ -25,7 +25,7 @@ class Decision:
     at: datetime
     verdict: Verdict
 
-    def holds(self, prepared: PreparedSpec, now: datetime) -> bool:
+    def applies(self, prepared: PreparedSpec, now: datetime) -> bool:
         """Whether the verdict would be the same now: the spec is the same, and no instant of change has passed."""
         ends = [instant for instant in (self.verdict.until, self.verdict.again) if instant is not None]
         return (

@@ -170,7 +170,7 @@ class ProviderReconciler(Generic[Spec]):
         if self._due is not None:
             await self._due.decide_due(now)
             decision, now = state.decision, self._clock.now()
-            if decision is not None and decision.holds(state.prepared, now):
+            if decision is not None and decision.applies(state.prepared, now):
                 state.decided(decision.verdict.active, decision.at)
                 # Overrides start and end in between, and are evaluated now.
                 return decision.verdict, now if state.prepared.overrides else decision.at

@@ -9,14 +9,14 @@
   site: [fivespot.controllers.scheduledmachine.observe.live_lookup, LiveLookup._leftovers, not extra]
   replacement: "True"
 - effect: a former leader that stops empties the Lease of another
-  site: [fivespot.runtime.manager.election, Election._try_release, lease is None or not self._candidate.ours]
-  replacement: lease is None
+  site: [fivespot.runtime.manager.candidacy, Candidacy._try_release, "lease is None or not self.candidate.ours"]
+  replacement: "lease is None"
 - effect: a leader waits for a renewal beyond its deadline
   site: [fivespot.runtime.manager.election, Election._renew, "deadline = loop.call_later(left, lost.set)"]
   replacement: pass
 - effect: the controller's own shutdown counts as a loss when the schedule reopens
-  site: [fivespot.controllers.scheduledmachine.decide.down, _take_away, s.shutdown_begun or whole_second(s.now)]
-  replacement: s.shutdown_begun
+  site: [fivespot.controllers.scheduledmachine.decide.down, _take_away, "snapshot.shutdown_begun or whole_second(snapshot.now)"]
+  replacement: "snapshot.shutdown_begun"
 - effect: a booked override holds one transition too long after downtime
   site: [fivespot.providers.sdk.overrides, _advance, known is None or known.state is OverrideState.PENDING]
   replacement: known is None

@@ -34,7 +34,7 @@ STRATA: Final = {
     "cache": ["runtime/cache/*.py"],
     "workqueue": ["runtime/workqueue/*.py"],
     "reconcile": ["runtime/reconcile/*.py", "runtime/status_writer.py", "runtime/turn_budget.py"],
-    "election": ["runtime/manager/election.py", "runtime/manager/lease.py", "runtime/manager/leader_gate.py"],
+    "election": [f"runtime/manager/{name}.py" for name in ("candidacy", "election", "lease", "leader_gate")],
     "client": ["runtime/client/*.py"],
 }
 _UNITS: Final = ("contract", "controllers", "providers", "schedule")

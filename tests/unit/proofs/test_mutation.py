@@ -62,7 +62,7 @@ def test_a_new_sample_gives_the_plain_rate_and_fails_only_if_it_is_unfinished(mo
         fates = [Fate("test_a"), Fate("test_b"), Fate("test_c", hung=True), last]
         return {mutant.id: fate for mutant, fate in zip(mutants, fates, strict=True)}
 
-    monkeypatch.setattr(proof, "STRATA", {"contract": ["contract/hold.py"]})
+    monkeypatch.setattr(proof, "STRATA", {"contract": ["contract/last_verdict.py"]})
     monkeypatch.setattr(proof, "in_new_process", campaign)
     result = proof.mutation(Budget(seed=2, seconds=1, jobs=1, cases=4))
     assert dict(result.facts)["Caught"] == rate

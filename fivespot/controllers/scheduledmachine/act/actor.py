@@ -108,7 +108,8 @@ class Actor:
         try:
             written = await self._reporter.announce(run)
         except (ForbiddenError, InvalidError):
-            # The write may fail for long; the deletion has a precondition of its own.
+            # This refusal may last, and must not keep the machine. The deletion is safe without the write, because it
+            # has its own precondition.
             return run
         except NotFoundError:
             return replace(run, gone=True)

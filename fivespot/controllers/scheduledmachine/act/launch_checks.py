@@ -159,7 +159,7 @@ class LaunchChecks:
         }
         runs = [(role.field, templates[role], built) for role, built in embedded.items()]
         found = await together(self._try(*run, request) for run in (*runs, ("", machines, machine)))
-        # A refusal says more than an outage.
+        # If one dry run is refused and another cannot be sent, the refusal is reported.
         passed = LaunchCheck(request.inputs, _PASSED)
         return min(filter(None, found), key=lambda check: check.condition.status != "False", default=passed)
 

@@ -137,7 +137,7 @@ class OrphanSearch:
             if [owner.uid for owner in head.owners] != [uid]:
                 return False
         elif head.owners:
-            # The owner decides about what a Machine owns.
+            # An object that a Machine owns is removed with that Machine.
             return False
         created = read_instant(head.creation_timestamp)
         if created is None or self._clock.now() - created < timedelta(seconds=self._timings.orphan_age):

@@ -26,7 +26,7 @@ def with_adoption(snapshot: Snapshot, plan: Plan) -> Plan:
         return refused
     # The recorded uid stays. Cluster API may overwrite the owners from a stale read, and it is then adopted again.
     step = PatchMachine(machine, adopt=True)
-    # Our own patch causes no run, and only the next one sees the other two objects as ours.
+    # The bootstrap and infrastructure objects count as ours only in the next run, and our own patch does not cause one.
     return waking(replace(plan, steps=(step, *plan.steps)), snapshot.now + timedelta(milliseconds=100))
 
 

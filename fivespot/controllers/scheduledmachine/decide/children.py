@@ -92,7 +92,8 @@ def build_machine(
     if spec["bootstrapSpec"]["kind"] not in REGISTER_TAINTS:
         fields["taints"] = [{**taint, "propagation": "Always"} for taint in _taints(body)]
     elif taints := _taints(body):
-        # F6: the spec may be edited before there is a Node, and these are ours all the same.
+        # F6: the taints are recorded, so that they are still known as ours if the spec is edited before the Node
+        # exists.
         registered = [{"key": taint["key"], "effect": taint["effect"]} for taint in taints]
         machine["metadata"]["annotations"][names.ANNOTATION_TAINTS] = msgspec.json.encode(registered).decode()
     annotations, timeouts = drain_settings(duration_seconds(spec.get("nodeDrainTimeout") or "5m"), version)

@@ -179,7 +179,7 @@ def is_our_status(stored: StoredStatus) -> bool:
     ready = find_condition(stored.raw.get("conditions"), ConditionType.READY) or {}
     if ready.get("reason") == Reason.RECONCILE_FAILED:
         return False
-    # The status as written counts: ``stored.schedule`` may be that of one which could not be.
+    # Read from the raw status, because ``stored.schedule`` may come from a status whose write failed.
     shown = stored.raw.get("spotSchedule")
     reference = shown.get("reference") if isinstance(shown, dict) else None
     return stored.phase not in ("", Phase.ERROR) and isinstance(reference, dict) and bool(reference)

@@ -134,7 +134,7 @@ def grace_end(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, begun: 
         usual = max(usual, (reference_changed(snapshot) or begun) + timedelta(seconds=snapshot.timings.reference_grace))
     if handback is None or close is None:
         return usual
-    # B11.3: grace gives way first, but never the administrator's.
+    # B11.3: a deadline shortens the grace period, but not below the administrator's shortest grace.
     return max(min(usual, handback.latest_start(close, snapshot.spec.drain_timeout)), begun + snapshot.shortest_grace)
 
 
@@ -274,7 +274,7 @@ def _settled(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
         if refused is not None:
             return refused
     cause = CAUSES[want]
-    # When a reclaim ends, a disabled machine stays down.
+    # A disabled machine shows Disabled during a reclaim too, because it stays down when the reclaim ends.
     phase = (
         Phase.DISABLED if want in (Want.RECLAIMED, Want.TAKEN_BACK) and not snapshot.spec.enabled else cause.rests_in
     )

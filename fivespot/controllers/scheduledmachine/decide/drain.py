@@ -41,7 +41,7 @@ def drain_patch(
         # A drain that was excluded is not resumed half way.
         return ()
     if ends is not None and snapshot.stopped:
-        # B11.6: the stop prevents a cut-off, and undoes none.
+        # B11.6: during the administrator's stop no drain is cut short, and one that was cut short stays so.
         return ()
     given = _given(snapshot, machine)
     wanted = snapshot.spec.drain_seconds if ends is None else _within_deadline(snapshot, machine, ends, given)

@@ -30,7 +30,7 @@ def close_of(snapshot: Snapshot, verdict: EffectiveVerdict) -> datetime | None:
         return None
     kept = snapshot.stored.handback_close
     if not verdict.known:
-        # The reference was changed to a schedule that has not spoken, which withdraws nothing.
+        # The spec names another schedule, which has no verdict yet. Until it has one, the known close still applies.
         return kept
     if not verdict.active:
         return _past_close(snapshot)
@@ -46,7 +46,8 @@ def hand_back_from(snapshot: Snapshot) -> datetime | None:
         return None
     close = announced_close(snapshot.world.resolution, snapshot.now)
     if close is None and _has_failed(snapshot) and (handback.despite_failure or not _running(snapshot)):
-        # B11.7: a schedule without a verdict may keep a machine past its close, but it brings none.
+        # B11.7: while the schedule fails, a running machine may stay past the last known close, but no new one is
+        # created after it.
         close = _unconfirmed_close(snapshot)
     return (
         None if close is None else handback.unwanted_from(close, snapshot.spec.drain_timeout, snapshot.shortest_grace)

@@ -249,13 +249,14 @@ def _without_verdict(snapshot: Snapshot, handback: Handback, close: datetime, fo
     if snapshot.due_wait > 0 or (
         isinstance(resolution, Unreadable) and snapshot.unreadable_for < snapshot.timings.unreadable_limit
     ):
-        # A new leader must not take back what the last one said, or the history would count it again.
+        # A new leader keeps the lateness that the last one reported. If it cleared it and set it again, the history
+        # would count it twice.
         reported = _still(snapshot, HANDBACK_OVERDUE) if snapshot.stored.scheduled_reason == Want.ACTIVE else None
         return replace(found, condition=reported or found.condition or _still_at_risk(snapshot))
     if isinstance(resolution, Unresolved):
         cause, known = f"its schedule gives no verdict: {resolution.message}", snapshot.now
     elif isinstance(resolution, Resolved) and resolution.display.behind:
-        # Every edit passes through this state, so it matters only once the hand-back is due.
+        # Every edit of a schedule causes this for a moment, so it is reported only once the hand-back is due.
         cause = f"the controller of {snapshot.spec.schedule} has not seen its last edit"
         known = min(handback.unwanted_from(close, snapshot.spec.drain_timeout, snapshot.shortest_grace) + SLACK, due)
     elif isinstance(resolution, Resolved):

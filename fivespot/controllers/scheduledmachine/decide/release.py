@@ -38,7 +38,7 @@ def with_release(snapshot: Snapshot, plan: Plan) -> Plan:
     """Add a Machine to a plan that only waits for leftovers, once an infrastructure object is not released."""
     stuck, wait = _stuck_child(snapshot), timedelta(seconds=snapshot.timings.release_wait)
     if plan.steps:
-        # Our own deletion causes no run.
+        # The controller ignores the watch event of its own deletion, so it has to wake itself.
         return waking(plan, snapshot.now + wait)
     if stuck is None or snapshot.world.machine is not None or snapshot.paused or snapshot.stopped:
         return plan

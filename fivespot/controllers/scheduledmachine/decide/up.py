@@ -111,7 +111,8 @@ def _complete(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan:
     if (delay := _server_delay(snapshot) or snapshot.creation_delay) is not None:
         return _delayed(delay, plan)
     step = CreateChildren((ChildRole.INFRASTRUCTURE,), rehearse=False, machine=machine)
-    # Our own creation causes no run, and the next one wakes the Machine.
+    # The controller ignores the watch events of its own creations. It wakes itself, so that the next run prompts
+    # Cluster API to look at the Machine.
     return replace(plan, steps=(step,), wake=snapshot.now + timedelta(milliseconds=100))
 
 
@@ -335,7 +336,8 @@ def _leftovers(snapshot: Snapshot) -> tuple[tuple[Child, ...], tuple[Child, ...]
         if child.role is ChildRole.BOOTSTRAP and snapshot.spec.tainted and not snapshot.spec.taints_on_machine:
             # B2.7: release 0.2.0 made it from the same template without the taints.
             current = current and names.ANNOTATION_TAINTS in child.head.annotations
-        # B15.2: two names that each keep a leftover would wait for each other.
+        # B15.2: nothing is reused while the server is in use. Two ScheduledMachines of one server that each kept a
+        # leftover would wait for each other for ever.
         usable = current and not child.deleting and not child.head.owners and not snapshot.others.in_use
         (ready if usable else unusable).append(child)
     return tuple(ready), tuple(unusable)

@@ -50,7 +50,8 @@ def begin_attempt(record: Record, snapshot: Snapshot) -> None:
     """Note an attempt before its first request is sent."""
     last = record.attempt
     before = last.in_burst if last is not None and snapshot.monotonic - last.at < _RAPID else 0
-    # With a Machine, each of Cluster API's first writes brings a retry; that is no loop.
+    # Attempts count only while there is no Machine. Once there is one, each early write of Cluster API causes a retry,
+    # which is no sign of a loop.
     record.attempt = Attempt(snapshot.monotonic, before + (snapshot.machine is None))
 
 

@@ -90,7 +90,8 @@ class MachineLimits:
             and plan.want is Want.DISABLED
             and (awaited := await_restore(record, snapshot)) is not None
         ):
-            # B16.2: a set deletes a member that is Disabled, and its Machine would then arrive to nobody.
+            # B16.2: it must not report Disabled yet. A set would delete such a member, and a Machine that is restored
+            # later would have no owner.
             plan = replace(plan, phase=Phase.PENDING, reason=awaited.reason, message=awaited.message, settled=False)
             plan = waking(plan, awaited.until)
         if not any(isinstance(step, CreateChildren) and step.machine is None for step in plan.steps):
@@ -120,7 +121,8 @@ class MachineLimits:
         if limited and machines is not None and isinstance(results.failure, TransportError | ServerError):
             done = await self._lookup.took_effect(snapshot, machines)
         now = self._clock.monotonic()
-        # A deletion in doubt counts, which costs a minute; a creation does not, which would cost an hour.
+        # If the outcome is unknown, a deletion counts against its limit and a creation does not: counting wrongly costs
+        # a minute in the first case, and an hour in the second.
         if done is not False or isinstance(results.failure, TransportError | ServerTimeoutError):
             self._limiter.used(key, now)
         else:

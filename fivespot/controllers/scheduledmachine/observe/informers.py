@@ -93,7 +93,8 @@ class MachineInformers:
 
     def in_group(self, group: str) -> tuple[KindState, ...] | KindUnknown:
         if group in names.BOOTSTRAP_GROUPS or group in names.INFRASTRUCTURE_GROUPS:
-            # Searched although no machine names them. Other groups are watched while a machine names them.
+            # These groups are searched for leftovers even if no machine names them. Others are watched only while one
+            # does.
             self._kinds.watch_group(group)
         return self._kinds.in_group(group)
 

@@ -25,6 +25,7 @@ def with_access(spec: SpecView, stored: StoredStatus) -> SpecView:
         return replace(spec, kata=True, template_hash=f"{spec.template_hash}-{clean(str(content), 16)}")
     found = find_condition(stored.raw.get("conditions"), ConditionType.KATA_CONFIGURED) or {}
     if found.get("reason") == Reason.NOT_ADMITTED:
-        # It has opened without the file so far, and turning access on must not keep it closed.
+        # So far its machines have started without the file. Turning on access to the workload cluster must not stop
+        # them from starting.
         return spec
     return replace(spec, kata_pending=clean(str(found.get("message")), 768) if found.get("status") == "False" else "")

@@ -81,7 +81,8 @@ class HistoryCounters:
         if before is None:
             before = snapshot.stored.raw.get("history")
             if before is None and snapshot.machine is not None:
-                # The status was lost, and this period counted before.
+                # There is a Machine but no history, so the status was lost. The metrics have counted this period
+                # already.
                 return
         if before is not (after := status.get("history")):
             for family, amount in zip(self._families, added(before, after), strict=False):

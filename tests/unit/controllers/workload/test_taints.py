@@ -11,7 +11,7 @@ from fivespot.runtime.client.dry_run import DryRunTransport
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.faults import Fail
 from support.rig import KEY
-from support.workload import workload_rig
+from support.workload import put_secret, workload_rig
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("F6")]
 
@@ -138,3 +138,13 @@ async def test_an_edit_waits_for_the_end_of_a_hold(rig):
         assert await taints(rig) == [LENT]
         await asyncio.sleep(600)
         assert await taints(rig) == [GPU]
+
+
+async def test_a_condition_that_cannot_be_written_is_reported_by_an_event(rig):
+    rig.create(nodeTaints=[LENT])
+    async with rig.manager():
+        await asyncio.sleep(120)
+        rig.fail(Fail(403), "patch", "scheduledmachines/status")
+        put_secret(rig, "prod-kubeconfig", "no kubeconfig")
+        await asyncio.sleep(60)
+        assert any("the status cannot be written" in event["note"] for event in rig.events("ReconcileFailed"))

@@ -17,15 +17,15 @@ HOUR, MINUTE, SECOND = timedelta(hours=1), timedelta(minutes=1), timedelta(secon
 def test_a_decision_is_good_until_something_may_be_different() -> None:
     spec = PreparedSpec("uid", 1)
     decision = Decision(spec, NOON, Verdict(True, NOON + 40 * SECOND))
-    assert decision.holds(spec, NOON)
-    assert decision.holds(spec, NOON + 39 * SECOND)
-    assert not decision.holds(spec, NOON + 40 * SECOND), "it changes then"
-    assert not decision.holds(PreparedSpec("uid", 1), NOON), "read anew"
-    assert not decision.holds(spec, NOON - SECOND), "the clock was set"
+    assert decision.applies(spec, NOON)
+    assert decision.applies(spec, NOON + 39 * SECOND)
+    assert not decision.applies(spec, NOON + 40 * SECOND), "it changes then"
+    assert not decision.applies(PreparedSpec("uid", 1), NOON), "read anew"
+    assert not decision.applies(spec, NOON - SECOND), "the clock was set"
     endless = Decision(spec, NOON, Verdict(True, again=NOON + 30 * SECOND))
-    assert endless.holds(spec, NOON + 29 * SECOND)
-    assert not endless.holds(spec, NOON + 30 * SECOND), "it wants to look again"
-    assert not Decision(spec, NOON, Verdict(True)).holds(spec, NOON + HOUR)
+    assert endless.applies(spec, NOON + 29 * SECOND)
+    assert not endless.applies(spec, NOON + 30 * SECOND), "it wants to look again"
+    assert not Decision(spec, NOON, Verdict(True)).applies(spec, NOON + HOUR)
 
 
 def test_a_failure_is_new_once_until_it_has_another_reason_or_a_verdict_came_between() -> None:
