@@ -791,6 +791,26 @@ spec:
                 description: The server that the machine was on when that stop began. It stays blocked if the spec
                   comes to name another.
                 type: string
+              takenBackBy:
+                description: Name of the other ScheduledMachine whose reclaim or kill switch keeps this one down.
+                type: string
+              stopLease:
+                description: The Lease, as NAMESPACE/NAME, with the administrator's stop, while that keeps the machine
+                  as it is.
+                type: string
+              refusal:
+                description: The refusal that phase Error, or else condition Launchable, reports.
+                type: object
+                properties:
+                  code:
+                    description: MissingRight, Quota, AdmissionRule, InvalidSpec, NotServed or ChangeRefused.
+                    type: string
+                  verb:
+                    description: Verb of the request.
+                    type: string
+                  resource:
+                    description: Resource of the request, with its group.
+                    type: string
               replacements:
                 description: Replacements that the schedule did not ask for.
                 type: object
