@@ -63,7 +63,9 @@ class LendableKind:
         return name if self is MACHINES else f"{self.short_name}/{name}"
 
 
-MACHINES: Final = LendableKind(Resource(names.GROUP, names.VERSION, names.PLURAL, names.KIND), "sm", Children.MACHINE)
+SCHEDULED_MACHINES: Final = Resource(names.GROUP, names.VERSION, names.PLURAL, names.KIND)
+
+MACHINES: Final = LendableKind(SCHEDULED_MACHINES, "sm", Children.MACHINE)
 CAPACITIES: Final = LendableKind(
     Resource(names.GROUP, "v1alpha1", "scheduledcapacities", "ScheduledCapacity"), "scap", Children.TARGET
 )

@@ -8,15 +8,8 @@ from contextlib import suppress
 from functools import partial
 from typing import Final
 
-from fivespot.controllers.scheduledmachine import (
-    CHILDREN,
-    CLUSTER,
-    CLUSTER_KIND,
-    MACHINE,
-    MACHINE_KIND,
-    NamedKind,
-    machine_version,
-)
+from fivespot.controllers.scheduledmachine import CHILDREN, NamedKind
+from fivespot.lending.cluster_api import CLUSTER, CLUSTER_KIND, MACHINE, MACHINE_KIND, machine_version
 from fivespot.runtime import Cache, GroupKind, Informer, KindAbsent, KindUnknown, Projection, Resource
 from fivespot.runtime.cache.dynamic_informers import DynamicInformers, Opened, is_gone
 from fivespot.runtime.objects import KindState

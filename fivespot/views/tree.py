@@ -9,17 +9,10 @@ from typing import Any
 from fivespot.api import Reason, names
 from fivespot.api.names import CapacityCondition
 from fivespot.contract import clean
-from fivespot.controllers.scheduledmachine import (
-    MACHINE_KIND,
-    MachineView,
-    child_is_ours,
-    machine_is_ours,
-    named_kinds,
-    read_machine,
-    read_references,
-    read_stored_status,
-)
+from fivespot.controllers.scheduledmachine import named_kinds, read_references, read_stored_status
+from fivespot.lending.cluster_api import MACHINE_KIND, MachineView, read_machine
 from fivespot.lending.kinds import LENDABLE, MACHINES, Children, ScheduleId
+from fivespot.lending.ownership import child_is_ours, machine_is_ours
 from fivespot.runtime import ApiError, ForbiddenError, Key, Object, Resource
 from fivespot.views.reader import ClusterReader, find_schedule, list_schedules, optional_lendings, set_of
 from fivespot.views.summaries import (

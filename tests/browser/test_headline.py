@@ -9,9 +9,9 @@ from fivespot.api import scheduledcapacity, scheduledmachineset
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.demo.pool import POOLS, build_pools, pool_definition
 from fivespot.controllers.scheduledcapacity import build as build_capacities
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.controllers.scheduledmachineset import build as build_sets
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from support.ui_fleet import HOURS, body, edit, machine, november, weekdays
 
 

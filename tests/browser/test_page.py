@@ -16,7 +16,7 @@ from browser.pages import PHONE, Visit, expect_at, report, row, screenshot, viol
 from browser.site import Site, open_site
 from fivespot.api import names
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
-from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi.core import MACHINES
 from support.ui_fleet import (

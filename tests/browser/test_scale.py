@@ -15,7 +15,7 @@ from playwright.sync_api import Page, expect
 from browser.pages import Visit, report, row
 from browser.site import Site, open_site
 from fivespot.apiserver import HttpListener, kubeconfig, write_kubeconfig
-from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Object, merge_patch
 from harness import ManagerProcess
 from support import eventually

@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 from browser.pages import row, violations
 from browser.site import open_site
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from support.ui_fleet import MANUAL, NOW, body, machine
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from controlplane import ApiError, ControlPlane
-from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from harness import ManagerProcess
 from support import eventually, make_namespace
 from support.rbac import as_account, grant

@@ -15,7 +15,8 @@ from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.contract.history import read_history
 from fivespot.contract.replica_time import read_replica_time
 from fivespot.controllers.scheduledcapacity import build
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Restrictions
+from fivespot.controllers.scheduledmachine import Restrictions
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key, Resource
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.runtime.objects import rfc3339

@@ -10,7 +10,7 @@ from typing import Any
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.apiserver.protocol.messages import json_response
-from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.providers.registry import shipped_provider, shipped_resource
 from fivespot.providers.sdk.decider import Decider
 from fivespot.runtime import Client, Key, Resource, merge_patch

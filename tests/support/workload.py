@@ -15,7 +15,8 @@ import yaml
 
 from fivespot.api import names
 from fivespot.controllers import scheduledmachine, workload
-from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, MachineSettings
+from fivespot.controllers.policies import BINDINGS, POLICIES
+from fivespot.controllers.scheduledmachine import MachineSettings
 from fivespot.controllers.workload.contents import SECRETS
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import build_controller

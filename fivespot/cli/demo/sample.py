@@ -8,8 +8,8 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import Key, Resource
 from fivespot.runtime.objects import rfc3339

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE
 from fivespot.cli.options import MACHINE_CONTROLLER, admission_policies
-from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, unbound_reason, unnamed_reason
+from fivespot.controllers.policies import BINDINGS, POLICIES, unbound_reason, unnamed_reason
 from fivespot.lending.status import value_at
 from fivespot.runtime import CRDS, Client, ConfigError, ForbiddenError, Key, Resource
 from fivespot.views.checks.findings import Cause, CheckResult

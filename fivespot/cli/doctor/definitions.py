@@ -11,7 +11,7 @@ from fivespot import __version__
 from fivespot.api import names
 from fivespot.cli.crds.definitions import definitions
 from fivespot.cli.options import FLEET_CONTROLLERS
-from fivespot.controllers.scheduledmachine import KNOWN_VERSIONS
+from fivespot.lending.cluster_api import KNOWN_VERSIONS
 from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.providers.registry import REQUIRED
 from fivespot.runtime import CRDS, ApiError, Key, Object, TransportError

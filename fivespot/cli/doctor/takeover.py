@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, names
 from fivespot.cli.cluster.session import Session
-from fivespot.controllers.scheduledmachine import BINDINGS
+from fivespot.controllers.policies import BINDINGS
 from fivespot.lending.status import Status, items_at, text_at, value_at
 from fivespot.runtime import ConfigError, ForbiddenError, GroupKind, Key, Object, Resource, Selector
 from fivespot.views.checks.findings import CheckResult

@@ -9,7 +9,7 @@ import click
 import msgspec
 
 from fivespot.cli.cluster.session import Session
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import CRDS, Cache, Client, ConfigError, Resource
 from fivespot.runtime.clock import ThreadOffload, system_random
 from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped

@@ -12,7 +12,7 @@ from typing import Final
 from fivespot.api import names
 from fivespot.api.names import CapacityReason
 from fivespot.api.scheduledcapacity import ScheduledCapacitySpec
-from fivespot.controllers.scheduledmachine import conceal
+from fivespot.controllers.redact import conceal
 from fivespot.runtime import (
     CRDS,
     ApiError,

@@ -11,7 +11,7 @@ import msgspec
 from fivespot.api import names
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, ScheduledCapacitySpec
 from fivespot.contract import SCHEDULE_PROJECTION, Reference, Resolution, resolve_schedule
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Cache, Change, ChangeType, GroupKind, Informer, Key, Object, Projection
 from fivespot.runtime.cache.dynamic_informers import DynamicInformers
 from fivespot.runtime.objects import group_of

@@ -7,6 +7,7 @@ from functools import partial
 from typing import Final
 
 from fivespot.api import names
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import (
     DONE,
     FivespotError,
@@ -34,7 +35,6 @@ from .observe.live_lookup import LiveLookup
 from .observe.record import Record
 from .observe.snapshot import Answers, Snapshot
 from .observe.snapshot_source import LARGE_OBJECT, SnapshotSource, status_to_decide_by
-from .observe.spec import SCHEDULED_MACHINES
 from .observe.stored_status import StoredStatus
 from .report.reporter import Reporter, sooner
 from .settings import MachineSettings

@@ -15,7 +15,9 @@ import msgspec
 from fivespot.api import Reason, names
 from fivespot.contract import clean
 from fivespot.contract.late import READY_TIMEOUT
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, Restrictions, conceal
+from fivespot.controllers.redact import conceal
+from fivespot.controllers.scheduledmachine import Restrictions
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.ledger import Account, Ledger, account_of, read_ledger
 from fivespot.lending.servers import server_of
 from fivespot.runtime import (

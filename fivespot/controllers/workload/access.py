@@ -16,16 +16,9 @@ from urllib.parse import urlsplit
 import msgspec
 
 from fivespot.api import Reason, names
-from fivespot.controllers.scheduledmachine import (
-    CLUSTER_KIND,
-    MACHINE,
-    MACHINE_KIND,
-    SCHEDULED_MACHINES,
-    MachineView,
-    machine_is_ours,
-    machine_version,
-    read_machine,
-)
+from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE, MACHINE_KIND, MachineView, machine_version, read_machine
+from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.ownership import machine_is_ours
 from fivespot.runtime import (
     DONE,
     Change,

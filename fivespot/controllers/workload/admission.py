@@ -15,7 +15,7 @@ from typing import Final
 import msgspec
 
 from fivespot.api import Reason, names
-from fivespot.controllers.scheduledmachine import BINDINGS, POLICIES, unbound_reason
+from fivespot.controllers.policies import BINDINGS, POLICIES, unbound_reason
 from fivespot.lending.status import read_instant
 from fivespot.runtime import FivespotError, ForbiddenError, Head, Key, ManagerContext, NotFoundError, Object, Resource
 from fivespot.runtime.errors import NotServedError

@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from fivespot.api import Reason
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import (
     ApiError,
     Condition,

@@ -9,7 +9,8 @@ from contextlib import suppress
 from typing import Final
 
 from fivespot.api import Reason, names
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, machine_is_ours
+from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.ownership import machine_is_ours
 from fivespot.runtime import AlreadyExistsError, ApiError, ConflictError, Key, Object, owner_reference
 from fivespot.runtime.errors import ProtocolError
 

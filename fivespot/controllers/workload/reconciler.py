@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from fivespot.api import ConditionType, Reason
-from fivespot.controllers.scheduledmachine import KATA_PATHS
+from fivespot.lending.child_kinds import KATA_PATHS
 from fivespot.lending.pause import read_pause
 from fivespot.runtime import (
     DONE,

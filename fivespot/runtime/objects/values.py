@@ -13,7 +13,7 @@ from msgspec import Struct, structs
 
 if TYPE_CHECKING:
     # mypy checks the names and types of the fields for this function only, and takes a Struct for a dataclass.
-    from dataclasses import replace
+    from dataclasses import replace as replace  # noqa: PLC0414 - exported
 else:
 
     def replace(value, /, **changes):

@@ -11,18 +11,8 @@ from fivespot.api import ConditionType, Reason
 from fivespot.contract import PROVIDER_UNREADABLE, Unreadable, Unresolved, clean
 from fivespot.contract.late import NOT_READY_IN_TIME
 from fivespot.contract.reclaim import Reclaim
-from fivespot.controllers.scheduledmachine import (
-    ChildRole,
-    CreateChildren,
-    CreateReleasingMachine,
-    DeleteChildren,
-    DeleteMachine,
-    DropFinalizer,
-    Known,
-    PatchMachine,
-    Snapshot,
-    Step,
-)
+from fivespot.controllers.scheduledmachine import Snapshot, describe_step
+from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.health import WORKLOAD_CONDITIONS, Code, Health, State, health_of
 from fivespot.lending.status import Status, read_instant
@@ -150,7 +140,7 @@ def explain(evaluated: Evaluated) -> Explanation:
         reason=ready.reason if reported else "",
         message=clean(message, _TEXT),
         node=clean(machine.node, _TEXT) if machine is not None else "",
-        due=tuple(_step(snapshot, step) for step in plan.steps),
+        due=tuple(describe_step(snapshot, step) for step in plan.steps),
         next=tuple(coming(evaluated)),
         reported=_reported(evaluated, ready, settled),
         also=(*([late] if late is not None and late.message not in headline else []), *_also(evaluated.status)),
@@ -232,7 +222,9 @@ def _headline(evaluated: Evaluated, health: Health | None, message: str) -> str:
     if isinstance(resolution, Unresolved):
         return f"{name} is {_where(snapshot)} whatever its schedule says, which gives no verdict: {resolution.message}"
     if plan.steps:
-        return f"{name} is on the way {wanted}: now to {', '.join(_step(snapshot, step) for step in plan.steps)}"
+        return (
+            f"{name} is on the way {wanted}: now to {', '.join(describe_step(snapshot, step) for step in plan.steps)}"
+        )
     return f"{name} is on the way {wanted}: {message}"
 
 
@@ -299,25 +291,6 @@ def _precedence(evaluated: Evaluated, schedule: ScheduleFacts) -> Iterator[Contr
     else:
         state = "no verdict, and never was one: not active"
     yield Control(schedule.name, state, not deleting and follows)
-
-
-def _step(snapshot: Snapshot, step: Step) -> str:
-    match step:
-        case CreateChildren():
-            bootstrap = ["the bootstrap object"] if ChildRole.BOOTSTRAP in step.roles else []
-            infrastructure = ["the infrastructure object"] if ChildRole.INFRASTRUCTURE in step.roles else []
-            return f"create {', '.join([*bootstrap, *([] if step.machine else ['the Machine']), *infrastructure])}"
-        case CreateReleasingMachine():
-            return f"create a Machine, so that {step.leftover} is released"
-        case PatchMachine():
-            what = "the drain timeout" if step.drain_seconds is not None else "labels" if step.labels else "annotations"
-            return f"set {'the bootstrap data' if step.no_bootstrap_data else what} of Machine {step.machine.head.name}"
-        case DeleteMachine():
-            return f"delete Machine {step.machine.head.name}"
-        case DeleteChildren():
-            return f"delete {', '.join(str(child) for child in step.children)}"
-        case DropFinalizer():
-            return f"remove the finalizer of ScheduledMachine {snapshot.head.name}"
 
 
 def _reported(evaluated: Evaluated, ready: Statement, settled: Settled) -> Statement | None:

@@ -11,7 +11,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import CLUSTER_KIND, MACHINE_KIND, NamedKind, ObjectReader, machine_version
+from fivespot.controllers.scheduledmachine import NamedKind, ObjectReader
+from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND, machine_version
 from fivespot.runtime import (
     CRDS,
     ApiError,

@@ -17,8 +17,8 @@ from fivespot.contract import (
     Unresolved,
 )
 from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME, late_reason
-from fivespot.controllers.scheduledmachine import Known
 from fivespot.controllers.scheduledmachineset import stopped_by_set
+from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import GroupKind

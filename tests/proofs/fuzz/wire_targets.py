@@ -9,7 +9,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from fivespot.controllers.scheduledmachine.observe.redact import conceal
+from fivespot.controllers.redact import conceal
 from fivespot.runtime.client import Limits
 from fivespot.runtime.client.http1 import Http1Connection, ReceiveBuffer
 from fivespot.runtime.client.lines import LineStream

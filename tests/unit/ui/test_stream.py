@@ -15,7 +15,7 @@ from aiohttp.test_utils import make_mocked_request
 from fivespot.api import names
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.apiserver.protocol.messages import json_response
-from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.providers.grants import GRANTS, grant_definition
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import build_controller

@@ -8,6 +8,7 @@ from datetime import timedelta
 from typing import Final
 
 from fivespot.lending.controls import Want
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import (
     ApiError,
     FivespotError,
@@ -29,7 +30,6 @@ from ..observe.informers import MachineInformers
 from ..observe.live_lookup import LiveLookup
 from ..observe.snapshot import Snapshot
 from ..observe.snapshot_source import SnapshotSource
-from ..observe.spec import SCHEDULED_MACHINES
 from ..observe.stored_status import stored_status_of
 from ..observe.world import machine_resource, template_resources
 from ..report.reporter import Reporter

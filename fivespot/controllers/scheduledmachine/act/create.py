@@ -12,14 +12,14 @@ from contextlib import suppress
 from typing import Any, Final, TypeVar
 
 from fivespot.api import Reason, names
+from fivespot.controllers.redact import conceal
+from fivespot.lending.cluster_api import read_machine
+from fivespot.lending.ownership import child_is_ours, machine_is_ours
 from fivespot.runtime import AlreadyExistsError, ApiError, Client, ConflictError, Key, NotFoundError, Object, Resource
 
 from ..decide.children import build_embedded, build_machine, build_releasing_machine, source_of
 from ..decide.plan import CreateChildren, CreateReleasingMachine, StepResults
 from ..decide.step_errors import REFUSALS, RefusedStep, name_taken, refusal, taints_differ, taints_refused
-from ..observe.cluster_api import read_machine
-from ..observe.ownership import child_is_ours, machine_is_ours
-from ..observe.redact import conceal
 from ..observe.snapshot import Child, ChildRole, Snapshot
 
 T = TypeVar("T")

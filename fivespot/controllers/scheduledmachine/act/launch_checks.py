@@ -12,6 +12,7 @@ from datetime import timedelta
 from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, Reason
+from fivespot.controllers.redact import conceal
 from fivespot.runtime import (
     DONE,
     AlreadyExistsError,
@@ -32,7 +33,6 @@ from ..decide.run import Run
 from ..decide.step_errors import REFUSALS, RefusedStep, is_over_quota, refusal, taints_differ, taints_refused
 from ..observe.informers import MachineInformers
 from ..observe.record import Record
-from ..observe.redact import conceal
 from ..observe.snapshot import ChildRole
 from ..observe.spec import SpecView
 from ..observe.stored_status import LaunchCheck

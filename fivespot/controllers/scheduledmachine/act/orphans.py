@@ -14,6 +14,8 @@ from typing import Final
 import structlog
 
 from fivespot.api import names
+from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND, read_cluster
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.pause import pause_in_force
 from fivespot.lending.status import read_instant
 from fivespot.runtime import (
@@ -31,10 +33,7 @@ from fivespot.runtime import (
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import Exists, KindState
 
-from ..observe.cluster_api import read_cluster
 from ..observe.protocols import Inputs, ObjectReader
-from ..observe.spec import SCHEDULED_MACHINES
-from ..observe.world import CLUSTER_KIND, MACHINE_KIND
 from ..timings import Timings
 
 _SLICE: Final = 500

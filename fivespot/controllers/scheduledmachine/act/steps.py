@@ -11,6 +11,7 @@ import msgspec
 
 from fivespot.api import Reason, names
 from fivespot.lending.controls import Want
+from fivespot.lending.ownership import machine_is_ours
 from fivespot.runtime import (
     Client,
     ConflictError,
@@ -41,7 +42,6 @@ from ..decide.plan import (
     StepResults,
 )
 from ..decide.step_errors import RefusedStep, refusal
-from ..observe.ownership import machine_is_ours
 from ..observe.snapshot import ChildRole, Snapshot
 from .create import Creation, Refused, together
 

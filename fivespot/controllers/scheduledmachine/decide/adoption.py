@@ -6,10 +6,10 @@ from datetime import timedelta
 
 from fivespot.api import Reason
 from fivespot.contract import EffectiveVerdict
+from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 
-from ..observe.cluster_api import Known
 from ..observe.snapshot import Snapshot
 from .common_plans import error, known_refusal, waking
 from .plan import PatchMachine, Plan

@@ -8,12 +8,13 @@ from typing import Any, TypedDict
 import msgspec
 
 from fivespot.api import duration_seconds, names
+from fivespot.lending.child_kinds import REGISTER_TAINTS, add_kata_file
+from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Head, Object, Resource, owner_reference
 from fivespot.runtime.objects import group_of
 
-from ..observe.child_kinds import REGISTER_TAINTS, add_kata_file
-from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
-from ..observe.spec import SCHEDULED_MACHINES, template_hash
+from ..observe.spec import template_hash
 
 
 class _Embedded(TypedDict, total=False):

@@ -6,11 +6,11 @@ from datetime import datetime, timedelta
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import EffectiveVerdict
+from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
 from fivespot.runtime import find_condition
 from fivespot.runtime.objects import replace
 
-from ..observe.cluster_api import Known
 from ..observe.snapshot import Child, ChildRole, Question, Refusal, Snapshot
 from ..observe.stored_status import StoredStatus
 from .launchable import spec_problems

@@ -18,10 +18,10 @@ from fivespot.contract import (
     Unresolved,
     effective_verdict,
 )
+from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import PAUSE, STOP, Want
 from fivespot.runtime.objects import replace
 
-from ..observe.cluster_api import Known
 from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
 from .adoption import with_adoption

@@ -7,12 +7,12 @@ from datetime import datetime, timedelta
 from fivespot.api import Phase, Reason
 from fivespot.contract import EffectiveVerdict, Unreadable, Unresolved
 from fivespot.contract.reclaim import EMERGENCY_DRAIN
+from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import CAUSES, Drain, Want
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.runtime.telemetry import EventNote
 
-from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import whole_second
 from ..observe.snapshot import ChildRole, Question, Snapshot
 from .adoption import left_alone

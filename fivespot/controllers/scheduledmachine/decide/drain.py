@@ -7,10 +7,10 @@ from datetime import datetime
 from typing import Final
 
 from fivespot.api import names
+from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, MachineView
 from fivespot.lending.controls import CAUSES, Drain, Want
 from fivespot.lending.status import read_instant
 
-from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, MachineView
 from ..observe.snapshot import Snapshot
 from .common_plans import unprepared
 from .handback import SLACK

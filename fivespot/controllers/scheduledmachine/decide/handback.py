@@ -11,11 +11,11 @@ from typing import Final
 from fivespot.api import Reason
 from fivespot.contract import EffectiveVerdict, Resolved, Unreadable, Unresolved
 from fivespot.contract.handback import announced_close
+from fivespot.lending.cluster_api import MachineView
 from fivespot.lending.controls import Want
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import rfc3339
 
-from ..observe.cluster_api import MachineView
 from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
 

@@ -19,12 +19,12 @@ from fivespot.contract.late import (
     NOT_READY_IN_TIME,
     late_reason,
 )
+from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import HOLD, PAUSE, STOP, Drain, Want
 from fivespot.lending.status import read_instant
 from fivespot.runtime import Condition, find_condition
 from fivespot.runtime.objects import replace, rfc3339
 
-from ..observe.cluster_api import Known
 from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
 from .down import allowance, grace_end, grace_period

@@ -13,11 +13,11 @@ from typing import Final
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import Resolved
+from fivespot.lending.child_kinds import NEED_VERSION
+from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
 from fivespot.runtime import Condition
 
-from ..observe.child_kinds import NEED_VERSION
-from ..observe.cluster_api import Known
 from ..observe.snapshot import Snapshot
 from ..observe.stored_status import LaunchCheck
 from .plan import Plan

@@ -8,12 +8,12 @@ import msgspec
 
 from fivespot.api import Phase
 from fivespot.contract import EffectiveVerdict
+from fivespot.lending.cluster_api import MachineView
 from fivespot.lending.controls import Want
 from fivespot.lending.status import RefusedRequest
 from fivespot.runtime import Head
 from fivespot.runtime.telemetry import EventNote
 
-from ..observe.cluster_api import MachineView
 from ..observe.snapshot import Child, ChildRole, Question
 from ..observe.stored_status import ReplacementCount
 from .step_errors import RefusedStep

@@ -10,11 +10,11 @@ from __future__ import annotations
 from datetime import timedelta
 
 from fivespot.api import Reason
+from fivespot.lending.child_kinds import BACK_OFF
+from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace
 
-from ..observe.child_kinds import BACK_OFF
-from ..observe.cluster_api import Known, MachineView
 from ..observe.snapshot import Child, ChildRole, Snapshot
 from .common_plans import child_in, known_refusal, unprepared, waking
 from .plan import CreateReleasingMachine, DeleteMachine, PatchMachine, Plan

@@ -6,10 +6,10 @@ from datetime import datetime
 
 from fivespot.api import Phase, Reason, names
 from fivespot.contract import EffectiveVerdict
+from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import Want
 from fivespot.runtime.telemetry import EventNote
 
-from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import whole_second
 from ..observe.snapshot import ChildRole, Snapshot
 from ..observe.stored_status import ReplacementCount

@@ -9,12 +9,12 @@ import json
 from datetime import datetime, timedelta
 
 from fivespot.api import Phase, Reason, names
+from fivespot.lending.child_kinds import BACK_OFF, REMOTE_FINALIZER
+from fivespot.lending.cluster_api import MachineView
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry import EventNote
 
-from ..observe.child_kinds import BACK_OFF, REMOTE_FINALIZER
-from ..observe.cluster_api import MachineView
 from ..observe.snapshot import Child, ChildRole, Complaint, Question, Snapshot
 from .common_plans import ask, waking
 from .plan import PatchMachine, Plan

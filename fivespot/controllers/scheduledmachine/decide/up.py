@@ -6,10 +6,10 @@ from datetime import timedelta
 
 from fivespot.api import Phase, Reason, names
 from fivespot.contract import EffectiveVerdict
+from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace, rfc3339
 
-from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import whole_second
 from ..observe.snapshot import Child, ChildRole, CreationDelay, Question, Snapshot
 from ..observe.stored_status import ReplacementCount

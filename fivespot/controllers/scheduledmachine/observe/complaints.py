@@ -9,11 +9,11 @@ from typing import Any, Final
 import msgspec
 
 from fivespot.contract import clean
+from fivespot.controllers.redact import conceal_text
 from fivespot.runtime import Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import UNDECODABLE
 
-from .redact import conceal_text
 from .snapshot import Complaint
 
 _LIMIT: Final = 400

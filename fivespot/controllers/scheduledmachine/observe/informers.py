@@ -7,6 +7,8 @@ from functools import partial
 
 from fivespot.api import names
 from fivespot.contract import SCHEDULE_PROJECTION
+from fivespot.lending.cluster_api import CLUSTER, CLUSTER_KIND, MACHINE, MACHINE_KIND, machine_version
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import (
     Cache,
     Change,
@@ -24,7 +26,6 @@ from fivespot.runtime.cache.dynamic_informers import DynamicInformers, KindFacts
 from fivespot.runtime.cache.informer import Subscription
 from fivespot.runtime.objects import KindState
 
-from .cluster_api import CLUSTER, MACHINE
 from .protocols import NamedKind
 from .servers import ServerUsers
 from .sources import (
@@ -40,8 +41,6 @@ from .sources import (
     schedule_changed,
     schedule_value,
 )
-from .spec import SCHEDULED_MACHINES
-from .world import CLUSTER_KIND, MACHINE_KIND, machine_version
 
 
 class MachineInformers:

@@ -9,6 +9,7 @@ from typing import Final
 import msgspec
 
 from fivespot.api import names
+from fivespot.lending.ownership import child_is_ours, machine_is_ours
 from fivespot.runtime import (
     ApiError,
     Client,
@@ -25,7 +26,6 @@ from fivespot.runtime.errors import DeadlineError, ProtocolError
 from fivespot.runtime.objects import replace
 
 from .complaints import read_complaint
-from .ownership import child_is_ours, machine_is_ours
 from .protocols import Inputs
 from .snapshot import Answers, Child, ChildRole, Complaint, Question, Snapshot
 from .world import named_kinds, template_resources

@@ -13,15 +13,15 @@ from fivespot.api import names
 from fivespot.contract import Resolution
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import Emergency, Reclaim, reclaim_in_force
+from fivespot.lending.cluster_api import ClusterApi, ClusterView, Known, MachineView
 from fivespot.lending.controls import HOLD, Controls, Ruling, Want, rule
+from fivespot.lending.ownership import machine_is_ours, machine_is_restored, machine_was_ours
 from fivespot.lending.pause import Pause, pause_in_force
 from fivespot.lending.status import RefusedRequest
 from fivespot.runtime import GroupKind, Head, Resource
 
 from ..timings import Timings
-from .cluster_api import ClusterApi, ClusterView, Known, MachineView
 from .others import ALONE, Others
-from .ownership import machine_is_ours, machine_is_restored, machine_was_ours
 from .spec import SpecView
 from .stored_status import LaunchCheck, StoredStatus
 

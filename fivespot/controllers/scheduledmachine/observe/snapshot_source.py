@@ -7,22 +7,22 @@ from contextlib import suppress
 from typing import Final
 
 from fivespot.contract import Resolved, Unreadable, Unresolved, due_wait
+from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND, Known
+from fivespot.lending.large_objects import abridged
 from fivespot.runtime import Clock, Head, Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import replace
 
 from ..settings import MachineSettings
 from ..timings import Timings
-from .cluster_api import Known
 from .informers import MachineInformers
-from .large_objects import abridged
 from .record import Record
 from .servers import server_named
 from .snapshot import Snapshot, World
 from .spec import SpecView, read_spec, spec_checksum
 from .stored_status import StoredStatus, read_stored_status, stored_status_of
 from .workload import with_access
-from .world import CLUSTER_KIND, MACHINE_KIND, observe_machine
+from .world import observe_machine
 
 LARGE_OBJECT: Final = 64 * 1024
 """The size in bytes above which parsing a spec can take a noticeable time."""

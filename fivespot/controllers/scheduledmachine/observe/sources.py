@@ -9,12 +9,12 @@ from typing import Final
 import msgspec
 
 from fivespot.api import Phase, names
+from fivespot.lending.large_objects import with_status_only
 from fivespot.runtime import Change, ChangeType, GroupKind, Head, Informer, Object, Projection
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import group_of, share
 from fivespot.runtime.reconcile.triggers import DropsWrites, Predicate
 
-from .large_objects import with_status_only
 from .spec import outline, read_references
 from .stored_status import read_stored_children
 from .world import named_kinds

@@ -15,20 +15,17 @@ from typing import Any, Final, TypedDict
 
 import msgspec
 
-from fivespot.api import InvalidObject, names, validate_machine
+from fivespot.api import InvalidObject, validate_machine
 from fivespot.contract import Reference
 from fivespot.contract.handback import Handback
+from fivespot.lending.child_kinds import NEED_VERSION, REGISTER_TAINTS
+from fivespot.lending.large_objects import DEEPEST, around_spec
 from fivespot.lending.servers import Server, server_of
-from fivespot.runtime import GroupKind, Object, Resource
+from fivespot.runtime import GroupKind, Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import group_of, replace, share, version_of
 from fivespot.runtime.objects.depth import is_deeper_than
 from fivespot.schedule.durations import whole_seconds
-
-from .child_kinds import NEED_VERSION, REGISTER_TAINTS
-from .large_objects import DEEPEST, around_spec
-
-SCHEDULED_MACHINES: Final = Resource(names.GROUP, names.VERSION, names.PLURAL, names.KIND)
 
 _HASHED: Final = (
     "clusterName",

@@ -15,13 +15,12 @@ import msgspec
 from fivespot.api import ConditionType, Phase
 from fivespot.contract import HeldVerdict
 from fivespot.contract.verdict_status import last_verdict
+from fivespot.lending.cluster_api import ChildRef
 from fivespot.lending.controls import Cause
+from fivespot.lending.large_objects import with_status_only
 from fivespot.lending.status import RefusedRequest, read_instant, read_refusal
 from fivespot.runtime import Condition, GroupKind, Object, find_condition
 from fivespot.runtime.objects import group_of
-
-from .cluster_api import ChildRef
-from .large_objects import with_status_only
 
 
 class ReplacementCount(msgspec.Struct, frozen=True):

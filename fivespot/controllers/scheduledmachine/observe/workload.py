@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import clean
+from fivespot.lending.child_kinds import KATA_PATHS
 from fivespot.runtime import find_condition
 from fivespot.runtime.objects import replace
 
-from .child_kinds import KATA_PATHS
 from .spec import SpecView
 from .stored_status import StoredStatus
 

@@ -9,21 +9,29 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.contract import Reference, Resolution, resolve_schedule
+from fivespot.lending.cluster_api import (
+    CLUSTER_KIND,
+    CONTRACT_LABELS,
+    KNOWN_VERSIONS,
+    MACHINE_KIND,
+    ChildRef,
+    ClusterApi,
+    ClusterView,
+    Known,
+    MachineView,
+    machine_version,
+    read_cluster,
+    read_machine,
+)
+from fivespot.lending.ownership import child_is_ours, machine_is_ours
 from fivespot.runtime import ForbiddenError, GroupKind, Head, Key, KindAbsent, KindUnknown, Resource
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import KindState, replace
 
-from .cluster_api import ChildRef, ClusterApi, ClusterView, Known, MachineView, read_cluster, read_machine
-from .ownership import child_is_ours, machine_is_ours
 from .protocols import Inputs, NamedKind
 from .snapshot import Child, ChildRole, TemplateState, World
 from .spec import SpecView, TemplateKind
 from .stored_status import StoredStatus
-
-MACHINE_KIND = GroupKind(names.CLUSTER_API_GROUP, "Machine")
-CLUSTER_KIND = GroupKind(names.CLUSTER_API_GROUP, "Cluster")
-KNOWN_VERSIONS = ("v1beta2", "v1beta1")
-CONTRACT_LABELS = tuple(f"{names.CLUSTER_API_GROUP}/{version}" for version in KNOWN_VERSIONS)
 
 
 def named_kinds(spec: SpecView, stored: StoredStatus, machine: MachineView | None) -> tuple[NamedKind, ...]:
@@ -290,17 +298,6 @@ def _told_apart(inputs: Inputs, state: KindState) -> TemplateState:
         f"are of kind {other.kind}; use that kind, or have one of the two renamed"
     )
     return TemplateState(Known.NO, why)
-
-
-def machine_version(state: KindState, wanted: str | None) -> str:
-    """Return the version of Machines to use: the configured one if served, else the stored one, else the newest
-    known.
-    """
-    if wanted and wanted in state.served:
-        return wanted if wanted in KNOWN_VERSIONS else ""
-    if state.storage in state.served and state.storage in KNOWN_VERSIONS:
-        return state.storage
-    return next((version for version in KNOWN_VERSIONS if version in state.served), "")
 
 
 def machine_resource(inputs: Inputs, version: str) -> Resource | None:

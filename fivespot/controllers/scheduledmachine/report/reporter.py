@@ -9,6 +9,7 @@ from typing import Any, Final
 import structlog
 
 from fivespot.api import Reason
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import (
     ConflictError,
     FivespotError,
@@ -34,7 +35,6 @@ from ..decide.run import Ending, Run, error_words, plan_to_report
 from ..observe.record import Record
 from ..observe.snapshot import Snapshot
 from ..observe.sources import CONTROLLER, phase_of
-from ..observe.spec import SCHEDULED_MACHINES
 from ..observe.stored_status import read_stored_status, stored_status_of
 from ..timings import Timings
 from .differences import machine_progress_only, schedule_edited, schedule_text_only, text_only

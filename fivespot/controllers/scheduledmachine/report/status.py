@@ -12,6 +12,7 @@ from fivespot.contract import (
     Unresolved,
 )
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
+from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.health import WORKLOAD_CONDITIONS
 from fivespot.lending.pause import Pause
@@ -23,7 +24,6 @@ from ..decide.down import in_words, reference_changed
 from ..decide.late import Timeliness, timeliness
 from ..decide.launchable import launchable, shown_check
 from ..decide.plan import Plan
-from ..observe.cluster_api import Known, MachineView
 from ..observe.snapshot import Child, Snapshot
 from .calendar_end import calendar_warning
 from .history import with_history

@@ -5,10 +5,10 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final
 
+from fivespot.lending.cluster_api import Known
 from fivespot.lending.status import read_instant
 from fivespot.runtime import Metrics, Records
 
-from ..observe.cluster_api import Known
 from ..observe.record import Record, Transition
 from ..observe.snapshot import Snapshot
 

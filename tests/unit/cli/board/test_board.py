@@ -17,8 +17,8 @@ from fivespot.cli.board.view import BoardView, Frame
 from fivespot.cli.demo.sample import HOURS
 from fivespot.cli.zones import in_one_zone
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.lending import kinds
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Change, ChangeType, Key, Object, Resource
 from fivespot.testing.clusterapi.core import MACHINES
 

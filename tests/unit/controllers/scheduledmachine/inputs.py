@@ -9,7 +9,7 @@ from typing import Any
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine.observe.protocols import NamedKind
-from fivespot.controllers.scheduledmachine.observe.world import CLUSTER_KIND, MACHINE_KIND
+from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND
 from fivespot.runtime import GroupKind, Key, KindAbsent, KindUnknown, Object, Resource
 from fivespot.runtime.objects import KindState, replace
 from unit.controllers.scheduledmachine.build import BOOTSTRAP, HOURS, INFRASTRUCTURE, NAME, NAMESPACE

@@ -16,14 +16,6 @@ from hypothesis import strategies as st
 from fivespot.api import Phase, names
 from fivespot.contract import Display, Resolution, Resolved, Unreadable, Unresolved
 from fivespot.contract.resolution import UNRESOLVED_REASONS
-from fivespot.controllers.scheduledmachine.observe.cluster_api import (
-    EXCLUDE_DRAIN,
-    EXCLUDE_VOLUMES,
-    ClusterApi,
-    ClusterView,
-    Known,
-    MachineView,
-)
 from fivespot.controllers.scheduledmachine.observe.snapshot import (
     Answers,
     Child,
@@ -36,6 +28,7 @@ from fivespot.controllers.scheduledmachine.observe.snapshot import (
 from fivespot.controllers.scheduledmachine.observe.spec import SpecView
 from fivespot.controllers.scheduledmachine.observe.stored_status import StoredStatus
 from fivespot.controllers.scheduledmachine.timings import Timings
+from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, ClusterApi, ClusterView, Known, MachineView
 from fivespot.runtime import Head, OwnerReference
 from fivespot.runtime.objects import rfc3339
 from unit.controllers.scheduledmachine.build import (

@@ -12,7 +12,8 @@ from fivespot.controllers.scheduledmachine.decide.plan import DeleteChildren, Pl
 from fivespot.controllers.scheduledmachine.evaluation import MachineEvaluation, evaluate, with_answers
 from fivespot.controllers.scheduledmachine.observe.live_lookup import LiveLookup, Unanswered
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, ChildRole, Question, Snapshot
-from fivespot.controllers.scheduledmachine.observe.world import MACHINE_KIND, observe_machine
+from fivespot.controllers.scheduledmachine.observe.world import observe_machine
+from fivespot.lending.cluster_api import MACHINE_KIND
 from fivespot.runtime import Resource
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (

@@ -10,10 +10,11 @@ from fivespot.api import names
 from fivespot.api.scheduledmachineset import definition as set_definition
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.doctor.checks import run_checks
-from fivespot.controllers.scheduledmachine import BINDINGS, SCHEDULED_MACHINES
+from fivespot.controllers.policies import BINDINGS
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.controllers.scheduledmachineset import build as build_sets
 from fivespot.controllers.workload.contents import SECRETS
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key, merge_patch
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.clusterapi.core import CLUSTERS

@@ -10,8 +10,8 @@ import pytest
 from fivespot.agent import Match, watch
 from fivespot.contract import agent
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Emergency, read_emergency, read_reclaim
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.controllers.workload.nodes import NODES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key, Resource, merge_patch
 from fivespot.runtime.clock import system_random
 from fivespot.testing.faults import Fail, Rule

@@ -6,8 +6,8 @@ import base64
 import pytest
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.controllers.workload.contents import SECRETS
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import InvalidError, Key, Resource, merge_patch
 from fivespot.testing.clusterapi import SIMULATED, KindFamily
 from fivespot.testing.clusterapi.core import MACHINES

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from fivespot.contract import Display, Resolved
 from fivespot.contract.handback import Handback
-from fivespot.controllers.scheduledmachine import PatchMachine
+from fivespot.controllers.scheduledmachine.decide.plan import PatchMachine
 from fivespot.runtime.objects import replace, rfc3339
 from unit.controllers.scheduledmachine.build import (
     NOW,

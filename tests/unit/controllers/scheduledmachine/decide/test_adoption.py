@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import DeleteMachine, DropFinalizer, PatchMachine
+from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine, DropFinalizer, PatchMachine
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import UID, UP, head, judged, ready_machine, snapshot, spec, steps
 

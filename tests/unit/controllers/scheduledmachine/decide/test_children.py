@@ -13,8 +13,8 @@ from hypothesis import strategies as st
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded, build_machine, drain_settings
-from fivespot.controllers.scheduledmachine.observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
 from fivespot.controllers.scheduledmachine.observe.spec import template_hash
+from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
 from support.machines import bootstrap, infrastructure, machine, taint
 
 VERSIONS = ("v1beta1", "v1beta2")

@@ -22,8 +22,8 @@ from fivespot.controllers.scheduledmachine.decide.common_plans import (
     unreadable,
     waiting,
 )
-from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, ChildRole, Question, Snapshot
+from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (

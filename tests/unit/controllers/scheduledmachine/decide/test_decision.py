@@ -11,8 +11,8 @@ from fivespot.api import Phase, Reason, names
 from fivespot.contract import Resolution, Unresolved
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteChildren, DeleteMachine
-from fivespot.controllers.scheduledmachine.observe.cluster_api import ClusterView, Known
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Snapshot
+from fivespot.lending.cluster_api import ClusterView, Known
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (

@@ -13,10 +13,10 @@ from fivespot.contract import Resolution
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.down import FINALIZER_TIMEOUT
 from fivespot.controllers.scheduledmachine.decide.plan import DeleteChildren, DeleteMachine, DropFinalizer, PatchMachine
-from fivespot.controllers.scheduledmachine.observe.cluster_api import EXCLUDE_DRAIN, Known
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Question, Snapshot
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.controllers.scheduledmachine.report.status import build_status
+from fivespot.lending.cluster_api import EXCLUDE_DRAIN, Known
 from fivespot.runtime import merge_diff
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (

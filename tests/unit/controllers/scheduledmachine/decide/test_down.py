@@ -9,23 +9,17 @@ import pytest
 
 from fivespot.api import Phase, Reason
 from fivespot.contract import Resolution
-from fivespot.controllers.scheduledmachine import CreateReleasingMachine
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import (
     CreateChildren,
+    CreateReleasingMachine,
     DeleteChildren,
     DeleteMachine,
     PatchMachine,
 )
-from fivespot.controllers.scheduledmachine.observe.cluster_api import (
-    EXCLUDE_DRAIN,
-    EXCLUDE_VOLUMES,
-    ClusterApi,
-    ClusterView,
-    Known,
-)
 from fivespot.controllers.scheduledmachine.observe.others import Others
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, ChildRole, Question, Snapshot
+from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, ClusterApi, ClusterView, Known
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (

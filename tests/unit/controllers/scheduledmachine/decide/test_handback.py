@@ -8,7 +8,8 @@ import pytest
 
 from fivespot.contract import Display, Resolved, Unresolved
 from fivespot.contract.handback import Handback
-from fivespot.controllers.scheduledmachine import CreateChildren, DeleteMachine, read_handback
+from fivespot.controllers.scheduledmachine import read_handback
+from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteMachine
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace

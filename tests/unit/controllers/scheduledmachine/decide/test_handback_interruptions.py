@@ -7,8 +7,8 @@ import asyncio
 import pytest
 
 from fivespot.contract import Display, Resolved, Unresolved
-from fivespot.controllers.scheduledmachine import CreateChildren
 from fivespot.controllers.scheduledmachine.decide.late import timeliness
+from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren
 from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.testing.faults import Fail

@@ -9,7 +9,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY
-from fivespot.controllers.scheduledmachine import Known
+from fivespot.lending.cluster_api import Known
 from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import replace
 from fivespot.testing.faults import Fail

@@ -22,11 +22,11 @@ from fivespot.controllers.scheduledmachine.decide.plan import (
     Plan,
 )
 from fivespot.controllers.scheduledmachine.limits.refusals import fingerprint
-from fivespot.controllers.scheduledmachine.observe.cluster_api import EXCLUDE_DRAIN, MACHINE, Known
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Snapshot
 from fivespot.controllers.scheduledmachine.observe.spec import read_spec
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.controllers.scheduledmachine.report.status import build_status
+from fivespot.lending.cluster_api import EXCLUDE_DRAIN, MACHINE, Known
 from fivespot.lending.controls import Want
 from fivespot.runtime import find_condition, merge_diff
 from fivespot.runtime.objects import replace, rfc3339

@@ -8,7 +8,8 @@ from datetime import timedelta
 import pytest
 
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Reclaim, read_reclaim
-from fivespot.controllers.scheduledmachine import DeleteMachine, is_limited
+from fivespot.controllers.scheduledmachine.decide.down import is_limited
+from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine
 from fivespot.lending.controls import Want
 from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import replace

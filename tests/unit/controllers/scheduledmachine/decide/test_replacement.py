@@ -9,9 +9,9 @@ import pytest
 
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteMachine
-from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, ChildRole, TemplateState
 from fivespot.controllers.scheduledmachine.observe.stored_status import ReplacementCount
+from fivespot.lending.cluster_api import Known
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     BLIND,

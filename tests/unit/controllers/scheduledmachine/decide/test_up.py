@@ -15,8 +15,8 @@ from fivespot.controllers.scheduledmachine.decide.plan import (
     DeleteMachine,
     PatchMachine,
 )
-from fivespot.controllers.scheduledmachine.observe.cluster_api import ClusterApi, Known
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Child, ChildRole, Question, TemplateState
+from fivespot.lending.cluster_api import ClusterApi, Known
 from fivespot.runtime import OwnerReference
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (

@@ -11,7 +11,8 @@ import structlog
 import yaml
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.limits.policy_check import PolicyCheck, named_users, unbound_reason
+from fivespot.controllers.policies import named_users, unbound_reason
+from fivespot.controllers.scheduledmachine.limits.policy_check import PolicyCheck
 from fivespot.controllers.scheduledmachine.limits.restrictions import Restrictions
 from fivespot.runtime import ForbiddenError, Key, NotFoundError, Object, Resource, TransportError
 from fivespot.runtime.clock import LoopClock

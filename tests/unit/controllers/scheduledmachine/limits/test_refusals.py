@@ -15,10 +15,10 @@ from fivespot.controllers.scheduledmachine.limits.refusals import (
     outdate_refusal,
     with_refusal,
 )
-from fivespot.controllers.scheduledmachine.observe.cluster_api import ClusterApi, ClusterView, Known
 from fivespot.controllers.scheduledmachine.observe.record import Record
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Snapshot, TemplateState
 from fivespot.controllers.scheduledmachine.timings import Timings
+from fivespot.lending.cluster_api import ClusterApi, ClusterView, Known
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (

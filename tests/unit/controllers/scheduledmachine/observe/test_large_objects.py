@@ -12,10 +12,9 @@ from typing import Any
 import msgspec
 import pytest
 
+from fivespot.controllers.redact import conceal
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded, build_machine, source_of
 from fivespot.controllers.scheduledmachine.observe import sources
-from fivespot.controllers.scheduledmachine.observe.large_objects import abridged
-from fivespot.controllers.scheduledmachine.observe.redact import conceal
 from fivespot.controllers.scheduledmachine.observe.spec import (
     SpecView,
     outline,
@@ -25,6 +24,7 @@ from fivespot.controllers.scheduledmachine.observe.spec import (
     template_hash,
 )
 from fivespot.controllers.scheduledmachine.observe.stored_status import read_stored_status, stored_status_of
+from fivespot.lending.large_objects import abridged
 from fivespot.runtime import Object
 from fivespot.runtime.cache.store import Store
 from fivespot.runtime.errors import StatusCause, api_error

@@ -10,12 +10,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fivespot.contract import HeldVerdict
-from fivespot.controllers.scheduledmachine.observe.cluster_api import ChildRef
 from fivespot.controllers.scheduledmachine.observe.stored_status import (
     ReplacementCount,
     StoredStatus,
     read_stored_status,
 )
+from fivespot.lending.cluster_api import ChildRef
 from unit.controllers.scheduledmachine.build import (
     HOURS,
     INFRASTRUCTURE,

@@ -8,21 +8,18 @@ import pytest
 
 from fivespot.api import names
 from fivespot.contract import Resolved, Unreadable
-from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
 from fivespot.controllers.scheduledmachine.observe.protocols import NamedKind
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, World
 from fivespot.controllers.scheduledmachine.observe.spec import TemplateKind
 from fivespot.controllers.scheduledmachine.observe.stored_status import StoredStatus
 from fivespot.controllers.scheduledmachine.observe.world import (
-    CLUSTER_KIND,
-    MACHINE_KIND,
     machine_resource,
-    machine_version,
     named_kinds,
     observe,
     see_machine,
     template_resources,
 )
+from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND, Known, machine_version
 from fivespot.runtime import ForbiddenError, GroupKind, KindAbsent, KindUnknown, Resource
 from fivespot.runtime.objects import KindState
 from unit.controllers.scheduledmachine.build import (

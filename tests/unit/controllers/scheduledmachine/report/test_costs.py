@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from fivespot.contract import Resolution
-from fivespot.controllers.scheduledmachine.observe.cluster_api import MachineView
 from fivespot.controllers.scheduledmachine.report.differences import machine_progress_only
+from fivespot.lending.cluster_api import MachineView
 from fivespot.runtime import merge_diff
 from unit.controllers.scheduledmachine.build import (
     BOOTSTRAP,

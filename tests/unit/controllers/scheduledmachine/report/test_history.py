@@ -8,7 +8,7 @@ import re
 import pytest
 
 from fivespot.contract.history import Totals, read_history
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.testing.faults import Fail, Reset, Rule
 from simulation.fleet import add_machine
 from support.rig import KEY, OfManager, one_machine

@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from fivespot.controllers.scheduledmachine.decide.decision import decide
-from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
 from fivespot.controllers.scheduledmachine.observe.record import Record
 from fivespot.controllers.scheduledmachine.observe.snapshot import Snapshot
 from fivespot.controllers.scheduledmachine.report.metrics import MachineMetrics
+from fivespot.lending.cluster_api import Known
 from fivespot.runtime import Metrics, Object, Records
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (

@@ -12,11 +12,11 @@ from fivespot.contract import Display, Resolution, Resolved, Unreadable, Unresol
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.run import after_failure, after_refusal
 from fivespot.controllers.scheduledmachine.decide.step_errors import RefusedStep
-from fivespot.controllers.scheduledmachine.observe.cluster_api import Known
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole
 from fivespot.controllers.scheduledmachine.report.differences import schedule_edited, schedule_text_only
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.controllers.scheduledmachine.report.status import build_status
+from fivespot.lending.cluster_api import Known
 from fivespot.runtime import find_condition, merge_diff
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (

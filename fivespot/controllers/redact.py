@@ -12,12 +12,11 @@ from typing import Any, Final
 
 import msgspec
 
+from fivespot.lending.large_objects import has_many_values
 from fivespot.runtime import ApiError, InvalidError
 from fivespot.runtime.client.responses import one_line
 from fivespot.runtime.errors import StatusCause, api_error
 from fivespot.runtime.objects import replace
-
-from .large_objects import has_many_values
 
 _HIDDEN: Final = "(hidden)"
 _ALL_HIDDEN: Final = "(hidden: the spec has too many values to find them in the server's message)"

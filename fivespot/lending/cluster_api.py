@@ -12,9 +12,14 @@ import msgspec
 from fivespot.api import duration_seconds, names
 from fivespot.contract import clean
 from fivespot.lending.status import read_instant
-from fivespot.runtime import GroupKind, Head, Object, Projection
 from fivespot.runtime.errors import ProtocolError
-from fivespot.runtime.objects import encode_exact, group_of
+from fivespot.runtime.objects import GroupKind, Head, KindState, Object, Projection, encode_exact, group_of
+
+MACHINE_KIND = GroupKind(names.CLUSTER_API_GROUP, "Machine")
+CLUSTER_KIND = GroupKind(names.CLUSTER_API_GROUP, "Cluster")
+KNOWN_VERSIONS = ("v1beta2", "v1beta1")
+CONTRACT_LABELS = tuple(f"{names.CLUSTER_API_GROUP}/{version}" for version in KNOWN_VERSIONS)
+
 
 EXCLUDE_DRAIN: Final = "machine.cluster.x-k8s.io/exclude-node-draining"
 EXCLUDE_VOLUMES: Final = "machine.cluster.x-k8s.io/exclude-wait-for-node-volume-detach"
@@ -336,3 +341,14 @@ def read_cluster(obj: Object) -> ClusterView:
 
 def _numbers(version: str) -> list[int]:
     return [int(number) for number in re.findall(r"[0-9]{1,9}", version)[:3]]
+
+
+def machine_version(state: KindState, wanted: str | None) -> str:
+    """Return the version of Machines to use: the configured one if served, else the stored one, else the newest
+    known.
+    """
+    if wanted and wanted in state.served:
+        return wanted if wanted in KNOWN_VERSIONS else ""
+    if state.storage in state.served and state.storage in KNOWN_VERSIONS:
+        return state.storage
+    return next((version for version in KNOWN_VERSIONS if version in state.served), "")

@@ -14,8 +14,7 @@ from typing import Final
 
 import msgspec
 
-from fivespot.runtime import Object
-from fivespot.runtime.objects import UNDECODABLE
+from fivespot.runtime.objects import UNDECODABLE, Object
 
 DEEPEST: Final = 100
 """The levels of nesting that a field may have: fewer than truncation leaves, so that a truncated spec is invalid."""

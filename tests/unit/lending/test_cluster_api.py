@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from fivespot.controllers.scheduledmachine.observe.cluster_api import (
+from fivespot.lending.cluster_api import (
     CLUSTER,
     EXCLUDE_DRAIN,
     EXCLUDE_VOLUMES,

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fivespot.controllers.scheduledmachine.observe.redact import conceal
+from fivespot.controllers.redact import conceal
 from fivespot.runtime import ApiError, ForbiddenError, InvalidError
 from fivespot.runtime.errors import ServerError, StatusCause
 

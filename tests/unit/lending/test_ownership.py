@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.observe.cluster_api import MachineView
-from fivespot.controllers.scheduledmachine.observe.ownership import child_is_ours, machine_is_ours
+from fivespot.lending.cluster_api import MachineView
+from fivespot.lending.ownership import child_is_ours, machine_is_ours
 from fivespot.runtime import GroupKind, Head, OwnerReference
 from unit.controllers.scheduledmachine.build import BOOTSTRAP, INFRASTRUCTURE, NAME, NAMESPACE, UID, controller, machine
 

@@ -1,0 +1,80 @@
+"""Reads from an admission policy and its binding whether they are in force, and for whom. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from fivespot.api import names
+from fivespot.runtime import Resource
+
+POLICIES: Final = Resource(
+    "admissionregistration.k8s.io", "v1", "validatingadmissionpolicies", "ValidatingAdmissionPolicy", namespaced=False
+)
+BINDINGS: Final = Resource(
+    "admissionregistration.k8s.io",
+    "v1",
+    "validatingadmissionpolicybindings",
+    "ValidatingAdmissionPolicyBinding",
+    namespaced=False,
+)
+
+_EXEMPTING: Final = ("namespaceSelector", "objectSelector", "excludeResourceRules")
+_NARROWING: Final = (*_EXEMPTING, "resourceRules")
+_USER_LIST: Final = re.compile(r"""request\.userInfo\.username\s+in\s*\[((?:'[^'\\]*'|"[^"\\]*"|[\s,])*)\]""")
+_QUOTED: Final = re.compile(r"""(['"])(.*?)\1""")
+
+
+def unbound_reason(
+    name: str, policy: Mapping[str, Any] | None, binding: Mapping[str, Any] | None, *, whole_cluster: bool
+) -> str:
+    """The reason why a policy is not in force everywhere that the manager works; "" if it is.
+
+    :param policy: the ValidatingAdmissionPolicy as stored, None if there is none; ``binding`` likewise.
+    :param whole_cluster: False where the manager keeps to some namespaces, to which a binding may be limited.
+    """
+    if policy is None:
+        return f"ValidatingAdmissionPolicy {name} does not exist"
+    if binding is None:
+        return f"ValidatingAdmissionPolicyBinding {name} does not exist, so the policy of that name is not in force"
+    bound, rules = _mapping(binding.get("spec")), _mapping(policy.get("spec"))
+    if bound.get("policyName") != name:
+        return f"ValidatingAdmissionPolicyBinding {name} binds another policy"
+    actions = bound.get("validationActions")
+    if not isinstance(actions, list) or "Deny" not in actions:
+        return f"ValidatingAdmissionPolicyBinding {name} does not deny (validationActions)"
+    if rules.get("failurePolicy", "Fail") != "Fail":
+        return f"ValidatingAdmissionPolicy {name} fails open (failurePolicy)"
+    if not rules.get("validations"):
+        return f"ValidatingAdmissionPolicy {name} has no validations"
+    if whole_cluster and any(_mapping(bound.get("matchResources")).get(part) for part in _NARROWING):
+        return f"ValidatingAdmissionPolicyBinding {name} is limited to a part of the cluster (matchResources)"
+    if whole_cluster and any(_mapping(rules.get("matchConstraints")).get(part) for part in _EXEMPTING):
+        return f"ValidatingAdmissionPolicy {name} is limited to a part of the cluster (matchConstraints)"
+    return ""
+
+
+def named_users(policy: Mapping[str, Any] | None) -> set[str] | None:
+    """Return the users to whom a policy is limited.
+
+    Only the shipped form of match condition, a list of names, is understood. None means that there is no such list:
+    the policy applies to everybody, or its author selects users in another way.
+    """
+    conditions = _mapping(_mapping(policy).get("spec")).get("matchConditions")
+    for condition in conditions if isinstance(conditions, list) else ():
+        if found := _USER_LIST.fullmatch(str(_mapping(condition).get("expression")).strip()):
+            return {user for _, user in _QUOTED.findall(found[1])}
+    return None
+
+
+def unnamed_reason(policy: Mapping[str, Any] | None, user: str, name: str = names.CONTROLLER_POLICY) -> str:
+    """Return the reason why a controller policy does not restrict the manager's user; "" if it does."""
+    users = named_users(policy)
+    if users is None or user in users:
+        return ""
+    return f"ValidatingAdmissionPolicy {name} does not name the manager, {user} (matchConditions)"
+
+
+def _mapping(value: object) -> Mapping[str, Any]:
+    return value if isinstance(value, Mapping) else {}
