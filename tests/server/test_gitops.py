@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import random
 from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass
 from functools import partial
@@ -26,6 +27,9 @@ from fivespot.controllers.scheduledcapacity import build as build_capacities
 from fivespot.controllers.scheduledmachine import Restrictions
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.controllers.scheduledmachineset import build as build_sets
+from fivespot.lending.health import Grade, health_of
+from fivespot.lending.kinds import LENDABLE
+from fivespot.lending.status import Status
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Object, Resource
 from fivespot.testing.system import EmbeddedSystem
@@ -42,11 +46,12 @@ from support.kind_pages import page_of
 from support.machines import MACHINE, SCHEDULE, machine, schedule
 from support.rig import BOOTSTRAP, MACHINES, Rig
 from support.schedule_kinds import body
+from support.statuses import random_status
 
 Json = dict[str, Any]
 DOCS = MANIFESTS.parent / "docs"
 ALWAYS = {"daysOfWeek": ["mon-sun"], "hoursOfDay": ["0-23"]}
-REPORTING = ("ScheduledMachine", "ScheduledMachineSet", "ScheduledCapacity")
+REPORTING = [resource.kind for resource in LENDABLE]
 WITH_DEFAULT_VERDICT = ("TimeBasedSpotSchedule", "CapitalMarketsSchedule")
 
 
@@ -77,6 +82,30 @@ def checks(tmp_path_factory: pytest.TempPathFactory) -> HealthChecks:
 def test_every_kind_has_both_checks(checks: HealthChecks) -> None:
     expressed = {entry["kind"] for entry in checks.kustomization["spec"]["healthCheckExprs"]}
     assert {key.partition("_")[2] for key in checks.lua} == expressed >= {*REPORTING, *SHIPPED}
+
+
+BY_GRADE = {
+    Grade.AS_WANTED: ("Healthy", "current"),
+    Grade.IN_GRACE: ("Healthy", "current"),
+    Grade.PAUSED: ("Suspended", "current"),
+    Grade.CHANGING: ("Progressing", "in progress"),
+    Grade.NO_VERDICT: ("Degraded", "in progress"),
+    Grade.IN_TROUBLE: ("Degraded", "failed"),
+    Grade.STALLED: ("Degraded", "failed"),
+}
+
+
+@pytest.mark.contract("B4.9")
+@pytest.mark.programs
+@pytest.mark.parametrize("resource", LENDABLE, ids=lambda resource: resource.kind)
+def test_both_checks_give_the_verdict_of_every_other_view(checks: HealthChecks, resource: Resource) -> None:
+    rng, head = random.Random(1), {"apiVersion": resource.api_version, "kind": resource.kind}
+    statuses = [random_status(rng, LENDABLE[resource], generation=2) for _ in range(600)]
+    objects = [{**head, "metadata": {"name": "it", "generation": 2}, "status": status} for status in statuses]
+    grades = [health_of(Status(status), 2).grade for status in statuses]
+    for obj, grade, by_flux in zip(objects, grades, flux.healths(objects, checks.kustomization), strict=True):
+        assert (checks.argo(obj), by_flux) == BY_GRADE[grade], obj
+    assert {BY_GRADE[grade] for grade in grades} == set(BY_GRADE.values())
 
 
 def first_examples(namespace: str) -> list[Json]:

@@ -36,8 +36,11 @@ def documented(folder: Path) -> tuple[Json, Json]:
 
 def health(obj: Json, kustomization: Json | None = None) -> str:
     """Judge an object as Flux does; without a Kustomization by kstatus alone, which is also what Helm uses."""
-    [found] = _ask("health", kustomization or {}, [obj])
-    return _WORDS[found]
+    return healths([obj], kustomization)[0]
+
+
+def healths(objects: list[Json], kustomization: Json | None = None) -> list[str]:
+    return [_WORDS[found] for found in _ask("health", kustomization or {}, objects)]
 
 
 @dataclass

@@ -22,6 +22,14 @@ end
 if launchable.status == "False" and launchable.reason ~= "UnknownFields" then
   return { status = "Degraded", message = launchable.message }
 end
+for _, name in ipairs({ "ChildClusterReachable", "NodeTainted", "KataConfigured", "ReclaimArmed" }) do
+  if conditions[name] ~= nil and conditions[name].status == "False" then
+    return { status = "Degraded", message = conditions[name].message }
+  end
+end
+if (conditions.MachineReady or {}).status == "Unknown" or ready.reason == "TargetUnreachable" then
+  return { status = "Degraded", message = status.message }
+end
 if holds("Paused") or ready.reason == "HostsPaused" or ready.reason == "Stopped" then
   return { status = "Suspended", message = (conditions.Paused or ready).message }
 end

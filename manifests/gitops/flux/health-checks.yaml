@@ -11,7 +11,9 @@ spec:
       failed: >-
         status.conditions.exists(c, c.type in ['Stalled', 'Late'] && c.status == 'True'
         || c.type == 'Launchable' && c.status == 'False' && c.reason != 'UnknownFields'
-        || c.type == 'Ready' && (c.reason == 'HostsInTrouble' || status.phase == 'Error'))
+        || c.type in ['ChildClusterReachable', 'NodeTainted', 'KataConfigured', 'ReclaimArmed'] && c.status == 'False'
+        || c.type == 'MachineReady' && c.status == 'Unknown'
+        || c.type == 'Ready' && (c.reason in ['HostsInTrouble', 'TargetUnreachable'] || status.phase == 'Error'))
       current: >-
         status.conditions.exists(c, c.type == 'Paused' && c.status == 'True'
         || c.type == 'Ready' && (c.reason in ['GracePeriodActive', 'HostsPaused', 'Stopped']
@@ -21,7 +23,9 @@ spec:
       failed: >-
         status.conditions.exists(c, c.type in ['Stalled', 'Late'] && c.status == 'True'
         || c.type == 'Launchable' && c.status == 'False' && c.reason != 'UnknownFields'
-        || c.type == 'Ready' && (c.reason == 'HostsInTrouble' || status.phase == 'Error'))
+        || c.type in ['ChildClusterReachable', 'NodeTainted', 'KataConfigured', 'ReclaimArmed'] && c.status == 'False'
+        || c.type == 'MachineReady' && c.status == 'Unknown'
+        || c.type == 'Ready' && (c.reason in ['HostsInTrouble', 'TargetUnreachable'] || status.phase == 'Error'))
       current: >-
         status.conditions.exists(c, c.type == 'Paused' && c.status == 'True'
         || c.type == 'Ready' && (c.reason in ['GracePeriodActive', 'HostsPaused', 'Stopped']
@@ -31,7 +35,9 @@ spec:
       failed: >-
         status.conditions.exists(c, c.type in ['Stalled', 'Late'] && c.status == 'True'
         || c.type == 'Launchable' && c.status == 'False' && c.reason != 'UnknownFields'
-        || c.type == 'Ready' && (c.reason == 'HostsInTrouble' || status.phase == 'Error'))
+        || c.type in ['ChildClusterReachable', 'NodeTainted', 'KataConfigured', 'ReclaimArmed'] && c.status == 'False'
+        || c.type == 'MachineReady' && c.status == 'Unknown'
+        || c.type == 'Ready' && (c.reason in ['HostsInTrouble', 'TargetUnreachable'] || status.phase == 'Error'))
       current: >-
         status.conditions.exists(c, c.type == 'Paused' && c.status == 'True'
         || c.type == 'Ready' && (c.reason in ['GracePeriodActive', 'HostsPaused', 'Stopped']
