@@ -187,7 +187,7 @@ async def bring_about(system):
                 if situation.then[step:]:
                     await change(namespace, *situation.then[step])
             await asyncio.sleep(5)
-        await asyncio.sleep(840)
+        await asyncio.sleep(780)
     for namespace, situation in SITUATIONS.items():
         for last in situation.finally_:
             patch = await with_condition(namespace, last) if "type" in last else last

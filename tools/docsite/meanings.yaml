@@ -156,7 +156,7 @@ reasons:
   EditsReplaced: The set changed a host whose ScheduledMachine somebody had edited.
   HostsAdopted: Existing ScheduledMachines became members.
   HostsChanging: Hosts are starting, stopping or being written.
-  HostsInTrouble: Hosts are late, stalled or not launchable, or cannot be written; `status.trouble` names them.
+  HostsInTrouble: Hosts have an error, such as being late or not launchable, or cannot be written; `status.trouble` names them.
   HostsPaused: A pause, a hold or the stop keeps hosts as they are, and no other host is changing.
   HostsReleased: Members were let go, because `whenRemoved` is `Keep`.
   HostsRemoved: Members that are off the list were disabled.

@@ -5,48 +5,23 @@ The record holds verdicts, codes and exit codes, and no wording.
 
 from __future__ import annotations
 
-import asyncio
 import json
 import os
-from contextlib import AsyncExitStack
 from pathlib import Path
 
 import pytest
 import yaml
-from structlog.testing import capture_logs
 
 from fivespot.cli.board.view import _MARKS, _mark
-from fivespot.cli.cluster import flags
 from fivespot.lending.kinds import LENDABLE
 from fivespot.runtime import Key
-from fivespot.testing.system import EmbeddedSystem
-from fivespot.testing.virtual_time import VirtualTimeLoop
 from fivespot.views.rows import lending_row
 from fivespot.views.summaries import summarize
 from simulation.fleet import SCHEDULED_MACHINES
-from support.rig import in_memory
 from support.situations import NAME, SITUATIONS, bring_about
 
 RECORD = Path(__file__).with_name("record.yaml")
 COUNTED = ("activations", "handbacks", "lateStarts", "lateHandbacks")
-
-
-@pytest.fixture(scope="module")
-def rig():
-    system, stack = EmbeddedSystem(), AsyncExitStack()
-
-    async def connect(**_):
-        return system.cluster.connect("cli")
-
-    with capture_logs(), asyncio.Runner(loop_factory=VirtualTimeLoop) as runner, pytest.MonkeyPatch.context() as patch:
-        patch.setattr(flags, "connect", connect)
-        patch.setattr(
-            flags.ClusterFlags, "run", lambda self, work, limit=None: runner.run(self._connected(work, limit))
-        )
-        runner.run(stack.enter_async_context(system))
-        runner.run(bring_about(system))
-        yield in_memory(system, runner=runner)
-        runner.run(stack.aclose())
 
 
 def words(*parts):
@@ -62,6 +37,7 @@ def views_of(rig, namespace, branches, rows):
     doctor = rig.run(f"doctor -n {namespace} --check machines -o json")
     findings = [f"{each['severity']}:{each['code']}" for each in json.loads(doctor.stdout)["checks"][0]["findings"]]
     branch = branches[namespace, resource.kind]
+    assert answer["health"] == branch["health"], namespace
     summary = summarize(LENDABLE[resource], obj)
     ready = next(each for each in status["conditions"] if each["type"] == "Ready")
     said = {
@@ -83,7 +59,9 @@ def views_of(rig, namespace, branches, rows):
     return said
 
 
+@pytest.mark.contract("B4.10")
 def test_every_view_says_what_the_record_says(rig):
+    rig.do(bring_about(rig.system))
     below = [each for root in rig.json("tree -A") for each in root["children"]]
     branches = {(each["namespace"], each["kind"]): each for each in below}
     rows = {row["namespace"]: row for row in rig.json("report -A --by namespace --month all")["rows"]}

@@ -125,3 +125,17 @@ def test_timeline_and_report_take_a_set_for_its_hosts(fleet, rig):
     assert reported("web b") == ["b", "web"]
     assert reported("manualschedule/hours sms/lab") == ["a", "b", "web"]
     assert "did you mean lab?" in rig.refusal("report sms/lap")
+
+
+def test_why_prints_a_cause_once_and_counts_more_hosts_than_the_status_names(fleet, rig):
+    shared = template(clusterName="prdo")
+    shared["spec"]["schedule"]["name"] = "hours"
+    listed = hosts("abcdefghijklmnopqrstuv")
+    rig.of(SETS, "lab").add({"template": shared, "hosts": [*listed, {"name": "web"}]})
+    rig.wait(60)
+    answer = rig.json("why sms/lab")
+    causes = {each["reason"]: each["hosts"] for each in answer["causes"]}
+    assert causes == {"MemberNameTaken": ["web"], "ClusterNotFound": [each["name"] for each in listed]}
+    assert len(answer["trouble"]) == 20
+    text = rig.run("why sms/lab").stdout
+    assert (text.count("prdo"), "and 17 more" in text) == (1, True)
