@@ -228,7 +228,7 @@ class OverrideTimeline:
         self._rule = rule
         self._now = now
         self._entries = [self._with_expected_end(record) for record in records]
-        self._edges = [instant for entry in self._entries for instant in (entry.start, entry.end) if instant]
+        self._edges = sorted({instant for entry in self._entries for instant in (entry.start, entry.end) if instant})
 
     def deciding(self, at: datetime) -> OverrideRecord | None:
         """The override that decides at an instant, unless the schedule's verdict is final then."""
@@ -236,7 +236,10 @@ class OverrideTimeline:
 
     def next_edge(self, at: datetime) -> datetime | None:
         """The first instant after ``at`` at which an override starts or ends."""
-        return min((edge for edge in self._edges if edge > at), default=None)
+        for edge in self._edges:
+            if edge > at:
+                return edge
+        return None
 
     def stretches(self) -> Iterator[Stretch]:
         """Yield the future from now on, perhaps without end. Two stretches in a row may have the same verdict."""
