@@ -21,7 +21,7 @@ from fivespot.cli.crds.definitions import definitions
 from fivespot.cli.why.ask import WhyQuery
 from fivespot.providers.changefreeze.feeds import CONFIG_MAPS
 from fivespot.providers.registry import shipped_resource
-from fivespot.runtime import Cache, ConfigError, Resource
+from fivespot.runtime import Cache, ConfigError, Key, Resource, merge_patch
 from fivespot.testing.cluster.transport import ServerTransport
 from harness.providers import provider_crd
 from simulation.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES
@@ -98,7 +98,8 @@ def test_why_all_gives_the_answers_of_single_calls_and_the_highest_exit_code(rig
 def test_a_deeply_nested_machine_hides_no_other(rig: Rig) -> None:
     rig.named("deep").create(enabled=False)
     nested = msgspec.Raw(b"[" * 1600 + b"]" * 1600)
-    rig.named("deep").edit(bootstrapSpec={"spec": {"x": nested}})
+    change = merge_patch({"spec": {"bootstrapSpec": {"spec": {"x": nested}}}})
+    rig.do(rig.client.patch(SCHEDULED_MACHINES, Key(rig.namespace, "deep"), change))
     rig.wait(5)
     assert rig.run("why --all").output.splitlines()[-1] == "1 of 2 machines as wanted"
     for line in ("why deep", "tree", f"doctor -n {rig.namespace}"):

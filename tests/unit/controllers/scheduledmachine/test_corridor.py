@@ -201,7 +201,7 @@ async def test_a_kill_switch_cleared_during_deletion_does_not_bring_the_machine_
         assert await leftovers(rig.system) == []
         found = rig.find()
         assert found is not None
-        assert found["metadata"]["finalizers"] == ("test/keep",)
+        assert found["metadata"]["finalizers"] == ["test/keep"]
         assert names.FINALIZER not in found["metadata"]["finalizers"]
 
 

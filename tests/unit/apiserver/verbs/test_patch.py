@@ -13,8 +13,7 @@ from hypothesis import given, settings
 
 from fivespot.apiserver.protocol.status import StatusError
 from fivespot.apiserver.verbs.patch import JSON_PATCH, apply_patch, merge
-
-from .values import JSON, OBJECTS, OPEN
+from unit.apiserver.values import JSON, OBJECTS, OPEN
 
 
 @settings(max_examples=40)

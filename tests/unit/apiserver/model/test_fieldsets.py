@@ -8,8 +8,7 @@ from typing import Any
 from hypothesis import given, settings
 
 from fivespot.apiserver.model.fieldsets import applied_set, compare, decode_fields, encode_fields
-
-from .values import OBJECTS, OPEN
+from unit.apiserver.values import OBJECTS, OPEN
 
 
 @settings(max_examples=40)
