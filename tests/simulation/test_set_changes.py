@@ -82,6 +82,7 @@ async def test_a_server_that_is_taken_back_stays_so_when_its_set_is_replaced(rig
     await asyncio.sleep(300)
     await rig.client.create(SETS, manifest([at("a", 1), at("renamed", 2), at("c", 3)], name="next"))
     rig.delete()
+    rig = rig.named("next")
     await asyncio.sleep(400)
     assert [each["metadata"]["name"] for each in rig.probe.checker.objects(SETS)] == ["next"]
     assert (lent(rig), trouble(rig)) == ({"c": 3}, dict.fromkeys(("a", "renamed"), "ServerTakenBack"))

@@ -99,12 +99,12 @@ def test_a_deeply_nested_machine_hides_no_other(rig: Rig) -> None:
     rig.named("deep").create(enabled=False)
     nested = msgspec.Raw(b"[" * 1600 + b"]" * 1600)
     change = merge_patch({"spec": {"bootstrapSpec": {"spec": {"x": nested}}}})
-    rig.do(rig.client.patch(SCHEDULED_MACHINES, Key(rig.namespace, "deep"), change))
+    deep = rig.do(rig.client.patch(SCHEDULED_MACHINES, Key(rig.namespace, "deep"), change))
     rig.wait(5)
     assert rig.run("why --all").output.splitlines()[-1] == "1 of 2 machines as wanted"
     for line in ("why deep", "tree", f"doctor -n {rig.namespace}"):
         assert "must not be nested" in " ".join(rig.run(line).output.split()), line
-    rig.named("deep").delete()
+    rig.do(rig.client.delete(SCHEDULED_MACHINES, deep.key, uid=deep.head.uid))
     rig.wait(5)
 
 

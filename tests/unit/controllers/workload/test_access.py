@@ -257,7 +257,7 @@ async def test_a_spec_that_such_a_set_writes_has_no_access_whatever_the_object_h
 async def test_an_admitted_object_keeps_its_access_in_a_new_set(with_sets):
     await admit(with_sets, "web")
     await edit_set(with_sets, "new", "web")
-    assert await with_sets.condition(REACHABLE) == UP
+    assert with_sets.state(REACHABLE) == UP
 
 
 @pytest.mark.contract("F3.1")
