@@ -13,6 +13,7 @@ from typing import Any, cast
 import pytest
 from hypothesis import HealthCheck, settings
 
+import harness.wait
 from controlplane import (
     Api,
     BuildFailed,
@@ -29,6 +30,7 @@ from controlplane.versions import NO_PROGRAMS
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from harness import ManagerProcess, install
 from support import make_namespace
+from support.busy_machine import PatientLoop, overload
 from support.cluster import empty_namespace
 from support.contract_page import ContractMarks
 from support.embedded import RealOnly, ServedControlPlane
@@ -67,6 +69,9 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(Selection(), "selection")
     marks = ContractMarks(config.getoption("--contract"), config.getoption("--contract-report"))
     config.pluginmanager.register(marks, "contract-marks")
+    if on_embedded(config):
+        # A limit that tells two behaviours apart keeps its value on the real server, and in virtual time.
+        harness.wait.slowdown = overload
     if not has_programs(config):
         # A test that lacks its marker then fails on every machine, not only on those that have built nothing.
         os.environ[NO_PROGRAMS] = "1"
@@ -82,9 +87,11 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> FolderSchedu
 
 
 @pytest.hookimpl(tryfirst=True)
-def pytest_asyncio_loop_factories(item: pytest.Item) -> dict[str, type[VirtualTimeLoop]] | None:
-    """Run tests that are marked ``virtual_time`` on a loop whose clock jumps to the next timer."""
-    return {"virtual": VirtualTimeLoop} if item.get_closest_marker("virtual_time") else None
+def pytest_asyncio_loop_factories(item: pytest.Item) -> dict[str, type[asyncio.AbstractEventLoop]] | None:
+    """Run tests that are marked ``virtual_time`` on a loop whose clock jumps, and others on a patient one."""
+    if item.get_closest_marker("virtual_time"):
+        return {"virtual": VirtualTimeLoop}
+    return {"asyncio": PatientLoop} if on_embedded(item.config) else None
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:

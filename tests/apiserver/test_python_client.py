@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from support.busy_machine import HANG_SECONDS
 from support.targets import DEFINITIONS, Target
 
 PROGRAM = Path(__file__).with_name("pythonclient") / "program.py"
@@ -30,7 +31,7 @@ def account(target: Target) -> dict[str, Any]:
     """The program's output."""
     ns = target.namespace()
     command = _command("exercise", target, ns, GROUP)
-    done = subprocess.run(command, capture_output=True, text=True, timeout=110, check=False)
+    done = subprocess.run(command, capture_output=True, text=True, timeout=HANG_SECONDS, check=False)
     target.delete(f"{DEFINITIONS}/gadgets.{GROUP}")
     target.leave(ns)
     assert done.returncode == 0, done.stderr
@@ -83,12 +84,12 @@ def test_a_candidate_takes_over_from_a_leader_that_was_killed(target: Target, ns
 
     def renewed() -> None:
         before = held()["renewTime"]
-        target.eventually(lambda: held()["renewTime"] != before, 60)
+        target.eventually(lambda: held()["renewTime"] != before, HANG_SECONDS)
 
     with candidate(target, ns, "first", tmp_path) as first:
-        target.eventually(lambda: first.told("leading"), 60)
+        target.eventually(lambda: first.told("leading"), HANG_SECONDS)
         with candidate(target, ns, "second", tmp_path) as second:
-            target.eventually(lambda: second.told("candidate"), 60)
+            target.eventually(lambda: second.told("candidate"), HANG_SECONDS)
             for _ in range(3):
                 renewed()
             assert held()["holderIdentity"] == "first"
@@ -96,7 +97,7 @@ def test_a_candidate_takes_over_from_a_leader_that_was_killed(target: Target, ns
             first.process.kill()
             first.process.wait()
             last = held()
-            target.eventually(lambda: second.told("leading"), 60)
+            target.eventually(lambda: second.told("leading"), HANG_SECONDS)
             taken = held()
     assert taken["holderIdentity"] == "second"
     ran_out = datetime.fromisoformat(last["renewTime"]) + timedelta(seconds=last["leaseDurationSeconds"])

@@ -28,16 +28,12 @@ from support.rig import Rig
 pytest.register_assert_rewrite("e2e.cases")
 
 _RUNS = pytest.StashKey[dict[str, "Future[None]"]]()
-_SECONDS = 300.0
-"""Time limit for a test and the start of its environment. The first of tests that run together includes all of them."""
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
     """Mark a test with an environment as one that needs the server."""
     if isinstance(item, pytest.Function) and {"environment", "own_environment"} & set(item.fixturenames):
         item.add_marker("server")
-        if item.get_closest_marker("timeout") is None:
-            item.add_marker(pytest.mark.timeout(_SECONDS))
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:

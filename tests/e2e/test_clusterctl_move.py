@@ -16,7 +16,6 @@ ALWAYS = {"windows": [{"days": ["mon-sun"], "start": "00:00", "end": "24:00"}]}
 
 
 @pytest.mark.contract("B6.3")
-@pytest.mark.timeout(300)
 def test_a_moved_cluster_keeps_its_machines_and_follows_their_schedules(
     environment: Environment, own_environment: Callable[..., Environment], tmp_path: Path
 ) -> None:

@@ -15,7 +15,6 @@ from support.sandbox import shell_in
 
 
 @pytest.mark.long
-@pytest.mark.timeout(400)
 def test_the_commands_succeed(own_control_plane: Callable[..., ControlPlane], tmp_path: Path) -> None:
     plane = own_control_plane()
     install(plane)

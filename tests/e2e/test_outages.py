@@ -18,7 +18,6 @@ TAINT = "example.com/spot"
 
 
 @pytest.mark.contract("B2.7", "B3.4", "B6.4")
-@pytest.mark.timeout(300)
 def test_taints_reach_the_node_and_outages_of_cluster_api_are_survived(
     own_environment: Callable[..., Environment],
 ) -> None:

@@ -25,7 +25,6 @@ from testhosts.programs import node_js
 pytestmark = [
     pytest.mark.server,
     pytest.mark.slow,
-    pytest.mark.timeout(600),
     pytest.mark.usefixtures("hosts_available"),
     pytest.mark.contract("F10", "F12", "F13", "F14"),
 ]

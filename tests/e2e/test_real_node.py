@@ -17,7 +17,6 @@ from testhosts import KUBELET, NAMESPACE, HostCluster
 pytestmark = [
     pytest.mark.server,
     pytest.mark.slow,
-    pytest.mark.timeout(600),
     pytest.mark.usefixtures("hosts_available"),
 ]
 

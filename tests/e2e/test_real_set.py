@@ -16,7 +16,6 @@ from testhosts import NAMESPACE, HostCluster
 pytestmark = [
     pytest.mark.server,
     pytest.mark.slow,
-    pytest.mark.timeout(600),
     pytest.mark.usefixtures("hosts_available"),
 ]
 

@@ -15,7 +15,6 @@ from testhosts import NAMESPACE, HostCluster
 pytestmark = [
     pytest.mark.server,
     pytest.mark.slow,
-    pytest.mark.timeout(400),
     pytest.mark.usefixtures("hosts_available"),
 ]
 

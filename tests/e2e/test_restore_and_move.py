@@ -108,7 +108,6 @@ class Tenant:
 
 
 @pytest.mark.contract("B6.3")
-@pytest.mark.timeout(600)
 def test_no_machine_is_lost_or_doubled_and_each_goes_at_its_close(environment, own_environment, tmp_path):
     source, target = environment, own_environment()
     with ExitStack() as stack:

@@ -39,7 +39,6 @@ def sandbox(*arguments: str) -> Iterator[str]:
 
 @pytest.mark.long
 @pytest.mark.server
-@pytest.mark.timeout(400)
 def test_one_command_brings_a_machine_up_and_ctrl_c_removes_everything() -> None:
     with sandbox() as export:
         nodes = subprocess.check_output(["sh", "-c", f"{export}kubectl get nodes"], text=True)
@@ -48,7 +47,6 @@ def test_one_command_brings_a_machine_up_and_ctrl_c_removes_everything() -> None
 
 @pytest.mark.long
 @pytest.mark.server
-@pytest.mark.timeout(600)
 @pytest.mark.usefixtures("hosts_available")
 def test_with_real_nodes_a_pod_moves_from_one_host_to_the_other(tmp_path: Path) -> None:
     marked = re.findall(r"test_sandbox.py -->\n(```console\n.*?```\n)", PAGE.read_text(), re.DOTALL)

@@ -28,8 +28,6 @@ ALWAYS = {"daysOfWeek": ["mon-sun"], "hoursOfDay": ["0-23"]}
 WINDOWS = {"windows": [{"days": ["mon-sun"], "start": "00:00", "end": "24:00"}]}
 OURS, THEIRS = "fivespot", "5-Spot"
 
-pytestmark = pytest.mark.timeout(600)
-
 
 class Reader:
     """An administrator who follows the page on a cluster that runs 5-Spot."""

@@ -22,7 +22,6 @@ OLD = {"apiVersion": "5spot.finos.org/v1alpha1", "kind": "ScheduledMachine"}
 
 
 @pytest.mark.long
-@pytest.mark.timeout(400)
 def test_a_running_machine_survives_the_conversion(
     own_control_plane: Callable[..., ControlPlane], tmp_path: Path
 ) -> None:

@@ -59,7 +59,6 @@ def test_nothing_is_created_until_the_policy_is_bound(plane: ControlPlane, rig: 
         assert not [event for event in requests if event["responseStatus"]["code"] == 403]
 
 
-@pytest.mark.timeout(300)
 def test_a_binding_that_is_deleted_shows_and_holds_back_the_next_creation(plane: ControlPlane, rig: Rig) -> None:
     plane.kubectl("apply", "--server-side", "-f", str(MANIFESTS / "admission"))
     with ManagerProcess(plane, "--enable-leader-election", "--require-admission-policy") as manager:

@@ -97,7 +97,6 @@ def test_the_wrong_providers_cover_every_rule() -> None:
 
 @pytest.mark.long
 @pytest.mark.slow
-@pytest.mark.timeout(240)
 async def test_each_wrong_provider_is_caught_by_name(control_plane: ControlPlane, wrong_toys: list[type[Toy]]) -> None:
     async with connected(control_plane.admin_kubeconfig) as connection, asyncio.TaskGroup() as group:
         running = Running(control_plane.admin_kubeconfig, group)
@@ -129,7 +128,6 @@ class Together:
 
 
 @pytest.mark.contract("C9", "C10")
-@pytest.mark.timeout(240)
 @pytest.mark.parametrize("optional", [False, pytest.param(True, marks=pytest.mark.long)], ids=["required", "optional"])
 async def test_conforming_providers_pass_all_rules_including_the_shipped_ones(
     control_plane: ControlPlane, manager: ManagerProcess, toys: None, optional: bool

@@ -39,7 +39,6 @@ class Fleet:
 
 @pytest.mark.slow
 @pytest.mark.first
-@pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     "fleet",
     [

@@ -131,7 +131,6 @@ def test_a_server_that_never_answers(silent: int, tmp_path: Path) -> None:
     assert time.monotonic() - begun < 40
 
 
-@pytest.mark.timeout(240)
 def test_in_a_cluster_the_manager_waits_for_its_server_and_says_so(
     own_control_plane: Callable[..., ControlPlane], tmp_path: Path
 ) -> None:
@@ -188,7 +187,6 @@ DISABLED = {"spec": {"enabled": False}}
 
 
 @pytest.mark.long
-@pytest.mark.timeout(240)
 def test_without_its_crds_the_manager_waits_and_says_so_and_works_once_they_are_installed(
     own_control_plane: Callable[..., ControlPlane],
 ) -> None:

@@ -50,7 +50,6 @@ def answer_of(port, path):
 
 
 @pytest.mark.programs
-@pytest.mark.timeout(300)
 def test_it_runs_under_its_own_role_and_survives_a_change_of_its_storage_version(own_control_plane, tmp_path) -> None:
     enforcing = ["--enable-admission-plugins=OwnerReferencesPermissionEnforcement"]
     plane = own_control_plane(crds=(), audit=False, controller_manager=False, apiserver_arguments=enforcing)

@@ -20,7 +20,7 @@ from harness.prometheus import prometheus_server
 from harness.victoriametrics import victoriametrics_server
 from support import eventually
 
-pytestmark = [pytest.mark.contract("C5"), pytest.mark.timeout(300), pytest.mark.programs]
+pytestmark = [pytest.mark.contract("C5"), pytest.mark.programs]
 
 
 def read(endpoint, expression, max_age=None):

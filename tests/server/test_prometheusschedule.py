@@ -21,7 +21,7 @@ from harness.prometheus import PrometheusServer, prometheus_server
 from support import eventually
 from support.schedule_kinds import PROMETHEUS, Json, body, wait_state
 
-pytestmark = [pytest.mark.contract("C5"), pytest.mark.timeout(300), pytest.mark.programs]
+pytestmark = [pytest.mark.contract("C5"), pytest.mark.programs]
 
 
 @pytest.fixture

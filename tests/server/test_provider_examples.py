@@ -127,7 +127,6 @@ def check(report: ConformanceReport, unjudged: set[str], log: Path) -> None:
 
 
 @pytest.mark.contract("A14", "C9")
-@pytest.mark.timeout(330)
 async def test_the_provider_in_shell_conforms(control_plane: ControlPlane, tmp_path: Path) -> None:
     example, log = EXAMPLES / "shell", tmp_path / "log"
     environment = installed(control_plane, example, tmp_path)
@@ -146,7 +145,6 @@ async def test_the_provider_in_shell_conforms(control_plane: ControlPlane, tmp_p
 
 @pytest.mark.contract("A14", "C9")
 @pytest.mark.skipif(shutil.which("node") is None, reason="Node is not installed")
-@pytest.mark.timeout(330)
 async def test_the_provider_in_javascript_conforms(control_plane: ControlPlane, tmp_path: Path) -> None:
     example, log = EXAMPLES / "javascript", tmp_path / "log"
     environment = installed(control_plane, example, tmp_path)

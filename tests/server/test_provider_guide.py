@@ -20,7 +20,6 @@ SECONDS = 270.0
 
 @pytest.mark.first
 @pytest.mark.slow
-@pytest.mark.timeout(400)
 def test_the_page_works_from_top_to_bottom(control_plane: ControlPlane, tmp_path: Path) -> None:
     """On the API server that the page starts; of the control plane only kubectl is used."""
     guide = read_page(PAGE)

@@ -26,7 +26,6 @@ GENERATED_AGAIN = "test_the_definition_is_that_of_the_model"
 
 
 @pytest.mark.long
-@pytest.mark.timeout(400)
 @pytest.mark.parametrize("release", RELEASES)
 def test_the_tests_of_a_releases_pages_and_generated_provider_pass(
     own_control_plane, release: str, tmp_path: Path

@@ -16,7 +16,7 @@ from fivespot.cli.demo.tour import STOPS
 from support import eventually
 from support.transcript import replay, shell, shell_environment
 
-pytestmark = [pytest.mark.server, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.server
 
 
 @pytest.fixture

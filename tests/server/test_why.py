@@ -27,6 +27,7 @@ from fivespot.views.explanation.verdict import Settled
 from harness import ManagerProcess
 from harness.providers import PROVIDER_GROUP, ProviderKind
 from support import eventually
+from support.busy_machine import HANG_SECONDS
 from support.machines import MACHINE
 from support.measurements import caught_up
 from support.refusals import foreign, machine_quota
@@ -403,7 +404,7 @@ def test_the_command_connects_by_the_context_and_tells_by_its_exit_code(
         capture_output=True,
         text=True,
         check=False,
-        timeout=60,
+        timeout=HANG_SECONDS,
         env={**os.environ, "KUBECONFIG": str(kubeconfig)},
     )
     assert (done.returncode, done.stderr) == (0, "")

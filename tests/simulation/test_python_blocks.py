@@ -18,6 +18,7 @@ import pytest
 import yaml
 
 from support import eventually
+from support.busy_machine import HANG_SECONDS
 from support.doc_commands import PAGES
 from support.doc_pages import python_files
 from support.programs import STOP_SECONDS, Program
@@ -66,7 +67,9 @@ def request(folder: Path, path: str, body: dict | None = None) -> dict:
     server = yaml.safe_load((folder / "kubeconfig").read_text())["clusters"][0]["cluster"]["server"]
     data = None if body is None else json.dumps(body).encode()
     try:
-        with urlopen(Request(server + path, data, {"Content-Type": "application/json"}), timeout=30) as response:
+        with urlopen(
+            Request(server + path, data, {"Content-Type": "application/json"}), timeout=HANG_SECONDS
+        ) as response:
             return json.load(response)
     except HTTPError as error:
         error.close()
@@ -84,7 +87,6 @@ def test_a_script_runs_to_its_end(folder, name):
         program.stop()
 
 
-@pytest.mark.timeout(300)
 def test_the_tests_on_the_pages_pass(folder):
     report = python(folder, "-m", "pytest", "-v", *TESTS)
     assert {line.partition("::")[0] for line in report.splitlines() if " PASSED" in line} == set(TESTS)

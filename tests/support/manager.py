@@ -23,8 +23,9 @@ from fivespot.controllers.scheduledmachine import Timings
 from fivespot.runtime import SystemClock, connect
 from fivespot.runtime.client import WATCH_LIMITS, Limits
 from fivespot.runtime.clock import ThreadOffload, system_random
-from harness import SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess
+from harness import SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, wait
 from harness.manager import START_SECONDS, STOP_SECONDS
+from support.busy_machine import HANG_SECONDS
 
 
 @contextlib.contextmanager
@@ -125,14 +126,14 @@ class _Thread:
 
     def start(self) -> None:
         self._thread.start()
-        if not self._ready.wait(START_SECONDS) or self._error is not None:
+        if not self._ready.wait(START_SECONDS * wait.slowdown()) or self._error is not None:
             self.stop()
             raise AssertionError("the manager did not become ready")
 
     def stop(self) -> None:
         if self._loop is not None and self._stop is not None and not self._loop.is_closed():
             self._loop.call_soon_threadsafe(self._stop.set)
-        self._thread.join(STOP_SECONDS)
+        self._thread.join(STOP_SECONDS * wait.slowdown())
         assert not self._thread.is_alive(), "the manager did not stop"
         if self._error is not None:
             raise self._error
@@ -148,9 +149,6 @@ class _Thread:
             self._error = error
         finally:
             self._ready.set()
-
-
-_SECONDS = 60
 
 
 @dataclass(frozen=True, slots=True)
@@ -177,7 +175,7 @@ def run_manager(folder: Path, *arguments: str, environment: dict[str, str] | Non
         capture_output=True,
         text=True,
         check=False,
-        timeout=_SECONDS,
+        timeout=HANG_SECONDS,
         cwd=folder,
         env={"HOME": str(folder), "PATH": os.environ["PATH"], **(environment or {})},
     )

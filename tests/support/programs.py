@@ -12,6 +12,8 @@ import signal
 import sys
 from pathlib import Path
 
+from harness import wait
+
 __all__ = ["Program"]
 
 STOP_SECONDS = 30.0
@@ -52,7 +54,7 @@ class Program:
         if self.running:
             assert self._process.pid is not None
             os.kill(self._process.pid, signal.SIGTERM)
-        self._process.join(STOP_SECONDS)
+        self._process.join(STOP_SECONDS * wait.slowdown())
         code = self._process.exitcode
         self.kill()
         assert code == 0, "\n".join([f"exit code {code}", *self.lines])

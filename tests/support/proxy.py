@@ -22,6 +22,7 @@ from typing import Any, NamedTuple, Self, TypeVar
 from controlplane import ControlPlane
 from harness import SERVICE_ACCOUNT, SYSTEM_NAMESPACE
 from harness.wait import eventually
+from support.busy_machine import HANG_SECONDS
 
 T = TypeVar("T")
 
@@ -88,7 +89,7 @@ class Proxy:
     def __exit__(self, *_: object) -> None:
         self._call(self._stop())
         self._loop.call_soon_threadsafe(self._loop.stop)
-        self._thread.join(10)
+        self._thread.join(HANG_SECONDS)
         self._loop.close()
 
     @property

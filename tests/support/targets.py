@@ -19,6 +19,8 @@ from urllib.parse import urlencode, urlsplit
 
 from controlplane import ControlPlane
 from fivespot.apiserver import ApiServer, HttpListener, kubeconfig, write_kubeconfig
+from harness import wait
+from support.busy_machine import HANG_SECONDS
 
 Json = dict[str, Any]
 
@@ -217,8 +219,8 @@ class Target:
     def _connect(self) -> http.client.HTTPConnection:
         host, port = self._address.hostname or "", self._address.port
         if self._tls is None:
-            return http.client.HTTPConnection(host, port, timeout=30)
-        return http.client.HTTPSConnection(host, port, timeout=30, context=self._tls)
+            return http.client.HTTPConnection(host, port, timeout=HANG_SECONDS)
+        return http.client.HTTPSConnection(host, port, timeout=HANG_SECONDS, context=self._tls)
 
     # -- things to work with -------------------------------------------------------------------------------------
 
@@ -263,7 +265,7 @@ class Target:
     @staticmethod
     def eventually(check: Callable[[], Any], seconds: float = 45.0) -> Any:
         """Wait until a check returns something true, and return that."""
-        end = time.monotonic() + seconds
+        end = time.monotonic() + seconds * wait.slowdown()
         while True:
             found = check()
             if found:
@@ -383,11 +385,11 @@ class EmbeddedServer:
             done.set()
 
         self._loop.call_soon_threadsafe(forget)
-        assert done.wait(5)
+        assert done.wait(HANG_SECONDS)
 
     def __enter__(self) -> Self:
         self._thread.start()
-        assert self._ready.wait(30)
+        assert self._ready.wait(HANG_SECONDS)
         assert self.url, "the embedded server did not start"
         return self
 
@@ -395,7 +397,7 @@ class EmbeddedServer:
         assert self._loop is not None
         assert self._stop is not None
         self._loop.call_soon_threadsafe(self._stop.set)
-        self._thread.join(20)
+        self._thread.join(HANG_SECONDS)
         assert not self._thread.is_alive(), "the embedded server did not stop"
 
 

@@ -33,7 +33,6 @@ def tests_by_rule(pytestconfig: pytest.Config, tmp_path: Path) -> dict[str, list
     return json.loads(report.read_text())
 
 
-@pytest.mark.timeout(400)
 def test_every_rule_has_a_test_or_is_planned(tests_by_rule: dict[str, list[str]]) -> None:
     assert list(contract_problems(contract_rows(), tests_by_rule)) == []
 

@@ -17,6 +17,7 @@ from typing import Any, Self
 import yaml
 
 from controlplane import ControlPlane
+from harness import wait
 from harness.wait import eventually
 
 REPOSITORY = Path(__file__).resolve().parents[2]
@@ -146,7 +147,7 @@ class ManagerProcess:
         if process.poll() is None:
             process.send_signal(signal.SIGTERM)
             try:
-                process.wait(STOP_SECONDS)
+                process.wait(STOP_SECONDS * wait.slowdown())
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()

@@ -13,13 +13,18 @@ T = TypeVar("T")
 _POLL_SECONDS = 0.05
 
 
+def slowdown() -> float:
+    """Return the factor by which every limit is stretched; a test run on a busy machine replaces this function."""
+    return 1.0
+
+
 def eventually(check: Callable[[], T], timeout: float = 15.0, *, what: str = "", poll: float = _POLL_SECONDS) -> T:
     """Calls ``check`` until it returns something true, and returns that.
 
     An AssertionError or LookupError in ``check`` means "not yet"; the last one is shown when ``timeout`` seconds pass.
     Any other exception ends the wait at once.
     """
-    deadline = time.monotonic() + timeout
+    began = time.monotonic()
     while True:
         last: object = None
         try:
@@ -30,7 +35,7 @@ def eventually(check: Callable[[], T], timeout: float = 15.0, *, what: str = "",
             if found:
                 return found
             last = found
-        if time.monotonic() > deadline:
+        if time.monotonic() > began + timeout * slowdown():
             raise AssertionError(f"not within {timeout} s: {what or check}; last: {last!r}")
         time.sleep(poll)
 
@@ -44,7 +49,7 @@ async def eventually_async(
 ) -> T:
     """The same on an event loop; a plain function runs in a thread, so that it may use the blocking test client."""
     loop = asyncio.get_running_loop()
-    deadline = loop.time() + timeout
+    began = loop.time()
     while True:
         last: object = None
         try:
@@ -58,6 +63,6 @@ async def eventually_async(
             if found:
                 return found
             last = found
-        if loop.time() > deadline:
+        if loop.time() > began + timeout * slowdown():
             raise AssertionError(f"not within {timeout} s: {what or check}; last: {last!r}")
         await asyncio.sleep(poll)

@@ -125,7 +125,6 @@ def assert_form(sent: dict[str, Any], version: str) -> None:
 
 @pytest.mark.long
 @pytest.mark.contract("B2.1")
-@pytest.mark.timeout(240)
 @pytest.mark.programs
 def test_the_version_is_the_one_asked_for_if_served_and_else_the_one_that_is_stored(
     own_control_plane: Callable[..., ControlPlane],
@@ -153,7 +152,6 @@ def test_the_version_is_the_one_asked_for_if_served_and_else_the_one_that_is_sto
 
 @pytest.mark.long
 @pytest.mark.contract("B2.1")
-@pytest.mark.timeout(240)
 @pytest.mark.programs
 def test_the_stored_version_changes_while_the_manager_runs_and_conversion_dies(
     own_control_plane: Callable[..., ControlPlane],

@@ -205,7 +205,6 @@ def test_the_finalizers_of_others_survive_although_they_change_while_ours_is_rem
 
 
 @pytest.mark.contract("B3.6")
-@pytest.mark.timeout(180)
 def test_a_namespace_with_ten_live_machines_goes_by_itself(
     api: Api, provider: ProviderKind, manager: ManagerProcess, control_plane: ControlPlane
 ) -> None:

@@ -28,7 +28,6 @@ def instant(text: str) -> datetime:
 
 @pytest.mark.long
 @pytest.mark.contract("B3.3")
-@pytest.mark.timeout(240)
 def test_a_deletion_that_takes_too_long_is_said_once_and_forced_only_when_asked(
     own_control_plane: Callable[..., ControlPlane],
 ) -> None:
@@ -92,7 +91,6 @@ def test_a_deletion_that_takes_too_long_is_said_once_and_forced_only_when_asked(
 
 @pytest.mark.long
 @pytest.mark.contract("B3.4")
-@pytest.mark.timeout(240)
 @pytest.mark.programs
 def test_without_cluster_api_nothing_is_waited_for_and_its_installation_is_noticed(
     own_control_plane: Callable[..., ControlPlane],

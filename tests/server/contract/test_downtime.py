@@ -36,7 +36,6 @@ RUNS = "controller_runtime_reconcile_total"
 
 @pytest.mark.long
 @pytest.mark.contract("B5.3")
-@pytest.mark.timeout(240)
 def test_missed_changes_are_made_up_for_once_and_missed_boundaries_not_replayed(
     own_control_plane: Callable[..., ControlPlane],
 ) -> None:

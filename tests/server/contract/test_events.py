@@ -83,7 +83,6 @@ def test_a_resolution_lost_and_regained_and_a_refusal_are_reported(rig: Rig) -> 
 
 @pytest.mark.long
 @pytest.mark.contract("B4.7")
-@pytest.mark.timeout(180)
 def test_a_flapping_provider_cannot_flood_and_lost_events_delay_nothing(
     own_control_plane: Callable[..., ControlPlane],
 ) -> None:

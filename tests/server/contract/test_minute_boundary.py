@@ -27,7 +27,6 @@ TRIES = 3
 @pytest.mark.long
 @pytest.mark.contract("C1", "C9")
 @pytest.mark.slow
-@pytest.mark.timeout(400)
 def test_a_window_opens_and_another_closes_at_the_full_minute(rig: Rig, control_plane: ControlPlane) -> None:
     late: list[dict[str, timedelta]] = []
     while not late or (max(late[-1].values()) >= PROMPT and len(late) < TRIES):

@@ -23,7 +23,6 @@ Json = dict[str, Any]
 
 @pytest.mark.long
 @pytest.mark.contract("B1.17", "B1.23")
-@pytest.mark.timeout(240)
 @pytest.mark.programs
 def test_objects_of_an_older_release_are_kept_and_can_be_shut_down(
     own_control_plane: Callable[..., ControlPlane],

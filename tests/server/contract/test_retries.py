@@ -262,7 +262,6 @@ def report_ready(rig: Rig, *, ready: bool) -> None:
 
 @pytest.mark.long
 @pytest.mark.contract("B7.1")
-@pytest.mark.timeout(240)
 @pytest.mark.usefixtures("quick")
 def test_each_replacement_waits_twice_as_long_until_readiness_has_lasted(rig: Rig) -> None:
     rig.create()

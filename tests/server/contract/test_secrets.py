@@ -71,7 +71,6 @@ CHOOSY: dict[str, Any] = {
 
 
 @pytest.mark.contract("B4.8")
-@pytest.mark.timeout(240)
 def test_what_an_embedded_spec_holds_is_reported_nowhere(
     own_control_plane: Callable[..., ControlPlane], monkeypatch: pytest.MonkeyPatch
 ) -> None:

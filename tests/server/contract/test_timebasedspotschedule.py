@@ -152,7 +152,6 @@ def _sunday(start: str, end: str) -> Json:
 
 @pytest.mark.long
 @pytest.mark.contract("C2", "C8", "C9")
-@pytest.mark.timeout(240)
 def test_boundaries_where_the_clock_jumps(
     own_control_plane: Callable[..., ControlPlane], monkeypatch: pytest.MonkeyPatch
 ) -> None:

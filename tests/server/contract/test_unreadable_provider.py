@@ -38,7 +38,6 @@ def runs(manager: ManagerProcess) -> float:
 
 @pytest.mark.long
 @pytest.mark.contract("A15")
-@pytest.mark.timeout(240)
 def test_a_forbidden_list_begins_nothing_reports_nothing_at_first_and_delays_no_other_kind(
     own_control_plane: Callable[..., ControlPlane],
 ) -> None:
@@ -106,7 +105,6 @@ def test_a_forbidden_list_begins_nothing_reports_nothing_at_first_and_delays_no_
 
 @pytest.mark.long
 @pytest.mark.contract("A15")
-@pytest.mark.timeout(240)
 def test_a_restart_without_definitions_or_rights_leaves_every_machine_as_it_is(
     own_control_plane: Callable[..., ControlPlane],
 ) -> None:

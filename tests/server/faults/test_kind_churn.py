@@ -113,7 +113,6 @@ def one_round(
 
 @pytest.mark.server
 @pytest.mark.slow
-@pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     ("count", "machines"),
     [pytest.param(4, 40, id="four"), pytest.param(20, 440, id="twenty", marks=pytest.mark.long)],

@@ -161,7 +161,6 @@ def works(plane: ControlPlane, since: int, seconds: float) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     ("restarts", "each"),
     [

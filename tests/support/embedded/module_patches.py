@@ -30,6 +30,7 @@ def _sleep(seconds: float) -> None:
 
 _REPLACEMENTS = {
     "time": SimpleNamespace(monotonic=_monotonic, sleep=_sleep),
+    "slowdown": lambda: 1.0,
     "datetime": _Clock,
     "ManagerProcess": EmbeddedManager,
     "manager_in_process": manager_in_process,

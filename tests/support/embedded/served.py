@@ -26,6 +26,7 @@ from fivespot.apiserver import ApiRequest, ApiResponse, ApiServer, Handler, Http
 from fivespot.testing.faults import HalfOpen, RequestInfo
 from harness import MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE
 from harness.wait import eventually
+from support.busy_machine import HANG_SECONDS
 
 from .audit import Audit
 from .plane import RealOnly, definitions, kubectl_binary
@@ -36,7 +37,6 @@ __all__ = ["ServedControlPlane"]
 Json = dict[str, Any]
 T = TypeVar("T")
 
-_SECONDS = 20.0
 _CRD = ("apiextensions.k8s.io/v1", "CustomResourceDefinition")
 
 
@@ -92,7 +92,7 @@ class ServedControlPlane:
         self._ended = asyncio.Event()
         self._entered = threading.Event()
         self._life = asyncio.run_coroutine_threadsafe(self._live(), self._loop)
-        assert self._entered.wait(_SECONDS), "the server did not start"
+        assert self._entered.wait(HANG_SECONDS), "the server did not start"
         self.start_apiserver()
         self.api = ServedApi(self)
         self.admin_kubeconfig = self.kubeconfig(self.folder / "admin.kubeconfig")
@@ -114,11 +114,11 @@ class ServedControlPlane:
         if self._front is not None:
             self._call(self._front.__aexit__(None, None, None))
         self._loop.call_soon_threadsafe(self._ended.set)
-        self._life.result(_SECONDS)
+        self._life.result(HANG_SECONDS)
         self._call(_end_handshakes())
         self._call(self._loop.shutdown_asyncgens())
         self._loop.call_soon_threadsafe(self._loop.stop)
-        self._thread.join(_SECONDS)
+        self._thread.join(HANG_SECONDS)
         self._loop.close()
         self._folder.cleanup()
 
@@ -246,7 +246,7 @@ class ServedControlPlane:
         return self._users.get(request.header("authorization").partition(" ")[2], "")
 
     def _call(self, work: Coroutine[Any, Any, T]) -> T:
-        return asyncio.run_coroutine_threadsafe(work, self._loop).result(_SECONDS)
+        return asyncio.run_coroutine_threadsafe(work, self._loop).result(HANG_SECONDS)
 
     def _served(self, path: str) -> bool:
         try:

@@ -14,6 +14,7 @@ import yaml
 from click.testing import CliRunner
 
 from fivespot.cli.main import cli
+from support.busy_machine import HANG_SECONDS
 
 
 def test_it_serves_until_it_is_told_to_stop(tmp_path: Path) -> None:
@@ -25,10 +26,10 @@ def test_it_serves_until_it_is_told_to_stop(tmp_path: Path) -> None:
         assert config.stat().st_mode & 0o077 == 0
         url = yaml.safe_load(config.read_text())["clusters"][0]["cluster"]["server"]
         assert url.startswith("http://127.0.0.1:")
-        with urlopen(f"{url}/apis/5spot.finos.org/v1beta1/scheduledmachines", timeout=10) as answer:
+        with urlopen(f"{url}/apis/5spot.finos.org/v1beta1/scheduledmachines", timeout=HANG_SECONDS) as answer:
             assert json.load(answer)["items"] == []
         running.send_signal(signal.SIGINT)
-        _, errors = running.communicate(timeout=20)
+        _, errors = running.communicate(timeout=HANG_SECONDS)
     assert running.returncode == 0, errors
     assert not config.exists()
     assert "Traceback" not in errors
@@ -41,7 +42,7 @@ def test_it_stops_on_a_signal_though_nobody_reads_its_output() -> None:
             assert running.stdout.readline().startswith("http://127.0.0.1:")
             running.stdout.close()
             running.terminate()
-            running.wait(timeout=30)
+            running.wait(timeout=HANG_SECONDS)
         finally:
             running.kill()
 
@@ -63,15 +64,17 @@ def test_a_simulated_cluster_api_comes_with_a_cluster_that_is_ready(tmp_path: Pa
         assert running.stdout.readline().strip() == f"export KUBECONFIG={config}"
         url = yaml.safe_load(config.read_text())["clusters"][0]["cluster"]["server"]
         conditions: dict[str, str] = {}
-        for _ in range(200):
-            with urlopen(f"{url}/apis/cluster.x-k8s.io/v1beta2/namespaces/default/clusters/prod", timeout=10) as answer:
+        for _ in range(int(HANG_SECONDS / 0.1)):
+            with urlopen(
+                f"{url}/apis/cluster.x-k8s.io/v1beta2/namespaces/default/clusters/prod", timeout=HANG_SECONDS
+            ) as answer:
                 status = json.load(answer).get("status") or {}
             conditions = {each["type"]: each["status"] for each in status.get("conditions") or ()}
             if conditions.get("ControlPlaneInitialized") == conditions.get("RemoteConnectionProbe") == "True":
                 break
             time.sleep(0.1)
         running.send_signal(signal.SIGTERM)
-        _, errors = running.communicate(timeout=30)
+        _, errors = running.communicate(timeout=HANG_SECONDS)
     assert conditions.get("RemoteConnectionProbe") == "True", conditions
     assert running.returncode == 0, errors
     assert "Traceback" not in errors

@@ -18,8 +18,8 @@ import yaml
 
 from fivespot.apiserver import ApiRequest, ApiServer, HttpListener, kubeconfig, write_kubeconfig
 from fivespot.cli.crds.definitions import definitions
+from support.busy_machine import HANG_SECONDS
 
-PATIENCE = 60.0
 MAPS = "/api/v1/namespaces/default/configmaps"
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 MACHINES = "/apis/5spot.finos.org/v1beta1/namespaces/default/scheduledmachines"
@@ -99,7 +99,7 @@ class Process:
 
 @contextlib.asynccontextmanager
 async def running(server: ApiServer, code: str, folder: Path) -> AsyncIterator[Process]:
-    async with HttpListener(server) as front, asyncio.timeout(PATIENCE):
+    async with HttpListener(server) as front, asyncio.timeout(HANG_SECONDS):
         file = folder / "kubeconfig"
         write_kubeconfig(file, kubeconfig(front.url, token="secret"))
         environ = {name: value for name, value in os.environ.items() if not name.startswith(("OTEL_", "KUBERNETES_"))}

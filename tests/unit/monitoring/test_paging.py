@@ -20,7 +20,7 @@ from support import eventually
 from support.rig import one_machine
 
 # The first use on a machine downloads both programs.
-pytestmark = [pytest.mark.programs, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.programs
 
 
 async def metrics_of_two_late_machines() -> bytes:

@@ -18,7 +18,7 @@ from monitoring.table import all_metrics
 RULES = ROOT / "manifests" / "monitoring" / "fivespot.rules"
 
 # The first use on a machine downloads promtool.
-pytestmark = [pytest.mark.programs, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.programs
 
 
 def cases() -> list[dict[str, Any]]:

@@ -8,9 +8,9 @@ import json
 import re
 import ssl
 import threading
-import time
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import trustme
@@ -20,6 +20,7 @@ from controlplane.build import Binaries, build, kubernetes_go_mod, linker_flags,
 from controlplane.credentials import MARK, Credentials, write_kubeconfig
 from controlplane.versions import DEFAULT_KUBERNETES, NO_PROGRAMS, cache_root
 from support import eventually, unique_name
+from support.busy_machine import HANG_SECONDS
 
 # -- releases and the build --------------------------------------------------------------------------------------------
 
@@ -136,7 +137,7 @@ def test_who_waits_for_another_build_says_so(tmp_path: Path) -> None:
         eventually(lambda: said)
         assert "waiting for another build" in said[0]
         assert not got.is_set()
-    waiting.join(timeout=10)
+    waiting.join(timeout=HANG_SECONDS)
     assert got.is_set()
 
 
@@ -229,56 +230,42 @@ def test_the_audit_log_has_all_writes_whose_effects_can_have_been_seen(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A write's completion is logged after its effect, and its start before."""
-    monkeypatch.setattr("controlplane.audit._LATE_SECONDS", 2.0)
-    log = AuditLog(tmp_path / "audit.log")
+    log, waited, meanwhile = AuditLog(tmp_path / "audit.log"), [], []
+
+    def sleep(seconds: float) -> None:
+        waited.append(seconds)
+        for verb, stage in meanwhile.pop(0) if meanwhile else ():
+            note(verb, stage)
 
     def note(verb: str, stage: str) -> None:
         with log.path.open("a") as out:
             out.write(json.dumps({**audit_event(verb), "stage": stage, "auditID": verb}) + "\n")
 
+    monkeypatch.setattr("controlplane.audit._LATE_SECONDS", 2.0)
+    monkeypatch.setattr("controlplane.audit.time", SimpleNamespace(monotonic=lambda: sum(waited), sleep=sleep))
     note("create", "RequestReceived")
-    threading.Timer(0.1, note, ("create", "ResponseComplete")).start()
+    meanwhile += [[], [("create", "ResponseComplete")]]
     assert [event["verb"] for event in log.events()] == ["create"]
     note("patch", "RequestReceived")
-    threading.Timer(0.1, note, ("patch", "ResponseComplete")).start()
+    meanwhile += [[], [("patch", "ResponseComplete")]]
     mark = log.mark()
-    assert log.events(since=mark) == []
+    assert (log.events(since=mark), meanwhile) == ([], [])
     # Those that begin meanwhile are not waited for: on a busy server there are always some.
     note("update", "RequestReceived")
-    busy = threading.Event()
-
-    def keep_busy() -> None:
-        number = 0
-        while not busy.wait(0.005):
-            note(f"busy-{number + 1}", "RequestReceived")
-            note(f"busy-{number}", "ResponseComplete")
-            number += 1
-
-    worker = threading.Thread(target=keep_busy)
-    worker.start()
-    threading.Timer(0.1, note, ("update", "ResponseComplete")).start()
-    began = time.monotonic()
-    assert "update" in {event["verb"] for event in log.events(since=mark)}
-    assert time.monotonic() - began < 1.5
-    busy.set()
-    worker.join()
-    mark = log.mark()
-    note("delete", "RequestReceived")
+    meanwhile += [[("busy", "RequestReceived")], [("update", "ResponseComplete")], [("busy", "ResponseComplete")]]
+    assert [event["verb"] for event in log.events(since=mark)] == ["update"]
+    mark, began = log.mark(), sum(waited)
     # One that is held is not waited for without end, and only once.
-    began = time.monotonic()
+    note("delete", "RequestReceived")
     assert log.events(since=mark) == []
-    waited = time.monotonic()
+    assert sum(waited) - began == pytest.approx(2, abs=0.1)
+    looks = len(waited)
     assert log.events(since=mark) == []
-    assert time.monotonic() - waited < 1 < waited - began < 10
     note("deletecollection", "RequestReceived")
     with log.holding():
-        began = time.monotonic()
         assert log.events(since=mark) == []
-        assert time.monotonic() - began < 1
     log.server_died()
-    began = time.monotonic()
-    assert log.events(since=mark) == []
-    assert time.monotonic() - began < 1
+    assert (log.events(since=mark), len(waited)) == ([], looks)
 
 
 def test_events_are_selected_by_what_is_given_and_counted_by_verb_and_resource() -> None:

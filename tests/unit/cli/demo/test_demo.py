@@ -22,6 +22,7 @@ import yaml
 
 from fivespot.cli.demo.session import FAREWELL
 from fivespot.providers.registry import SHIPPED
+from support.busy_machine import HANG_SECONDS
 from support.doc_pages import manifests_of
 from support.kind_pages import page_of
 from support.schedule_kinds import grant
@@ -29,8 +30,6 @@ from support.schedule_kinds import grant
 ROOT = Path(__file__).resolve().parents[4]
 COMMAND = (sys.executable, "-m", "fivespot.cli", "demo")
 WITHOUT = "import sys; sys.modules[{!r}] = None; from fivespot.cli import main; main()"
-SECONDS = 60.0
-"""A machine that others keep busy takes its time; what takes longer hangs."""
 
 INSTALL = "run pip install '.[demo]' in a checkout of fivespot"
 
@@ -57,7 +56,7 @@ def demo(folder: Path, *arguments: str) -> Iterator[subprocess.Popen[str]]:
         env=environment(folder),
         cwd=folder,
     )
-    alarm = threading.Timer(SECONDS, process.kill)
+    alarm = threading.Timer(HANG_SECONDS, process.kill)
     alarm.start()
     try:
         with process:
@@ -79,7 +78,7 @@ def read_until(process: subprocess.Popen[str], pattern: str) -> re.Match[str]:
 def refused(folder: Path, *command: str) -> str:
     """Return the output on standard error of a demo that does not start."""
     done = subprocess.run(
-        command, capture_output=True, text=True, check=False, timeout=SECONDS, env=environment(folder), cwd=folder
+        command, capture_output=True, text=True, check=False, timeout=HANG_SECONDS, env=environment(folder), cwd=folder
     )
     assert done.returncode == 2, done
     assert done.stdout == ""
@@ -94,7 +93,7 @@ def test_machines_come_and_go_and_ctrl_c_leaves_nothing(tmp_path: Path) -> None:
         for seen in ("> fivespot override set manualschedule/build-farm", "Machine/ci-1 +Running", "Node/.* ready"):
             read_until(running, seen)
         # Over HTTP, on the fast clock: what kubectl would see.
-        with urlopen(f"{url}/apis/5spot.finos.org/v1beta1/scheduledmachines", timeout=SECONDS) as answer:
+        with urlopen(f"{url}/apis/5spot.finos.org/v1beta1/scheduledmachines", timeout=HANG_SECONDS) as answer:
             items = json.load(answer)["items"]
         assert [item["metadata"]["name"] for item in items] == [
             "ci-1",
@@ -106,12 +105,12 @@ def test_machines_come_and_go_and_ctrl_c_leaves_nothing(tmp_path: Path) -> None:
         ]
         read_until(running, "Machine/ci-1 +gone")
         running.send_signal(signal.SIGINT)
-        _, errors = running.communicate(timeout=SECONDS)
+        _, errors = running.communicate(timeout=HANG_SECONDS)
     assert running.returncode == 0
     assert errors == f"{FAREWELL}\n"
     assert list(tmp_path.iterdir()) == []
     with pytest.raises(URLError):
-        urlopen(f"{url}/version", timeout=SECONDS)
+        urlopen(f"{url}/version", timeout=HANG_SECONDS)
 
 
 def first_example(kind: str) -> dict:
@@ -139,15 +138,15 @@ def test_the_example_of_the_readme_and_every_kind_of_schedule_work_in_it(tmp_pat
                 {"Content-Type": "application/apply-patch+yaml"},
                 method="PATCH",
             )
-            with urlopen(request, timeout=SECONDS):
+            with urlopen(request, timeout=HANG_SECONDS):
                 pass
         read_until(running, r"ScheduledMachine/worker-1 +Active \(MachineReady\)")
         for body in others:
             path = f"{url}/apis/{body['apiVersion']}/namespaces/default/{body['kind'].lower()}s/example"
-            with urlopen(path, timeout=SECONDS) as answer:
+            with urlopen(path, timeout=HANG_SECONDS) as answer:
                 assert json.load(answer)["status"]["observedGeneration"] == 1
         running.send_signal(signal.SIGINT)
-        running.communicate(timeout=SECONDS)
+        running.communicate(timeout=HANG_SECONDS)
     assert running.returncode == 0
 
 
@@ -157,7 +156,7 @@ def test_it_ends_by_itself_after_its_time_and_may_be_cut_off_by_its_reader(tmp_p
         assert read_until(running, r"export KUBECONFIG=(\S+)")[1] == str(config)
         assert running.stdout is not None
         running.stdout.close()
-        running.wait(SECONDS)
+        running.wait(HANG_SECONDS)
         assert running.stderr is not None
         assert running.stderr.read() == f"{FAREWELL}\n"
     assert running.returncode == 0
@@ -175,7 +174,7 @@ def test_on_a_terminal_it_draws_and_gives_the_screen_back(tmp_path: Path) -> Non
         env=environment(tmp_path),
     ) as running:
         os.close(theirs)
-        alarm = threading.Timer(SECONDS, running.kill)
+        alarm = threading.Timer(HANG_SECONDS, running.kill)
         alarm.start()
         shown = b""
         try:
@@ -211,7 +210,7 @@ def test_keys_skip_kill_change_the_pace_and_quit_during_a_pause(tmp_path: Path) 
         [*COMMAND, "--speed", "1"], stdin=theirs, stdout=theirs, stderr=theirs, env=environment(tmp_path)
     ) as running:
         os.close(theirs)
-        alarm = threading.Timer(SECONDS, running.kill)
+        alarm = threading.Timer(HANG_SECONDS, running.kill)
         alarm.start()
         shown = b""
         try:
@@ -247,7 +246,13 @@ def test_all_missing_libraries_are_named_at_once(tmp_path: Path) -> None:
 def test_lines_need_no_drawing_library(tmp_path: Path) -> None:
     command = (sys.executable, "-c", WITHOUT.format("rich"), "demo", "--headless", "--for", "1s")
     done = subprocess.run(
-        command, capture_output=True, text=True, check=False, timeout=SECONDS, env=environment(tmp_path), cwd=tmp_path
+        command,
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=HANG_SECONDS,
+        env=environment(tmp_path),
+        cwd=tmp_path,
     )
     assert done.returncode == 0, done.stderr
 

@@ -31,6 +31,7 @@ from fivespot.runtime.client.exec_plugin import _is_interactive
 from fivespot.runtime.clock import SystemClock, ThreadOffload
 from fivespot.runtime.errors import ConfigError, TransportError, UnauthorizedError
 from harness.wait import eventually_async
+from support.busy_machine import HANG_SECONDS
 from support.faulty_servers import Exchange, FixedRandom, WireServer, serving
 
 NOW = datetime(2026, 1, 5, 12, tzinfo=UTC)
@@ -903,7 +904,7 @@ def test_a_plugin_that_hangs_is_given_up(tmp_path: Path, monkeypatch: pytest.Mon
         f"path = pathlib.Path({str(pid)!r})\n"
         "path.with_suffix('.new').write_text(str(os.getpid()))\n"
         "path.with_suffix('.new').rename(path)\n"
-        "time.sleep(60)\n",
+        "time.sleep(500)\n",
     )
     with pytest.raises(ConfigError, match="did not answer in 0 s"):
         load_kubeconfig(NOW, paths=[write(tmp_path / "k", config("https://x", user))])
@@ -969,7 +970,7 @@ def hanging(folder: Path) -> dict[str, Any]:
         folder / "plugin.py",
         "import os, pathlib, subprocess, sys, time\n"
         f"path = pathlib.Path({str(folder / 'pid')!r})\n"
-        "child = subprocess.Popen([sys.executable, '-c', 'import time; time.sleep(20)'])\n"
+        "child = subprocess.Popen([sys.executable, '-c', 'import time; time.sleep(500)'])\n"
         "path.with_suffix('.new').write_text(f'{os.getpid()} {child.pid}')\n"
         "path.with_suffix('.new').rename(path)\n"
         "time.sleep(60)\n",
@@ -1036,7 +1037,7 @@ def test_a_signal_while_a_plugin_hangs_ends_the_program(tmp_path: Path) -> None:
     _, child = asyncio.run(plugin_ids(tmp_path))
     program.send_signal(signal.SIGTERM)
     try:
-        assert program.wait(timeout=20) == 0
+        assert program.wait(timeout=HANG_SECONDS) == 0
     finally:
         os.kill(child, signal.SIGKILL)
         program.kill()

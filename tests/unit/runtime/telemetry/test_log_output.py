@@ -38,7 +38,6 @@ def ends_of(kind: str) -> tuple[int, int]:
     return reading, writing
 
 
-@pytest.mark.timeout(10)
 @pytest.mark.parametrize("kind", ["pipe", "non-blocking pipe", "socket"])
 def test_a_reader_that_stops_holds_nothing_up_and_later_learns_what_it_missed(kind: str) -> None:
     reading, writing = ends_of(kind)

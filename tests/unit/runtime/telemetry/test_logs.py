@@ -27,6 +27,7 @@ from fivespot.runtime.telemetry.logs import (
     render_json,
     render_text,
 )
+from fivespot.testing.virtual_time import run_virtual
 
 AT = datetime(2026, 3, 1, 12, 0, 0, 250_000, tzinfo=UTC)
 
@@ -201,7 +202,7 @@ def test_a_traceback_of_the_runtime_shows_no_local_variables_where_nothing_is_co
         task.cancel()
         await asyncio.wait({task})
 
-    asyncio.run(main())
+    run_virtual(main())
     text = "".join(capsys.readouterr())
     assert "RuntimeError: bug" in text
     assert "reconcile failed" in text
