@@ -9,12 +9,11 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final, NamedTuple, Self
 
-from fivespot.api.names import LABEL_SET, SET_KIND
-from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.console import warn
-from fivespot.lending.kinds import CAPACITIES, ScheduleId
+from fivespot.lending.kinds import OPTIONAL, Children, LendableKind, ScheduleId
 from fivespot.runtime import ApiError, ConfigError, Key, Object, Selector
 from fivespot.runtime.objects.selection import EVERYTHING, DoesNotExist, Exists, In, NotIn, Requirement
+from fivespot.views.reader import set_of
 from fivespot.views.summaries import summarize, summarize_machine
 
 from .kinds import OPTIONAL_KINDS
@@ -124,37 +123,43 @@ async def _named(session: Session, targets: Sequence[str]) -> list[Chosen]:
 
 async def members_of(session: Session, owner: Key) -> list[Object]:
     """Return the ScheduledMachines of a set."""
-    return [each for each in await session.machines(owner.namespace) if each.head.labels.get(LABEL_SET) == owner.name]
+    return [each for each in await session.machines(owner.namespace) if set_of(each) == owner]
 
 
 async def _machines_of(session: Session, group: NamedObject) -> list[Object]:
     """Return the machines that the name of a set or a schedule stands for."""
     (namespace, name), kind = group.key, group.resource.kind
-    if group.resource == SCHEDULED_CAPACITIES:
-        raise ConfigError(f"{kind} {group.key} {_not_for_capacities(group.key)}")
+    lendable = OPTIONAL.get(group.resource)
+    if lendable is not None and lendable.children is not Children.MEMBERS:
+        raise ConfigError(f"{kind} {group.key} {_only_for_machines(lendable, group.key)}")
     session.snapshot.prefer_lists(namespace)
-    if kind == SET_KIND:
+    if lendable is not None:
         machines = await members_of(session, group.key)
     else:
         schedule = ScheduleId(namespace, kind, name)
         machines = [each for each in await session.machines(namespace) if summarize_machine(each).schedule == schedule]
-        with suppress(ApiError):
-            for each in await session.objects(SCHEDULED_CAPACITIES, namespace):
-                if summarize(CAPACITIES, each).schedule == schedule:
-                    warn(
-                        f"{SCHEDULED_CAPACITIES.kind} {each.key} has this schedule, and {_not_for_capacities(each.key)}"
-                    )
+        await _warn_of_other_kinds(session, schedule)
     if not machines:
         raise ConfigError(f"no ScheduledMachine refers to {kind}/{name}")
     return machines
 
 
-def _not_for_capacities(key: Key) -> str:
+async def _warn_of_other_kinds(session: Session, schedule: ScheduleId) -> None:
+    for resource, kind in OPTIONAL.items():
+        if kind.children is Children.MEMBERS:
+            continue
+        with suppress(ApiError):
+            for each in await session.objects(resource, schedule.namespace):
+                if summarize(kind, each).schedule == schedule:
+                    warn(f"{resource.kind} {each.key} has this schedule, and {_only_for_machines(kind, each.key)}")
+
+
+def _only_for_machines(kind: LendableKind, key: Key) -> str:
     stop = """--type merge -p '{"spec":{"enabled":false}}'"""
     return (
         "cannot be held or reclaimed. To keep it up or down for a time, change its schedule with fivespot override; "
         "to take it back (a GitOps tool undoes this if its manifest has enabled): "
-        f"kubectl -n {key.namespace} patch scap {key.name} {stop} --field-manager=emergency"
+        f"kubectl -n {key.namespace} patch {kind.short_name} {key.name} {stop} --field-manager=emergency"
     )
 
 
