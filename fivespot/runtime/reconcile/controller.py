@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import AsyncIterable, Awaitable, Callable, Container, Coroutine
+from collections.abc import AsyncIterable, Awaitable, Callable, Collection, Coroutine
 from contextlib import AbstractAsyncContextManager
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -308,7 +308,7 @@ class Controller:
         """Gating sources that have been unreadable for more than ``limit`` seconds, and why; "" when none."""
         return self._sources.stale_reason(limit)
 
-    def _readiness(self, limit: float, excused: Container[GroupKind]) -> str:
+    def _readiness(self, limit: float, excused: Collection[GroupKind]) -> str:
         """For the manager: why it is not ready or is stale, apart from informers of some kinds."""
         return self._sources.not_ready_reason(excused) or self._sources.stale_reason(limit, excused)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Callable, Container, Iterable
+from collections.abc import Callable, Collection, Iterable
 from typing import Final
 
 import structlog
@@ -88,13 +88,13 @@ class SourceSet:
         """Whether a kind that the controller requires is not installed."""
         return any(source.kind_missing for source in self._gating())
 
-    def not_ready_reason(self, excused: Container[GroupKind] = ()) -> str:
+    def not_ready_reason(self, excused: Collection[GroupKind] = ()) -> str:
         """The gating sources that are not synced, and why; "" when there is none."""
         reasons = [reason for source in self._gating(excused) if (reason := source.not_ready_reason)]
         more = len(reasons) - _REASONS_SHOWN
         return "; ".join(reasons[:_REASONS_SHOWN]) + (f"; and {more} more" if more > 0 else "")
 
-    def stale_reason(self, limit: float, excused: Container[GroupKind] = ()) -> str:
+    def stale_reason(self, limit: float, excused: Collection[GroupKind] = ()) -> str:
         """The gating sources that have been unreadable for more than ``limit`` seconds, and why."""
         now = self._clock.monotonic()
         stale = [
@@ -107,7 +107,7 @@ class SourceSet:
             stale.insert(0, failure)
         return "; ".join(stale[:_REASONS_SHOWN])
 
-    def _gating(self, excused: Container[GroupKind] = ()) -> list[Source]:
+    def _gating(self, excused: Collection[GroupKind] = ()) -> list[Source]:
         gating = (each for each in self._sources if each.gate)
         return [each for each in gating if not (excused and each.status and each.status.resource.group_kind in excused)]
 
