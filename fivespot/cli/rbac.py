@@ -12,7 +12,7 @@ import yaml
 from fivespot import __version__
 from fivespot.api.names import GROUP, PROVIDER_GROUP
 from fivespot.runtime import ConfigError, Discovery, Resource, TransportError, connect
-from fivespot.views.explanation.live import served_group
+from fivespot.views.reader import served_group
 
 _LIMIT: Final = 30.0
 """Seconds for all requests together: a person waits."""

@@ -9,11 +9,12 @@ from typing import Any, Final
 
 import msgspec
 
-from fivespot.api import duration_seconds, names
+from fivespot.api import names
 from fivespot.contract import clean
 from fivespot.lending.status import read_instant
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import GroupKind, Head, KindState, Object, Projection, encode_exact, group_of
+from fivespot.schedule.durations import whole_seconds
 
 MACHINE_KIND = GroupKind(names.CLUSTER_API_GROUP, "Machine")
 CLUSTER_KIND = GroupKind(names.CLUSTER_API_GROUP, "Cluster")
@@ -277,10 +278,7 @@ def _drain_seconds(spec: _MachineSpec) -> int | None:
     if spec.node_drain_timeout is None:
         seconds = (spec.deletion or {}).get("nodeDrainTimeoutSeconds")
         return seconds if isinstance(seconds, int) else None
-    try:
-        return duration_seconds(spec.node_drain_timeout)
-    except ValueError:
-        return 0
+    return whole_seconds(spec.node_drain_timeout) or 0
 
 
 def _child(ref: _Ref | None) -> ChildRef | None:

@@ -9,7 +9,9 @@ from typing import NamedTuple, Protocol
 
 from fivespot.api import names
 from fivespot.lending.kinds import OPTIONAL, LendableKind, ScheduleId
-from fivespot.runtime import ApiError, ForbiddenError, GroupKind, Key, Object, Resource
+from fivespot.runtime import ApiError, Discovery, ForbiddenError, GroupKind, Key, Object, Resource
+from fivespot.runtime.client.discovery import GroupServed
+from fivespot.runtime.errors import KindNotServedError
 from fivespot.views.summaries import summarize_schedule
 
 
@@ -104,3 +106,11 @@ async def sources_of(reader: ClusterReader, kind: str, obj: Object) -> list[Sche
     """Return the references of a schedule whose kinds are kinds of schedules in this cluster."""
     served = {each.resource.kind for each in await reader.schedule_kinds()}
     return [source for source in summarize_schedule(kind, obj).sources if source.kind in served]
+
+
+async def served_group(discovery: Discovery, group: str) -> GroupServed:
+    """Look up the resources of a group; one that is not served has none."""
+    try:
+        return await discovery.group(group)
+    except KindNotServedError:
+        return GroupServed(group, (), {})

@@ -9,11 +9,12 @@ from typing import Any
 from fivespot.api import Reason, names
 from fivespot.api.names import CapacityCondition
 from fivespot.contract import clean
-from fivespot.controllers.scheduledmachine import named_kinds, read_references, read_stored_status
-from fivespot.lending.cluster_api import MACHINE_KIND, MachineView, read_machine
+from fivespot.lending.cluster_api import MACHINE_KIND, ChildRef, MachineView, read_machine
 from fivespot.lending.kinds import LENDABLE, MACHINES, Children, ScheduleId
 from fivespot.lending.ownership import child_is_ours, machine_is_ours
-from fivespot.runtime import ApiError, ForbiddenError, Key, Object, Resource
+from fivespot.lending.status import text_at, value_at
+from fivespot.runtime import ApiError, ForbiddenError, GroupKind, Key, Object, Resource
+from fivespot.runtime.objects import group_of
 from fivespot.views.reader import ClusterReader, find_schedule, list_schedules, optional_lendings, set_of
 from fivespot.views.summaries import (
     LendingSummary,
@@ -146,9 +147,10 @@ async def _machine(reader: ClusterReader, owner: Object) -> list[Branch]:
 async def _children(reader: ClusterReader, owner: Object, machine: MachineView | None) -> list[Branch]:
     body, key = owner.decode(truncate=True), owner.key
     needed = {ref.group_kind for ref in (machine.bootstrap, machine.infrastructure) if ref} if machine else set()
-    named = named_kinds(read_references(body), read_stored_status(body), machine)
     found = []
-    for kind in dict.fromkeys(each.group_kind for each in named):
+    bootstrap = _kinds(body, "bootstrap", machine.bootstrap if machine else None)
+    infrastructure = _kinds(body, "infrastructure", machine.infrastructure if machine else None)
+    for kind in dict.fromkeys([*bootstrap, *infrastructure]):
         shown = clean(kind.kind, 64)
         try:
             obj = await reader.find(kind, key, metadata_only=True)
@@ -164,6 +166,15 @@ async def _children(reader: ClusterReader, owner: Object, machine: MachineView |
         else:
             found.append(Branch(shown, *key, "exists", ok=True))
     return found
+
+
+def _kinds(body: object, role: str, referred: ChildRef | None) -> list[GroupKind]:
+    """Return the kinds that the spec, the Machine and the status name for a role; they differ after an edit."""
+    template, stored = (
+        GroupKind(group_of(text_at(named, "apiVersion")), text_at(named, "kind"))
+        for named in (value_at(body, "spec", f"{role}Spec"), value_at(body, "status", f"{role}Ref"))
+    )
+    return [kind for kind in (template, referred and referred.group_kind, stored) if kind and kind.group and kind.kind]
 
 
 def _foreign(kind: str, key: Key) -> Branch:

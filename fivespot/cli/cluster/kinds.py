@@ -12,7 +12,7 @@ import msgspec
 from fivespot.api import names
 from fivespot.lending.kinds import MACHINES, OPTIONAL
 from fivespot.runtime import Client, ConfigError, Discovery, GroupKind, Resource
-from fivespot.views.explanation.live import served_group
+from fivespot.views.reader import served_group
 
 INSTALL: Final = "install fivespot with Helm or kustomize; see docs/operate/install.md"
 MACHINE: Final = GroupKind(names.CLUSTER_API_GROUP, "Machine")

@@ -18,7 +18,7 @@ from fivespot.runtime import CRDS, ApiError, Key, Object, TransportError
 from fivespot.runtime.cache.crds import read_definition
 from fivespot.runtime.errors import ProtocolError
 from fivespot.views.checks.findings import Cause, CheckResult
-from fivespot.views.explanation.live import served_group
+from fivespot.views.reader import served_group
 from fivespot.views.wording import count
 
 from .installation import Installation

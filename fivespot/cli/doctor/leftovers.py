@@ -10,8 +10,7 @@ from fivespot.lending.status import read_instant
 from fivespot.runtime import ApiError, Head, Key, NotFoundError, Resource, Selector
 from fivespot.runtime.objects import Exists
 from fivespot.views.checks.findings import Cause, CheckResult
-from fivespot.views.explanation.live import served_group
-from fivespot.views.reader import list_schedules
+from fivespot.views.reader import list_schedules, served_group
 from fivespot.views.summaries import summarize_machine
 from fivespot.views.wording import count, natural
 

@@ -13,9 +13,8 @@ from .observe.others import reported_others
 from .observe.protocols import Inputs, NamedKind, ObjectReader
 from .observe.snapshot import Answers, Snapshot
 from .observe.sources import CHILDREN, kinds_of
-from .observe.spec import SpecView, read_duration, read_handback, read_references, read_spec
+from .observe.spec import SpecView, read_duration, read_handback, read_spec
 from .observe.stored_status import read_shortest_grace, read_stored_status
-from .observe.world import named_kinds
 from .replay import replay
 from .report.steps import describe_step
 from .settings import ActivationLimits, MachineSettings
@@ -40,10 +39,8 @@ __all__ = [
     "describe_step",
     "grace_period",
     "kinds_of",
-    "named_kinds",
     "read_duration",
     "read_handback",
-    "read_references",
     "read_shortest_grace",
     "read_spec",
     "read_stored_status",

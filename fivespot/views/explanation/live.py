@@ -31,6 +31,7 @@ from fivespot.runtime.cache.crds import by_priority, read_definition
 from fivespot.runtime.client.discovery import GroupServed
 from fivespot.runtime.errors import KindNotServedError, NotServedError, ProtocolError
 from fivespot.runtime.objects import KindState
+from fivespot.views.reader import served_group
 
 _NOT_YET = "it is not read yet"
 _CONTRACTS = ("v1beta2", "v1beta1")
@@ -297,14 +298,6 @@ class LiveKinds:
             for obj in found:
                 self._names.setdefault(obj.head.name.partition(".")[2], []).append(obj.head.name)
         return self._names.get(group, [])
-
-
-async def served_group(discovery: Discovery, group: str) -> GroupServed:
-    """Look up the resources of a group; one that is not served has none."""
-    try:
-        return await discovery.group(group)
-    except KindNotServedError:
-        return GroupServed(group, (), {})
 
 
 def _assumed(served: GroupServed, resource: Resource) -> KindState:

@@ -17,10 +17,9 @@ from fivespot.contract import (
     Unresolved,
 )
 from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME, late_reason
-from fivespot.controllers.scheduledmachineset import stopped_by_set
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
-from fivespot.providers.registry import SHIPPED
+from fivespot.providers.shipped import SHIPPED
 from fivespot.runtime import GroupKind
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.judge import Evaluated
@@ -71,6 +70,8 @@ def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
     if snapshot.head.deleting:
         return
     if owner := snapshot.head.labels.get(names.LABEL_SET):
+        from fivespot.controllers.scheduledmachineset import stopped_by_set  # noqa: PLC0415 - only members need it
+
         namespace = snapshot.head.namespace
         if evaluated.plan.reason == Reason.WAITING_FOR_TURN:
             yield Remedy("ExplainSet", "its set decides when it starts", f"fivespot why {namespace}/sms/{owner}")

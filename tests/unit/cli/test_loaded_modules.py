@@ -8,12 +8,14 @@ import importlib.util
 import json
 import os
 import re
+import subprocess
 import sys
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from typing import Any
 
 import aiohttp
+import pytest
 import yaml
 
 from fivespot.apiserver import ApiRequest, ApiServer, HttpListener, kubeconfig, write_kubeconfig
@@ -192,6 +194,18 @@ async def test_a_manager_that_has_done_everything_once_loads_what_it_uses(tmp_pa
             modules = await program.modules()
     assert "pydantic" in modules
     assert loaded(modules, NEVER) == {}
+
+
+@pytest.mark.parametrize(
+    ("commands", "unneeded"),
+    [
+        (("report", "tree"), {"pydantic", "fivespot.controllers", "fivespot.forecast"}),
+        (("hold", "why"), {"fivespot.providers.sdk", "fivespot.controllers.scheduledmachineset"}),
+    ],
+)
+def test_daily_commands_load_what_they_use(commands: tuple[str, ...], unneeded: set[str]) -> None:
+    code = _LISTED_AT_EXIT + "".join(f"import fivespot.cli.{name}.command\n" for name in commands)
+    assert not unneeded & set(subprocess.check_output([sys.executable, "-c", code], text=True).split())
 
 
 def test_the_names_of_refused_modules_are_those_of_modules() -> None:
