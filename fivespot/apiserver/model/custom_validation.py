@@ -5,8 +5,10 @@ from __future__ import annotations
 import copy
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from functools import lru_cache
 from typing import Any
 
+from fivespot.apiserver.protocol.json_codec import decode_json, encode_json
 from fivespot.apiserver.protocol.status import FieldCause
 from fivespot.apiserver.schema import (
     ABSENT,
@@ -66,6 +68,16 @@ def _scale_problems(body: Object, scale: Mapping[str, str], subresource: str) ->
 
 def default_problems(schema: Mapping[str, Any], path: str) -> list[FieldCause]:
     """Validate the defaults below the root of a structural schema; kube-apiserver skips those inside maps."""
+    return list(_encoded_default_problems(encode_json(schema), path))
+
+
+@lru_cache(maxsize=64)
+def _encoded_default_problems(encoded: bytes, path: str) -> list[FieldCause]:
+    # Cached because a test suite installs the same CRDs in every server that it starts.
+    return _default_problems(decode_json(encoded), path)
+
+
+def _default_problems(schema: Mapping[str, Any], path: str) -> list[FieldCause]:
     levels = {f"{path}.properties[{name}]": inner for name, inner in (schema.get("properties") or {}).items()}
     if schema.get("items"):
         levels[f"{path}.items"] = schema["items"]
@@ -73,7 +85,7 @@ def default_problems(schema: Mapping[str, Any], path: str) -> list[FieldCause]:
     for where, inner in levels.items():
         if inner.get("default") is not None:
             causes += _check_default(inner["default"], compile_schema(inner, custom=True), f"{where}.default")
-        causes += default_problems(inner, where)
+        causes += _default_problems(inner, where)
     return causes
 
 

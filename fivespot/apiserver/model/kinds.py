@@ -6,9 +6,11 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import lru_cache
 from types import MappingProxyType
 from typing import Any, ClassVar, Final
 
+from fivespot.apiserver.protocol.json_codec import decode_json, encode_json
 from fivespot.apiserver.protocol.status import FieldCause
 from fivespot.apiserver.schema import Node, compile_schema
 
@@ -136,10 +138,16 @@ class Served:
         body = {**schema, "properties": shown, "required": required}
         if not shown:
             del body["properties"]
-        node = compile_schema(body, custom=custom, shared=None if custom else _GO_TYPES)
+        node = _custom_node(encode_json(body)) if custom else compile_schema(body, shared=_GO_TYPES)
         properties = {**node.properties, "metadata": Node(raw={}, preserve=True)}
         whole = Node(raw=schema, preserve=node.preserve, additional=node.additional, properties=properties)
         return cls(name, schema, node, whole, **options)
+
+
+@lru_cache(maxsize=64)
+def _custom_node(encoded: bytes) -> Node:
+    # Cached because a test suite installs the same CRDs in every server that it starts.
+    return compile_schema(decode_json(encoded), custom=True)
 
 
 def _unchanged(body: Object) -> Object:
