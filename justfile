@@ -68,7 +68,7 @@ test-real *ARGS: build-controlplane
         if ((code == 5 || (code == 0 && ended != 5))); then code=$ended; fi
     }
     stage --server real -m alone "$@"
-    stage --server real -m "(server or programs) and not alone" -n {{ server_jobs }} {{ by_file }} "$@"
+    stage --server real -m "(server or programs or costly) and not alone" -n {{ server_jobs }} {{ by_file }} "$@"
     # The embedded server again, with kubectl and with Cluster API's own definitions.
     stage --programs -m server -n {{ jobs }} {{ by_file }} "$@"
     exit $code

@@ -72,6 +72,7 @@ def test_it_works_under_the_rights_of_its_own_manifests(project: Path, control_p
     plane.api.delete("v1", "Namespace", namespace)
 
 
+@pytest.mark.costly
 def test_its_conformance_tests_need_no_cluster(tmp_path: Path) -> None:
     write_project(NAMES, tmp_path / "project")
     command = [sys.executable, "-m", "pytest", "-q", "-W", "error", "-p", "no:cacheprovider", "-k", "conformance"]

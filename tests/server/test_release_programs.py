@@ -27,6 +27,7 @@ GENERATED_AGAIN = "test_the_definition_is_that_of_the_model"
 
 @pytest.mark.long
 @pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.costly
 def test_the_tests_of_a_releases_pages_and_generated_provider_pass(
     own_control_plane, release: str, tmp_path: Path
 ) -> None:
@@ -47,6 +48,7 @@ def test_the_tests_of_a_releases_pages_and_generated_provider_pass(
 
 
 @pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.costly
 def test_a_generated_provider_runs_with_the_definition_and_rights_of_its_release(
     own_control_plane, release: str, tmp_path: Path
 ) -> None:

@@ -10,19 +10,20 @@ import re
 
 import pytest
 
+from support.sweeps import first
+
 from .invariants import Invariant
-from .mutants import MUTANTS, Mutant
+from .mutants import MUTANTS
 from .random_day import RandomDay
 from .runner import TEST_SEEDS
 
-FIRST = {row[1]: row for row in reversed(MUTANTS)}.values()
+FIRST = {row[0].__name__: row for row in {row[1]: row for row in reversed(MUTANTS)}.values()}
+"""The first mutant of each invariant, by name."""
 
 
-@pytest.mark.parametrize(
-    ("mutant", "invariant", "seed"),
-    [pytest.param(*row, id=row[0].__name__) for row in FIRST],
-)
-def test_a_mutant_is_detected(mutant: Mutant, invariant: Invariant, seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("name", first(1, FIRST, others=pytest.mark.long))
+def test_a_mutant_is_detected(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    mutant, invariant, seed = FIRST[name]
     mutant(monkeypatch)
     with pytest.raises(AssertionError, match=re.escape(f": {invariant.value}: ")):
         RandomDay(seed).play()

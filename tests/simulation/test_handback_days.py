@@ -9,12 +9,13 @@ import pytest
 from fivespot.contract import history
 from fivespot.contract.handback import Handback
 from fivespot.controllers.scheduledmachine.decide import handback, late
+from support.sweeps import first
 
 from .handback_day import HandbackDay
 
 
 @pytest.mark.contract("B11.2", "B11.3", "B11.4", "B11.5", "B11.6", "B12.4", "B14.1", "B14.3")
-@pytest.mark.parametrize("seed", [3, 8, 12, 54, 143, 230, 740035])
+@pytest.mark.parametrize("seed", first(3, [3, 8, 12, 54, 143, 230, 740035], others=pytest.mark.costly))
 def test_machines_are_back_on_time_or_reported_late_and_the_history_counts_them(seed):
     HandbackDay(seed).play()
 
@@ -39,7 +40,7 @@ MUTANTS = {
 }
 
 
-@pytest.mark.parametrize("name", MUTANTS)
+@pytest.mark.parametrize("name", first(1, MUTANTS, others=pytest.mark.long))
 def test_the_rules_detect_a_mutant(name, monkeypatch):
     rule, seed, change = MUTANTS[name]
     monkeypatch.setattr(*change)

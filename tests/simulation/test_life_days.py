@@ -9,6 +9,7 @@ from fivespot.contract.handback import Handback
 from fivespot.controllers.scheduledmachine.decide import handback, late
 from fivespot.controllers.scheduledmachine.observe import servers, snapshot
 from fivespot.lending.controls import rule
+from support.sweeps import first
 
 from .life_day import LifeDay
 
@@ -38,12 +39,12 @@ MUTANTS = {
 
 
 @pytest.mark.contract("A6", "B11.7", "B11.8", "B15.2", "B15.3", "B16.1", "B16.3", "D11")
-@pytest.mark.parametrize("seed", sorted({seed for _, seed, _ in MUTANTS.values()}))
+@pytest.mark.parametrize("seed", first(2, sorted({seed for _, seed, _ in MUTANTS.values()}), others=pytest.mark.costly))
 def test_the_guarantees_hold_through_the_events_of_a_day(seed):
     LifeDay(seed).play()
 
 
-@pytest.mark.parametrize("name", MUTANTS)
+@pytest.mark.parametrize("name", first(1, MUTANTS, others=pytest.mark.long))
 def test_the_rules_detect_a_mutant(name, monkeypatch):
     broken, seed, change = MUTANTS[name]
     monkeypatch.setattr(*change)

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
 
+import pytest
+
 from fivespot.controllers.scheduledmachine import Timings
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.system import EmbeddedSystem
@@ -40,6 +42,7 @@ async def weekdays(system: EmbeddedSystem, machines: int, days: int) -> list[tup
     return seen
 
 
+@pytest.mark.costly
 def test_a_month_of_working_days() -> None:
     async def month() -> list[tuple[str, int]]:
         async with EmbeddedCluster(start=MONDAY, stride=3600) as cluster, EmbeddedSystem(cluster) as system:
@@ -52,6 +55,7 @@ def test_a_month_of_working_days() -> None:
         assert count == (_A_FEW if hour == "12" and day not in {"Sat", "Sun"} else 0), when
 
 
+@pytest.mark.costly
 def test_a_day_of_many_machines() -> None:
     async def day() -> list[tuple[str, int]]:
         async with EmbeddedCluster(start=MONDAY, stride=3600) as cluster, EmbeddedSystem(cluster) as system:

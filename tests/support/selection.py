@@ -55,7 +55,7 @@ class Selection:
 
     def _runs(self, item: pytest.Item) -> bool:
         config, long = item.config, bool(item.config.getoption("--long"))
-        if item.get_closest_marker("programs") and not has_programs(config):
+        if (item.get_closest_marker("programs") or item.get_closest_marker("costly")) and not has_programs(config):
             return False
         if not on_embedded(config) or not item.get_closest_marker("server"):
             return long or not item.get_closest_marker("long")

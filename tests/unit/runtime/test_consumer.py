@@ -64,12 +64,14 @@ def complaints(folder: Path) -> set[tuple[str, str]]:
     return {(Path(found["file"]).name, found.get("rule", found["message"])) for found in told["generalDiagnostics"]}
 
 
+@pytest.mark.costly
 def test_a_consumer_the_examples_and_the_tutorial_pass_strict_type_checks(tutorial: dict[str, Path]) -> None:
     files = programs(tutorial)
     done = check(tutorial["roster.py"].parent, *files)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.costly
 def test_pyright_agrees_and_refuses_what_is_wrong(tutorial: dict[str, Path], tmp_path: Path) -> None:
     folder = tmp_path / "checked"
     folder.mkdir()
@@ -84,6 +86,7 @@ def test_pyright_agrees_and_refuses_what_is_wrong(tutorial: dict[str, Path], tmp
     assert {file for file, _ in found} == {"wrong.py"}, found
 
 
+@pytest.mark.costly
 def test_a_name_that_is_not_public_is_refused_by_the_type_check(tmp_path: Path) -> None:
     program = tmp_path / "wrong.py"
     program.write_text("from fivespot.runtime import Shared\n\nShared.nothing\n")
