@@ -116,8 +116,8 @@ async def run_cron_job(client, namespace) -> None:
 
 
 @pytest.mark.parametrize("scenario", [run_web_app, run_secret_replicator, run_cron_job])
-async def test_an_operator_does_its_work_with_the_role_that_it_needed(control_plane, api, tmp_path, rig) -> None:
-    name = rig.__name__.removeprefix("run_")
+async def test_an_operator_does_its_work_with_the_role_that_it_needed(control_plane, api, tmp_path, scenario) -> None:
+    name = scenario.__name__.removeprefix("run_")
     operator, account = example(name), name.replace("_", "-")
     definitions, webhooks = (
         [operator.DEFINITION] if hasattr(operator, "DEFINITION") else [],
@@ -126,7 +126,7 @@ async def test_an_operator_does_its_work_with_the_role_that_it_needed(control_pl
     async with EmbeddedCluster() as cluster:
         await cluster.install(*definitions, webhooks=webhooks)
         async with cluster.manager(operator.CONTROLLER, name=account, strict=True):
-            await rig(cluster.client, await cluster.namespace("trial"))
+            await scenario(cluster.client, await cluster.namespace("trial"))
         role = cluster.needed_role(account)
 
     namespace = make_namespace(api, account, cluster=None)
@@ -153,7 +153,7 @@ async def test_an_operator_does_its_work_with_the_role_that_it_needed(control_pl
         if definitions:
             await until(partial(client.page, getattr(operator, "WEB_APPS", None) or operator.V2))
         async with managing(kubeconfig, lambda manager: manager.add(operator.CONTROLLER)):
-            await rig(client, namespace)
+            await scenario(client, namespace)
 
 
 async def test_each_feed_has_an_address_checked_again(control_plane, namespace) -> None:
