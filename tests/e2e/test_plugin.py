@@ -188,7 +188,9 @@ def test_doctor_finds_a_fault_of_each_sort(own_environment: Callable[..., Enviro
             done = shell(command, alice)
             assert done.returncode == command.startswith(("fivespot why", "kubectl auth can-i")), done.stdout
         repaired = ("crds", "manager", "policies", "orphans")
-        assert findings(" ".join(f"--check {name}" for name in repaired), alice) == {name: [] for name in repaired}
+        # No command changes the Deployment's image, which stays older than the definitions.
+        left = {name: [] for name in repaired} | {"crds": ["CrdVersionSkew"]}
+        assert findings(" ".join(f"--check {name}" for name in repaired), alice) == left
 
         manager.kill()
         assert findings("--check manager", alice) == {"manager": ["ManagerDown"]}

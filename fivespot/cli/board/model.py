@@ -74,7 +74,8 @@ class Board:
             say(status.phase, status.reason, status.message)
         known = {(each.code, each.reason) for each in old.health.problems} if old is not None else set()
         for each in new.health.troubles:
-            if (each.code, each.reason) not in known and each.message != status.message:
+            # The line about the phase has said the problem that gives Ready its reason.
+            if (each.code, each.reason) not in known and each.reason != status.reason:
                 say(problem_word(each.code) or status.phase, each.reason, each.message)
         if new.taken_back and (old is None or old.taken_back != new.taken_back):
             say(new.taken_back)
