@@ -252,6 +252,7 @@ async def test_a_stop_under_an_idle_name_takes_the_server_back_until_it_ends(man
     assert await managed.machines() == (["new"] if stop == "reclaim" else [])
     await managed.at("00:59")
     assert (await managed.machines(), await managed.reason("new", "Scheduled")) == ([], "ServerTakenBack")
+    assert (await managed.status("new"))["takenBackBy"] == "old"
     await managed.annotate("new", names.ANNOTATION_PAUSED, None)
     if stop != "reclaim":
         await managed.delete("old")

@@ -5,7 +5,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from fivespot.api import validate
-from fivespot.api.scheduledcapacity import CapacityReason, ScheduledCapacitySpec
+from fivespot.api.names import CapacityReason
+from fivespot.api.scheduledcapacity import ScheduledCapacitySpec
 from fivespot.contract import Resolved, Unreadable, Unresolved
 from fivespot.controllers.scheduledcapacity.decide import Snapshot, decide
 from fivespot.controllers.scheduledcapacity.target import Declarer, Target, Unusable
