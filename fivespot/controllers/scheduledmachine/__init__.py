@@ -15,7 +15,7 @@ from .observe.snapshot import Answers, Snapshot
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SpecView, read_duration, read_handback, read_spec
 from .observe.stored_status import read_shortest_grace, read_stored_status
-from .replay import replay
+from .replay import replay_decision
 from .report.steps import describe_step
 from .settings import ActivationLimits, MachineSettings
 from .timings import Timings
@@ -44,6 +44,6 @@ __all__ = [
     "read_shortest_grace",
     "read_spec",
     "read_stored_status",
-    "replay",
+    "replay_decision",
     "reported_others",
 ]

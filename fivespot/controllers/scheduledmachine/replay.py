@@ -56,7 +56,7 @@ class Replay(NamedTuple):
     remembered: bool
 
 
-async def replay(
+async def replay_decision(
     client: Client, clock: Clock, obj: Object, inputs: Inputs, *, capi_version: str | None, answers: Answers
 ) -> Replay:
     """Observe and decide as the controller would at this moment. Nothing is written.

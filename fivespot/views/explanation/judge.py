@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Any, Protocol
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import Answers, Inputs, Plan, Snapshot, SpecView, replay
+from fivespot.controllers.scheduledmachine import Answers, Inputs, Plan, Snapshot, SpecView, replay_decision
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.status import Status, read_instant, value_at
 from fivespot.runtime import (
@@ -84,7 +84,7 @@ async def judge_object(
 
     :param answers: of live requests that need not be repeated.
     """
-    found = await replay(client, clock, obj, inputs, capi_version=capi_version, answers=answers)
+    found = await replay_decision(client, clock, obj, inputs, capi_version=capi_version, answers=answers)
     return Evaluated(
         snapshot=found.snapshot,
         plan=found.plan,
