@@ -78,9 +78,10 @@ alias unit := test
 [private]
 alias server := test-real
 
-# The first line compiles the tests of a fresh checkout once; otherwise every worker would.
+# The first lines compile a fresh checkout once; otherwise every worker would, and every program that a test starts.
 [no-exit-message]
 _tests *ARGS:
+    @python -m compileall -qq fivespot tools
     @test -d tests/e2e/__pycache__ || pytest --collect-only >/dev/null 2>&1 || true
     @pytest -n {{ jobs }} {{ by_file }} "$@"
 

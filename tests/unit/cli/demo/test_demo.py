@@ -38,7 +38,6 @@ def environment(folder: Path) -> dict[str, str]:
     return {
         **os.environ,
         "TMPDIR": str(folder),
-        "PYTHONDONTWRITEBYTECODE": "1",
         "TERM": "xterm",
         "COLUMNS": "120",
         "LINES": "50",
