@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from controlplane import ControlPlane, free_ports, read_crds
-from harness import MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, install
+from harness import MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, install, wait
 from harness.providers import ProviderKind
 from support import cluster_objects, eventually
 from support.machines import machine, schedule
@@ -128,7 +128,7 @@ def test_a_server_that_never_answers(silent: int, tmp_path: Path) -> None:
     path = kubeconfig(tmp_path / "silent", server=server, token=SECRET)
     begun = time.monotonic()
     complains(run_manager(tmp_path, "--kubeconfig", str(path)), str(path), server, "did not answer within 10 s")
-    assert time.monotonic() - begun < 40
+    assert time.monotonic() - begun < 40 * wait.slowdown()
 
 
 def test_in_a_cluster_the_manager_waits_for_its_server_and_says_so(

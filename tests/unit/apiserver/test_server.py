@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import json
 import time
 from collections.abc import AsyncIterator
@@ -190,7 +191,7 @@ async def test_what_goes_wrong_inside_is_a_status_too(server: ApiServer, caplog:
     assert "boom" in caplog.text
 
 
-async def test_a_long_list_leaves_the_loop_to_others(server: ApiServer) -> None:
+async def test_a_long_list_leaves_the_loop_to_others(server: ApiServer, request: pytest.FixtureRequest) -> None:
     """10,000 objects: others get their turn at least every 50 ms, by the CPU time that this process took."""
     body = {"metadata": {"name": "c", "labels": {"n": "3"}}, "data": {"k": "v" * 100}}
     await ask(server, "POST", MAPS, body)
@@ -207,11 +208,14 @@ async def test_a_long_list_leaves_the_loop_to_others(server: ApiServer) -> None:
     async def others() -> None:
         nonlocal longest
         while not done:
-            began = time.process_time()
+            began = time.thread_time()
             await asyncio.sleep(0)
-            longest = max(longest, time.process_time() - began)
+            longest = max(longest, time.thread_time() - began)
 
     table = {"accept": "application/json;as=Table;g=meta.k8s.io;v=v1"}
+    # A garbage collection would count as work of the turn in which it falls.
+    gc.disable()
+    request.addfinalizer(gc.enable)
     async with asyncio.TaskGroup() as group:
         group.create_task(others())
         for target, headers in ((MAPS, {}), (f"{MAPS}?labelSelector=n%3D3", {}), (MAPS, table)):

@@ -904,7 +904,7 @@ def test_a_plugin_that_hangs_is_given_up(tmp_path: Path, monkeypatch: pytest.Mon
         f"path = pathlib.Path({str(pid)!r})\n"
         "path.with_suffix('.new').write_text(str(os.getpid()))\n"
         "path.with_suffix('.new').rename(path)\n"
-        "time.sleep(500)\n",
+        "time.sleep(60)\n",
     )
     with pytest.raises(ConfigError, match="did not answer in 0 s"):
         load_kubeconfig(NOW, paths=[write(tmp_path / "k", config("https://x", user))])
@@ -973,7 +973,7 @@ def hanging(folder: Path) -> dict[str, Any]:
         "child = subprocess.Popen([sys.executable, '-c', 'import time; time.sleep(500)'])\n"
         "path.with_suffix('.new').write_text(f'{os.getpid()} {child.pid}')\n"
         "path.with_suffix('.new').rename(path)\n"
-        "time.sleep(60)\n",
+        "time.sleep(500)\n",
     )
     return user
 
