@@ -87,10 +87,14 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> FolderSchedu
 
 
 @pytest.hookimpl(tryfirst=True)
-def pytest_asyncio_loop_factories(item: pytest.Item) -> dict[str, type[asyncio.AbstractEventLoop]] | None:
-    """Run tests that are marked ``virtual_time`` on a loop whose clock jumps, and others on a patient one."""
-    if item.get_closest_marker("virtual_time"):
-        return {"virtual": VirtualTimeLoop}
+def pytest_asyncio_loop_factories(item: pytest.Item) -> dict[str, type[VirtualTimeLoop]] | None:
+    """Run tests that are marked ``virtual_time`` on a loop whose clock jumps to the next timer."""
+    return {"virtual": VirtualTimeLoop} if item.get_closest_marker("virtual_time") else None
+
+
+@pytest.hookimpl(trylast=True, specname="pytest_asyncio_loop_factories")
+def pytest_patient_loop(item: pytest.Item) -> dict[str, type[PatientLoop]] | None:
+    """Run the other async tests on a loop that a busy machine does not disturb, unless their folder chooses one."""
     return {"asyncio": PatientLoop} if on_embedded(item.config) else None
 
 

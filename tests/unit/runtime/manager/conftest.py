@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
-
 import pytest
 import uvloop
+
+from support.busy_machine import PatientLoop
 
 
 def pytest_asyncio_loop_factories(item: pytest.Item):
     if item.path.stem in {"test_listener", "test_secure_metrics"}:
-        return {"asyncio": asyncio.new_event_loop, "uvloop": uvloop.new_event_loop}
+        return {"asyncio": PatientLoop, "uvloop": uvloop.new_event_loop}
     return None
