@@ -10,9 +10,11 @@ from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Fail, Latency, Reset, Rule
+from support.sweeps import first
 
 from .lab import change, hosts, members, running_lab
 
+DAYS = int(os.environ.get("FIVESPOT_SET_DAYS", "0"))
 NAMES = "abcdef"
 STOPS = ({"enabled": False}, {"killSwitch": True})
 
@@ -28,7 +30,7 @@ class OfFleet:
 
 @pytest.mark.contract("D3", "D4", "D5")
 @pytest.mark.virtual_time
-@pytest.mark.parametrize("seed", range(int(os.environ.get("FIVESPOT_SET_DAYS", "4"))))
+@pytest.mark.parametrize("seed", range(DAYS) or first(2, range(4), others=pytest.mark.costly))
 async def test_a_random_day_of_a_set_keeps_every_promise_and_settles(seed):
     random, listed, stopped, version = Random(seed), list(NAMES), {}, 0
     limit = random.choice((1, 2, 3))

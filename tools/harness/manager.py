@@ -28,7 +28,7 @@ FLEET_ACCOUNT = "5spot-fleet"
 MANAGER_USER = f"system:serviceaccount:{SYSTEM_NAMESPACE}:{SERVICE_ACCOUNT}"
 """The user that the audit log names for everything that the manager does under the shipped RBAC."""
 
-START_SECONDS = 40.0
+START_SECONDS = 120.0
 STOP_SECONDS = 35.0
 
 

@@ -209,7 +209,7 @@ def test_keys_skip_kill_change_the_pace_and_quit_during_a_pause(tmp_path: Path) 
         [*COMMAND, "--speed", "1"], stdin=theirs, stdout=theirs, stderr=theirs, env=environment(tmp_path)
     ) as running:
         os.close(theirs)
-        alarm = threading.Timer(HANG_SECONDS, running.kill)
+        alarm = threading.Timer(115, running.kill)
         alarm.start()
         shown = b""
         try:

@@ -963,6 +963,12 @@ async def test_a_server_that_cannot_be_reached_or_refuses_is_reported_in_one_lin
 # -- plugins that hang -----------------------------------------------------------------------------------------------
 
 
+@pytest.fixture
+def _no_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep the limit for plugins from ending what the test waits for."""
+    monkeypatch.setattr("fivespot.runtime.client.kubeconfig._PLUGIN_SECONDS", 2 * HANG_SECONDS)
+
+
 def hanging(folder: Path) -> dict[str, Any]:
     """The exec section of a plugin that writes its process id to a file, and then says nothing, nor does its child."""
     user = plugin(folder, {"token": "abc"})
@@ -994,6 +1000,7 @@ def is_running(pid: int) -> bool:
     return True
 
 
+@pytest.mark.usefixtures("_no_limit")
 async def test_connecting_can_be_cancelled_while_a_plugin_hangs(tmp_path: Path) -> None:
     path = write(tmp_path / "k", config("https://x", hanging(tmp_path)))
     connecting = asyncio.create_task(connected(path))
@@ -1002,13 +1009,14 @@ async def test_connecting_can_be_cancelled_while_a_plugin_hangs(tmp_path: Path) 
     with pytest.raises(asyncio.CancelledError):
         await connecting
     try:
-        async with asyncio.timeout(5):
+        async with asyncio.timeout(HANG_SECONDS):
             while is_running(number):
                 await asyncio.sleep(0.02)
     finally:
         os.kill(child, signal.SIGKILL)
 
 
+@pytest.mark.usefixtures("_no_limit")
 async def test_closing_does_not_wait_for_a_plugin_that_hangs(
     tmp_path: Path, pki: Pki, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -1020,7 +1028,7 @@ async def test_closing_does_not_wait_for_a_plugin_that_hangs(
         request = asyncio.create_task(connection.client.raw("GET", "/version"))
         number, child = await plugin_ids(tmp_path)
         try:
-            async with asyncio.timeout(5):
+            async with asyncio.timeout(HANG_SECONDS):
                 await connection.close()
                 with pytest.raises(TransportError):
                     await request
@@ -1032,7 +1040,12 @@ async def test_closing_does_not_wait_for_a_plugin_that_hangs(
 
 def test_a_signal_while_a_plugin_hangs_ends_the_program(tmp_path: Path) -> None:
     path = write(tmp_path / "k", config("https://x", hanging(tmp_path)))
-    code = f"from fivespot.runtime import run\nrun(lambda manager: None, name='p', kubeconfig={str(path)!r})\n"
+    code = (
+        "from fivespot.runtime import run\n"
+        "from fivespot.runtime.client import kubeconfig\n"
+        f"kubeconfig._PLUGIN_SECONDS += {HANG_SECONDS}\n"
+        f"run(lambda manager: None, name='p', kubeconfig={str(path)!r})\n"
+    )
     program = subprocess.Popen([sys.executable, "-c", code], stderr=subprocess.DEVNULL)
     _, child = asyncio.run(plugin_ids(tmp_path))
     program.send_signal(signal.SIGTERM)

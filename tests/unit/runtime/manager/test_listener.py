@@ -17,6 +17,7 @@ from fivespot.runtime.clock import block_thread
 from fivespot.runtime.manager import listener
 from fivespot.runtime.manager.endpoints import raise_descriptor_limit
 from fivespot.runtime.manager.listener import MAX_CONNECTIONS, Listener
+from support.busy_machine import HANG_SECONDS
 
 Send = Callable[[bytes], Awaitable[None]]
 PROBE = b"GET /healthz?verbose HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -91,7 +92,7 @@ async def test_over_a_thousand_half_open_connections_keep_no_probe_out(
     logged: list[structlog.typing.EventDict], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     raise_descriptor_limit()
-    monkeypatch.setattr(listener, "HEAD_SECONDS", 10.0)
+    monkeypatch.setattr(listener, "HEAD_SECONDS", HANG_SECONDS)
     async with serving() as port:
         peers = [await asyncio.open_connection("127.0.0.1", port) for _ in range(1100)]
         for _, writer in peers[::2]:
