@@ -337,6 +337,7 @@ COLUMNS: Final = (
     Column("NextCleanup", "string", ".status.nextCleanup", priority=1),
     Column("BackBy", "string", ".status.handbackDeadline", priority=1),
     Column("Late", "string", '.status.conditions[?(@.type=="Late")].reason', priority=1),
+    Column("Launchable", "string", '.status.conditions[?(@.type=="Launchable")].status', priority=1),
     Column("Message", "string", ".status.message", priority=1),
 )
 

@@ -6,8 +6,8 @@ repeat :class:`Grade`, and a test proves them equal.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from datetime import datetime
+from collections.abc import Iterator
+from datetime import datetime, timedelta
 from enum import IntEnum, StrEnum
 from typing import Final, NamedTuple
 
@@ -21,7 +21,9 @@ from fivespot.contract import (
     STATUS_ACTIVE_MISSING,
 )
 from fivespot.contract.late import HANDBACK_OVERDUE
+from fivespot.runtime.objects import rfc3339
 
+from .controls import CAUSES
 from .status import HostCounts, StatedCondition, Status
 
 WORKLOAD_CONDITIONS: Final = (
@@ -34,6 +36,9 @@ WORKLOAD_CONDITIONS: Final = (
 """The conditions that the controllers of workload clusters write. The first is the cause of the others."""
 REMARKS: Final = (Reason.MEMBER_EDITED, Reason.MEMBER_KEPT, Reason.WAITING_FOR_SERVER, Reason.SERVER_TAKEN_BACK)
 """The reasons in a set's ``status.trouble`` for a host that works as it is."""
+PATIENCE: Final = timedelta(seconds=60)
+"""The time that a working controller may take to report a change."""
+OUTRANK_SCHEDULE: Final = frozenset(want for want, cause in CAUSES.items() if not cause.by_schedule)
 
 _PHASES: Final = frozenset({*Phase, *CapacityPhase})
 _SCHEDULE_FAILS: Final = (PROVIDER_NOT_READY, PROVIDER_UNREADABLE)
@@ -67,6 +72,7 @@ class Code(StrEnum):
     LATE = "Late"
     FAILED = "Failed"
     UNREADABLE = "Unreadable"
+    OUT_OF_DATE = "OutOfDate"
     NO_VERDICT = "NoVerdict"
     NOT_LAUNCHABLE = "NotLaunchable"
     WORKLOAD_ACCESS = "WorkloadAccessFailed"
@@ -118,6 +124,55 @@ _IN_TROUBLE: Final = frozenset(
 )
 
 
+class Silent(StrEnum):
+    """The reasons of ``OutOfDate``: whose controller has not reported."""
+
+    OWN = "NotReported"
+    SCHEDULE = "ScheduleOverdue"
+
+
+class Announced(NamedTuple):
+    """The verdict of a schedule, with its last and its next change."""
+
+    name: str
+    active: bool
+    since: datetime | None
+    next: datetime | None
+
+
+class Awaited(NamedTuple):
+    """What a controller has to report in time. One that does not run cannot say that a server is late.
+
+    :param follows: its schedule decides.
+    :param verdict: the verdict of that schedule on which the status rests; None if that is not known.
+    :param created: of an object without a status.
+    """
+
+    follows: bool = False
+    verdict: bool | None = None
+    grace_end: datetime | None = None
+    created: datetime | None = None
+
+    def missed(self, schedule: Announced | None, now: datetime) -> Problem | None:
+        """Return the problem if a report is overdue.
+
+        :param schedule: None if it gives no verdict, or cannot be read.
+        """
+        limit = now - PATIENCE
+        changed, to_change = (schedule.since, schedule.next) if schedule and self.follows else (None, None)
+        unseen = schedule is not None and self.verdict not in (None, schedule.active)
+        name = schedule.name if schedule else ""
+        for due, reason, text in (
+            (self.created, Silent.OWN, "no controller has reported on it since its creation at"),
+            (self.grace_end, Silent.OWN, "no controller has reported that its grace period ended at"),
+            (changed if unseen else None, Silent.OWN, f"no controller has reported that schedule {name} changed at"),
+            (to_change, Silent.SCHEDULE, f"schedule {name} has not changed as announced for"),
+        ):
+            if due is not None and due < limit:
+                return Problem(Code.OUT_OF_DATE, reason, f"{text} {rfc3339(due)}", due)
+        return None
+
+
 class Health(NamedTuple):
     """The verdict on one object.
 
@@ -133,6 +188,14 @@ class Health(NamedTuple):
     wanted: bool
     settled: bool
     current: bool
+    awaited: Awaited
+
+    def at(self, now: datetime, schedule: Announced | None) -> Health:
+        """Add the problem that only a clock shows. The grade stays, because the health checks have no clock."""
+        if (missed := self.awaited.missed(schedule, now)) is None:
+            return self
+        found = {each.code: each for each in (*self.problems, missed)}
+        return self._replace(problems=tuple(found[code] for code in Code if code in found))
 
     def problem(self, code: Code) -> Problem | None:
         return next((each for each in self.problems if each.code is code), None)
@@ -173,28 +236,6 @@ class Health(NamedTuple):
         return self.problem(Code.LATE) is not None
 
 
-class Tally(NamedTuple):
-    """Lendings in numbers. One that is starting, draining or unknown is neither lent nor back."""
-
-    total: int
-    wanted: int
-    lent: int
-    back: int
-    late: int
-
-
-def tally(healths: Iterable[Health]) -> Tally:
-    """Count machines and capacities. Leave sets out, because their members count."""
-    found = list(healths)
-    return Tally(
-        total=len(found),
-        wanted=sum(each.wanted for each in found),
-        lent=sum(each.lent for each in found),
-        back=sum(each.back for each in found),
-        late=sum(each.late for each in found),
-    )
-
-
 def health_of(status: Status, generation: int) -> Health:
     """Judge an object of any lendable kind.
 
@@ -213,7 +254,23 @@ def health_of(status: Status, generation: int) -> Health:
     else:
         state = _state(status, wanted=wanted, held=Code.HELD in codes)
     grade = _grade(status, codes, settled=settled) if current else Grade.CHANGING
-    return Health(state, problems, grade, wanted, settled, current)
+    awaited = _awaited(status, codes, state) if current else Awaited()
+    return Health(state, problems, grade, wanted, settled, current, awaited)
+
+
+def _awaited(status: Status, codes: set[Code], state: State) -> Awaited:
+    if Code.HELD in codes:
+        return Awaited()
+    follows = Code.NO_VERDICT not in codes and status.decided_by not in OUTRANK_SCHEDULE
+    verdict = status.in_schedule
+    # A set does not state the verdict. It wants hosts only for an active schedule, or one that was given to a member.
+    if (
+        (counts := status.counts)
+        and counts.wanted
+        and all(each.reason != Reason.MEMBER_EDITED for each in status.trouble)
+    ):
+        verdict = True
+    return Awaited(follows, verdict if follows else None, status.next_cleanup if state is State.GRACE else None)
 
 
 def _problems(status: Status) -> Iterator[Problem]:
@@ -232,6 +289,8 @@ def _problems(status: Status) -> Iterator[Problem]:
     dropped = launch.is_false and launch.reason == Reason.UNKNOWN_FIELDS
     if launch.is_false and not dropped:
         yield _from(Code.NOT_LAUNCHABLE, launch)
+    elif _lacks_target(status):
+        yield _from(Code.NOT_LAUNCHABLE, status.condition(CapacityCondition.TARGET_RESOLVED))
     if broken := next((each for each in map(status.condition, WORKLOAD_CONDITIONS) if each.is_false), None):
         yield _from(Code.WORKLOAD_ACCESS, broken)
     if late.is_false:
@@ -244,6 +303,11 @@ def _problems(status: Status) -> Iterator[Problem]:
         yield _from(Code.HELD, ready)
     elif status.phase == Phase.PENDING and not ready.is_true and ready.reason != Reason.WAITING_FOR_TURN:
         yield Problem(Code.PENDING, ready.reason, status.message, ready.since)
+
+
+def _lacks_target(status: Status) -> bool:
+    found = status.condition(CapacityCondition.TARGET_RESOLVED)
+    return found.is_false and found.reason != CapacityReason.TARGET_UNREACHABLE
 
 
 def _problems_of_set(status: Status, counts: HostCounts) -> Iterator[Problem]:
@@ -307,6 +371,9 @@ def _state_of_set(status: Status, counts: HostCounts) -> State:
 
 def _grade(status: Status, codes: set[Code], *, settled: bool) -> Grade:
     reason = status.reason
+    if _lacks_target(status):
+        # Like a missing schedule, the target may come with the same sync.
+        codes = codes - {Code.NOT_LAUNCHABLE}
     ranked = (
         (Code.FAILED in codes, Grade.STALLED),
         (not codes.isdisjoint(_IN_TROUBLE), Grade.IN_TROUBLE),

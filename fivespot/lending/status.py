@@ -179,7 +179,7 @@ class Status:
     @property
     def in_schedule(self) -> bool | None:
         """The verdict of its schedule, as the controller last saw it."""
-        verdict = self.raw.get("inSchedule")
+        verdict = self.raw.get("inSchedule", value_at(self.raw, "spotSchedule", "active"))
         return verdict if isinstance(verdict, bool) else None
 
     @property

@@ -78,6 +78,10 @@ class Feed:
         if len(self._tombstones) > TOMBSTONES:
             self.floor = self._drop(next(iter(self._tombstones))).revision
 
+    def get(self, row_id: str) -> Row | None:
+        entry = self._entries.get(row_id)
+        return entry.row if entry is not None else None
+
     def after(self, revision: int) -> list[FeedEntry]:
         """Return the entries that changed after a revision, newest first."""
         return list(takewhile(lambda entry: entry.revision > revision, reversed(self._entries.values())))

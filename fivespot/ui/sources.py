@@ -16,13 +16,24 @@ from fivespot.runtime.cache import InformerStatus
 from fivespot.runtime.cache.dynamic_informers import DynamicInformers, KindFacts
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 from fivespot.runtime.objects import FULL, KindState, share
-from fivespot.views.rows import STATUS_ONLY, Removed, lending_id, lending_row, schedule_id, schedule_row
+from fivespot.views.rows import (
+    STATUS_ONLY,
+    MachineRow,
+    Removed,
+    lending_id,
+    lending_row,
+    row_at,
+    schedule_id,
+    schedule_row,
+)
 
 from .definitions import Definitions
 from .feed import Feed, Scope
 from .forecaster import Forecaster
 
 MACHINES: Final = kinds.MACHINES.resource.qualified
+_REVIEW_SECONDS: Final = 20.0
+"""How often rows are checked for overdue reports, which no change of an object announces."""
 
 
 class Sources:
@@ -57,7 +68,9 @@ class Sources:
             self._follow_kinds()
             await self._definitions.complete()
             self._follow_kinds()
-            await asyncio.Future()
+            while True:
+                self._review()
+                await asyncio.sleep(_REVIEW_SECONDS)
 
     def notices(self) -> Iterator[str]:
         """Describe what cannot be read. Errors are not quoted, because they may name other tenants' namespaces."""
@@ -76,7 +89,15 @@ class Sources:
             self._feed.remove(lending_id(kind, change.key))
         else:
             scope = Scope(change.head.namespace, share(kind.resource.qualified))
-            self._feed.put(scope, lending_row(change.object, kind), self._now())
+            self._feed.put(scope, self._timed(lending_row(change.object, kind)), self._now())
+
+    def _timed(self, row: MachineRow) -> MachineRow:
+        return row_at(row, self._feed.get(f"{row.namespace}/{row.schedule}"), self._clock.now())
+
+    def _review(self) -> None:
+        for entry in self._feed.after(0):
+            if isinstance(entry.row, MachineRow) and (timed := self._timed(entry.row)) is not entry.row:
+                self._feed.put(entry.scope, timed, self._now())
 
     def _machines_synced(self) -> None:
         self.synced = True

@@ -12,7 +12,7 @@ from fivespot.lending.kinds import OPTIONAL, LendableKind, ScheduleId
 from fivespot.runtime import ApiError, Discovery, ForbiddenError, GroupKind, Key, Object, Resource
 from fivespot.runtime.client.discovery import GroupServed
 from fivespot.runtime.errors import KindNotServedError
-from fivespot.views.summaries import summarize_schedule
+from fivespot.views.summaries import ScheduleSummary, summarize_schedule
 
 
 class ServedKind(Protocol):
@@ -82,13 +82,15 @@ async def find_schedule(reader: ClusterReader, schedule: ScheduleId) -> Object |
 
 
 class ScheduleState(NamedTuple):
-    """A schedule in a word or two, also if it cannot be read.
-
-    :param undecided: it exists, and gives no verdict.
-    """
+    """A schedule in a word or two, also if it cannot be read."""
 
     word: str
-    undecided: bool = False
+    summary: ScheduleSummary | None = None
+
+    @property
+    def undecided(self) -> bool:
+        """Whether it exists, and gives no verdict."""
+        return self.summary is not None and self.summary.active is None
 
 
 async def schedule_state(reader: ClusterReader, schedule: ScheduleId) -> ScheduleState:
@@ -99,7 +101,7 @@ async def schedule_state(reader: ClusterReader, schedule: ScheduleId) -> Schedul
     if obj is None:
         return ScheduleState("not found")
     summary = summarize_schedule(schedule.kind, obj)
-    return ScheduleState(summary.state, summary.active is None)
+    return ScheduleState(summary.state, summary)
 
 
 async def sources_of(reader: ClusterReader, kind: str, obj: Object) -> list[ScheduleId]:

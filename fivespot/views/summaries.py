@@ -7,15 +7,15 @@ a value of the wrong type counts as absent.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
-from datetime import datetime, timedelta
+from dataclasses import dataclass, replace
+from datetime import datetime
 from itertools import islice
 from typing import Any, Final
 
 from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import Resolved, read_provider
 from fivespot.contract.reclaim import Reclaim, read_reclaim
-from fivespot.lending.health import Code, Health, health_of
+from fivespot.lending.health import PATIENCE, Announced, Code, Health, health_of
 from fivespot.lending.kinds import MACHINES, LendableKind, ScheduleId
 from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.status import Status, read_instant, text_at, value_at
@@ -23,8 +23,6 @@ from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.views.wording import problem_line, verdict_word
 
-PATIENCE: Final = timedelta(seconds=60)
-"""The time that a working controller may take to report a change."""
 _WARNINGS: Final = (
     "SpecWarnings",
     "FeedWarnings",
@@ -62,6 +60,10 @@ class ScheduleSummary:
     @property
     def state(self) -> str:
         return "no verdict" if self.active is None else verdict_word(self.active, self.reason)
+
+    @property
+    def announced(self) -> Announced | None:
+        return None if self.active is None else Announced(self.id.name, self.active, self.since, self.next)
 
     def problem(self, now: datetime) -> str:
         """The reason why machines cannot rely on it, as the rest of a sentence; "" if they can."""
@@ -151,14 +153,19 @@ class LendingSummary:
 
     @property
     def headline(self) -> str:
-        """What needs attention, else what keeps it as it is, else the controller's message."""
+        """What needs attention and who took it back, else what keeps it as it is, else the controller's message."""
         message = self.status.message
         if troubles := self.health.distinct_troubles:
-            return "; ".join(map(problem_line, troubles))
+            return "; ".join(filter(None, (*map(problem_line, troubles), self.taken_back)))
         if self.taken_back:
             return message if message == self.taken_back else f"{self.taken_back}; {message}"
         held = self.health.problem(Code.HELD)
         return held.message if held is not None and not self.kill_switch else message
+
+    def at(self, now: datetime, schedule: ScheduleSummary | None) -> LendingSummary:
+        """Return it with the health that it has at an instant, beside its schedule."""
+        health = self.health.at(now, schedule.announced if schedule is not None else None)
+        return self if health is self.health else replace(self, health=health)
 
     def reclaimed(self, now: datetime) -> Reclaim | None:
         """Return the reclaim that is in force."""

@@ -18,6 +18,7 @@ from fivespot.runtime.objects import group_of
 from fivespot.views.reader import ClusterReader, find_schedule, list_schedules, optional_lendings, set_of
 from fivespot.views.summaries import (
     LendingSummary,
+    ScheduleSummary,
     health_json,
     summarize,
     summarize_cluster_machine,
@@ -81,10 +82,12 @@ async def _lendings(reader: ClusterReader, namespace: str | None) -> _Lendings:
 async def _roots(reader: ClusterReader, schedules: list[ScheduleId], lendings: _Lendings) -> list[Branch]:
     """Hang lendings below their schedules. Sets have to come before their members."""
     now, named = await reader.now(), {*schedules, *(summary.schedule for summary, _ in lendings)}
-    roots = {schedule: await _schedule(reader, schedule, now) for schedule in sorted(named, key=natural)}
+    roots, found = dict[ScheduleId, Branch](), dict[ScheduleId, ScheduleSummary | None]()
+    for schedule in sorted(named, key=natural):
+        roots[schedule], found[schedule] = await _schedule(reader, schedule, now)
     sets: dict[tuple[ScheduleId, Key], Branch] = {}
     for summary, obj in lendings:
-        branch, parent = await _lending(reader, summary, obj), roots[summary.schedule]
+        branch, parent = await _lending(reader, summary.at(now, found[summary.schedule]), obj), roots[summary.schedule]
         if summary.kind is MACHINES:
             parent = sets.get((summary.schedule, set_of(obj)), parent)
         elif summary.kind.children is Children.MEMBERS:
@@ -95,16 +98,18 @@ async def _roots(reader: ClusterReader, schedules: list[ScheduleId], lendings: _
     return list(roots.values())
 
 
-async def _schedule(reader: ClusterReader, schedule: ScheduleId, now: datetime) -> Branch:
+async def _schedule(
+    reader: ClusterReader, schedule: ScheduleId, now: datetime
+) -> tuple[Branch, ScheduleSummary | None]:
     try:
         obj = await find_schedule(reader, schedule)
     except ApiError as error:
-        return _unreadable(schedule.kind, schedule.key, error)
+        return _unreadable(schedule.kind, schedule.key, error), None
     if obj is None:
-        return Branch(schedule.kind, *schedule.key, "not found")
+        return Branch(schedule.kind, *schedule.key, "not found"), None
     summary = summarize_schedule(schedule.kind, obj)
     problem = summary.problem(now)
-    return Branch(schedule.kind, *schedule.key, summary.state, not problem, problem or summary.message)
+    return Branch(schedule.kind, *schedule.key, summary.state, not problem, problem or summary.message), summary
 
 
 async def _lending(reader: ClusterReader, summary: LendingSummary, obj: Object) -> Branch:

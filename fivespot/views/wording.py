@@ -15,6 +15,7 @@ _NAMED: Final = 5
 _WORDS: Final = {
     Code.LATE: ("late", "is late"),
     Code.UNREADABLE: ("unreadable", "cannot be seen by its controller"),
+    Code.OUT_OF_DATE: ("out of date", "is out of date"),
     Code.NO_VERDICT: ("no verdict", "gets no verdict from its schedule"),
     Code.NOT_LAUNCHABLE: ("not launchable", "is not launchable"),
     Code.WORKLOAD_ACCESS: ("workload cluster", "has trouble in its workload cluster"),

@@ -123,7 +123,7 @@ def test_problems_are_told_whole_and_in_the_zone_of_the_viewer(visit: Visit) -> 
         assert causes.evaluate_all("all => all.map(each => each.scrollWidth <= each.clientWidth)") == [True, True]
         assert violations(page) == []
         row(page, "server-4").click()
-        for text in ("christmas is frozen", "As wanted, but not launchable"):
+        for text in ("christmas is frozen", "Not as wanted", "GpuMachine"):
             expect(page.get_by_role("dialog")).to_contain_text(text)
         page = visit(site.address("machine=default/server-39"), timezone_id="Asia/Tokyo")
         expect(page.get_by_role("dialog")).to_contain_text("until Sat 11:20")
@@ -231,8 +231,8 @@ def test_machines_are_out_of_date_when_the_controller_stops(visit: Visit) -> Non
         site.call(edit, site.client, TIDES, "default/tide", {"status": ebb})
         site.skip_to(november(25, 16, 20))
         summary = visit(site.address()).locator("#summary")
-        expect(summary).to_contain_text("the end of its grace period")
-        expect(summary).to_contain_text(re.compile("for .* since its schedule changed"))
+        expect(summary).to_contain_text("its grace period ended at")
+        expect(summary).to_contain_text("schedule tide changed at")
 
 
 def test_nothing_is_promised_after_the_end_of_a_calendar(visit: Visit) -> None:

@@ -7,6 +7,7 @@ from fivespot.api.names import CapacityPhase
 from fivespot.lending.kinds import Children
 
 SINCE = "2020-01-06T19:00:00Z"
+LATER = "2120-01-06T19:00:00Z"
 _NO_VERDICT = ("False/ProviderNotFound", "False/ProviderNotReady", "Unknown/ProviderUnreadable")
 _SHARED = {
     "Stalled": ("True/DeletionStalled",),
@@ -25,7 +26,11 @@ _OCCASIONAL = {
         "NodeTainted": ("True/Applied", "False/PatchFailed", "Unknown/NoNodeYet"),
         "KataConfigured": ("True/Copied", "False/SourceNotFound"),
     },
-    Children.TARGET: {**_SHARED, "HandbackComplete": ("True/Drained", "False/WaitingForDrain")},
+    Children.TARGET: {
+        **_SHARED,
+        "HandbackComplete": ("True/Drained", "False/WaitingForDrain"),
+        "TargetResolved": ("True/Resolved", "False/TargetNotFound"),
+    },
     Children.MEMBERS: {type_: _SHARED[type_] for type_ in ("Stalled", "Reconciling")},
 }
 _READY = {
@@ -66,5 +71,5 @@ def random_status(rng, kind, generation=1):
     if children is Children.TARGET:
         optional = {"targetRef": {"kind": "Pool", "name": "pool", "uid": "1"}, "startRequestedTime": SINCE}
     else:
-        optional = {"machineRef": {"kind": "Machine", "name": "it", "uid": "1"}, "nextCleanup": SINCE}
+        optional = {"machineRef": {"kind": "Machine", "name": "it", "uid": "1"}, "nextCleanup": LATER}
     return {**status, "ready": rng.random() < 0.5, **{k: v for k, v in optional.items() if rng.random() < 0.5}}

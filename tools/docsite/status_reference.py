@@ -66,7 +66,9 @@ def written_names() -> dict[str, dict[str, str]]:
     sources |= {kind: [f"providers/{module.split('.')[-2]}/*.py"] for kind, module in SHIPPED.items()}
     written: dict[str, dict[str, str]] = defaultdict(dict)
     for owner, patterns in sources.items():
-        for path in (path for pattern in patterns for path in _PACKAGE.glob(pattern)):
+        # The verdict on a status names conditions of every kind, and writes none.
+        paths = (path for pattern in patterns for path in _PACKAGE.glob(pattern))
+        for path in (path for path in paths if path != _PACKAGE / "lending/health.py"):
             for name, event in _scan(ast.parse(path.read_text())):
                 if _CAMEL_CASE.fullmatch(name) and name not in _NOT_REASONS:
                     written[owner][name] = event or written[owner].get(name, "")

@@ -85,6 +85,8 @@ class BoardView:
         self._live = Live(console=self._console, screen=True, auto_refresh=False, transient=True)
         self._legend = False
         self._page = 0
+        self._now: datetime | None = None
+        """The time of the last picture, so that the cursor moves through the rows as they are shown."""
         self.selected: tuple[LendableKind, Key] | None = None
         """The row under the cursor."""
 
@@ -128,6 +130,7 @@ class BoardView:
 
     def _tables(self, now: datetime, rows: int, *, wide: bool) -> list[Text]:
         schedules = sorted(self._board.schedules.values(), key=lambda row: (not _fails(row, now), natural(row.id)))
+        self._now = now
         machines = self._machines()
         page_size = max(1, min(len(schedules), max(rows // 3, rows - len(machines))))
         if self._page * page_size >= len(schedules):
@@ -194,6 +197,8 @@ class BoardView:
 
     def _machines(self) -> list[LendingSummary]:
         rows = [row for rows in self._board.lendings.values() for row in rows.values()]
+        if (now := self._now) is not None:
+            rows = [row.at(now, self._board.schedules.get(row.schedule)) for row in rows]
         return sorted(rows, key=lambda row: (_mark(row) != _FAILED, natural((row.key.namespace, row.name))))
 
     def _cursor(self, machines: Sequence[LendingSummary]) -> int:

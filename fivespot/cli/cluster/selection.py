@@ -140,7 +140,9 @@ async def _machines_of(session: Session, group: NamedObject) -> list[Object]:
         machines = [each for each in await session.machines(namespace) if summarize_machine(each).schedule == schedule]
         await _warn_of_other_kinds(session, schedule)
     if not machines:
-        raise ConfigError(f"no ScheduledMachine refers to {kind}/{name}")
+        raise ConfigError(
+            f"{kind} {group.key} has no members" if lendable else f"no ScheduledMachine refers to {kind}/{name}"
+        )
     return machines
 
 

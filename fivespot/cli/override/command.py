@@ -135,6 +135,9 @@ async def _rows(session: Session, schedule: str | None, *, all_namespaces: bool)
     if "/" in name:
         namespace, (kind, _, name) = kind, name.partition("/")
     kinds = await session.schedule_kinds()
+    if schedule and name and named_kind(kinds, kind) is None and named_kind(list(OPTIONAL_KINDS.values()), kind):
+        # This refuses it, and names its schedule.
+        await read_target(session, schedule)
     rows = []
     for resource in [find_kind(kinds, kind)] if kind else [each.resource for each in kinds]:
         if name and namespace:

@@ -82,7 +82,7 @@ export function assess(schedules, now) {
     schedule.problem = schedule.troubles[0];
     schedule.change = scheduleChange(schedule, now);
     for (const machine of schedule.machines) {
-      machine.troubles = machineTroubles(machine, followsSchedule(machine) ? isActive(schedule) : undefined, now);
+      machine.troubles = machineTroubles(machine);
       machine.problem = machine.troubles[0];
       const change = machineChange(machine, schedule, now);
       machine.change = change?.up && !canStart(machine) ? null : change;

@@ -13,7 +13,7 @@ const VERDICTS = {
   NotAsWanted: ["late", "Not as wanted"],
   CannotTell: ["off", "Cannot tell"],
 };
-const BESIDES = { unlaunchable: ", but not launchable", held: ", and held", warning: ", with a warning" };
+const BESIDES = { held: ", and held", warning: ", with a warning" };
 
 const seconds = (text) => text && Date.parse(text) / 1000;
 // Cluster API lists the causes of a condition with asterisks.

@@ -8,15 +8,15 @@ from typing import Final, Protocol
 
 from fivespot.api import ConditionType
 from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
-from fivespot.lending.health import Code, Problem, Severity, State
-from fivespot.lending.kinds import MACHINES, Children
+from fivespot.lending.health import PATIENCE, Code, Problem, Severity, Silent, State
+from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.status import items_at, read_instant, text_at
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Object, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.causes import CauseKeys
-from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings
-from fivespot.views.summaries import PATIENCE, LendingSummary, summarize, summarize_schedule
+from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings, schedule_state
+from fivespot.views.summaries import LendingSummary, ScheduleSummary, summarize, summarize_schedule
 from fivespot.views.wording import count, problem_line
 
 from .findings import Cause, CheckResult
@@ -29,6 +29,7 @@ _FINDINGS: Final = {
     Code.LATE: "HandbackLate",
     Code.FAILED: "MachineFailed",
     Code.UNREADABLE: "MachineFailed",
+    Code.OUT_OF_DATE: "MachineIgnored",
     Code.NO_VERDICT: "MachineFailed",
     Code.UNKNOWN_FIELDS: "NotLaunchable",
     Code.PENDING: "MachinePending",
@@ -55,6 +56,22 @@ class Scope(Protocol):
 
     async def foreign_kinds(self) -> Container[Resource]:
         """Return the lendable kinds that another program serves."""
+
+
+class _Lendings:
+    """Reads lendings beside their schedules, each of which is read once."""
+
+    def __init__(self, scope: Scope) -> None:
+        self._scope = scope
+        self._schedules: dict[ScheduleId, ScheduleSummary | None] = {}
+
+    async def read(self, kind: LendableKind, obj: Object) -> LendingSummary:
+        found = summarize(kind, obj)
+        if found.schedule not in self._schedules:
+            self._schedules[found.schedule] = (await schedule_state(self._scope.session, found.schedule)).summary
+        timed = found.at(self._scope.now, self._schedules[found.schedule])
+        # The check of providers reports a schedule that is overdue, once.
+        return found if any(each.reason == Silent.SCHEDULE for each in timed.health.problems) else timed
 
 
 async def check_providers(scope: Scope, result: CheckResult) -> None:
@@ -100,9 +117,9 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
     """Find machines that have failed, are ignored or late, would not come up, share a host, or are kept for ever."""
     machines, now = await scope.session.machines(scope.namespace), scope.now
     reclaimed: list[str] = []
-    causes = CauseKeys()
+    causes, lendings = CauseKeys(), _Lendings(scope)
     for obj in machines:
-        machine, key = summarize(MACHINES, obj), obj.key
+        machine, key = await lendings.read(MACHINES, obj), obj.key
         if _ignored(machine, obj, now):
             advice = "Check that a manager runs, and serves that namespace (--namespaces)."
             problem = f"no controller has reported on the current spec of {key}"
@@ -122,7 +139,7 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
             if reclaim.until is None and not reclaim.until_opening:
                 advice = "It stays down whatever its schedule says. If the reclaim was forgotten:"
                 result.warning("ReclaimedForever", reclaimed[-1], advice, f"fivespot reclaim {key} --end --force")
-    await _check_others(scope, machines, result)
+    await _check_others(scope, lendings, machines, result)
     check_servers(machines, result)
     if len(reclaimed) > _LISTED:
         reclaimed[_LISTED:] = [f"{len(reclaimed) - _LISTED} more reclaimed"]
@@ -160,7 +177,7 @@ def _ignored(lending: LendingSummary, obj: Object, now: datetime) -> bool:
     return not lending.health.current and not obj.head.deleting and not _just_edited(obj, now)
 
 
-async def _check_others(scope: Scope, machines: Sequence[Object], result: CheckResult) -> None:
+async def _check_others(scope: Scope, lendings: _Lendings, machines: Sequence[Object], result: CheckResult) -> None:
     found, refusals = await optional_lendings(scope.session, scope.namespace)
     if not refusals:
         check_members(machines, {obj.key for kind, obj in found if kind.children is Children.MEMBERS}, result)
@@ -168,15 +185,17 @@ async def _check_others(scope: Scope, machines: Sequence[Object], result: CheckR
     for kind, obj in found:
         if kind.resource in foreign:
             continue
-        lending = summarize(kind, obj)
-        if _ignored(lending, obj, scope.now):
-            problem = f"no controller has reported on the current spec of {lending.path}"
+        lending = await lendings.read(kind, obj)
+        missed = lending.health.problem(Code.OUT_OF_DATE)
+        if missed is not None or _ignored(lending, obj, scope.now):
+            unseen = f"no controller has reported on the current spec of {lending.path}"
+            problem = unseen if missed is None else _sentence(lending, missed)
             advice = "Check that the fleet Deployment runs, and serves that namespace (--namespaces)."
             result.error("FleetObjectIgnored", problem, advice, cause=Cause(kind, lending.path))
         if kind.children is Children.MEMBERS:
             check_set(lending, result)
             continue
-        for each in _worth_reporting(lending, obj):
+        for each in (each for each in _worth_reporting(lending, obj) if each is not missed):
             report = result.error if each.severity is Severity.ERROR else result.warning
             command, cause = f"fivespot why {lending.path}", Cause((kind, each.code, each.message), lending.path)
             report("FleetObjectInTrouble", _sentence(lending, each), _EXPLAIN, command, cause=cause)

@@ -14,7 +14,7 @@ from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import Snapshot, describe_step
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
-from fivespot.lending.health import WORKLOAD_CONDITIONS, Code, Health, State, health_of
+from fivespot.lending.health import WORKLOAD_CONDITIONS, Announced, Code, Health, State, health_of
 from fivespot.lending.status import Status, read_instant
 from fivespot.views.explanation.coming import Next, coming
 from fivespot.views.explanation.judge import Evaluated
@@ -116,6 +116,9 @@ def explain(evaluated: Evaluated) -> Explanation:
     schedule = _schedule(evaluated)
     doubt = _in_doubt(evaluated)
     health = health_of(evaluated.reported, snapshot.head.generation) if doubt else _health(evaluated)
+    if schedule.active is not None:
+        announced = Announced(snapshot.spec.schedule.name, schedule.active, schedule.since, schedule.next_change)
+        health = health.at(snapshot.now, announced)
     settled = Settled.CANNOT_TELL if doubt else Settled.of(health)
     reported = not plan.quiet and not evaluated.unanswered
     message = plan.message if reported else (evaluated.unanswered or _unreadable(snapshot) or plan.why_waiting)
@@ -178,6 +181,7 @@ def _health(evaluated: Evaluated) -> Health:
         state=State.UNKNOWN if Code.UNREADABLE in found else fresh.state,
         problems=tuple(found[code] for code in Code if code in found),
         settled=fresh.settled and not head.deleting,
+        awaited=reported.awaited,
     )
 
 
@@ -212,6 +216,8 @@ def _headline(evaluated: Evaluated, health: Health | None, message: str) -> str:
         wanted = f"{wanted} ({snapshot.reclaim})"
     elif snapshot.others.taken_back is not None and plan.want is Want.TAKEN_BACK:
         wanted = f"{wanted} ({snapshot.others.taken_back.words})"
+    if (missed := health.problem(Code.OUT_OF_DATE)) is not None:
+        return f"{name} is {_where(snapshot)} and out of date: {missed.message}"
     if plan.stalled:
         return f"{name} is stuck on the way {wanted}: {message}"
     if isinstance(resolution, Unresolved) and plan.want.by_schedule:

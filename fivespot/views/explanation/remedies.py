@@ -19,13 +19,13 @@ from fivespot.contract import (
 from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME, late_reason
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
+from fivespot.lending.health import PATIENCE
 from fivespot.providers.shipped import SHIPPED
 from fivespot.runtime import GroupKind
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.verdict import Remedy
-from fivespot.views.summaries import PATIENCE
 
 _CLUSTERS: Final = "clusters.cluster.x-k8s.io"
 _MACHINES: Final = "machines.cluster.x-k8s.io"

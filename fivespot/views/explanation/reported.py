@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from fivespot.api import Reason, names
+from fivespot.lending.health import Code, Silent
 from fivespot.lending.kinds import Children
 from fivespot.lending.status import HostNote
 from fivespot.runtime import ApiError, ConfigError
@@ -68,16 +69,18 @@ class ReportedExplanation:
 
 async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: datetime) -> ReportedExplanation:
     """Read the object's schedule and members, and explain the object."""
+    state = await schedule_state(reader, subject.schedule)
+    subject = subject.at(now, state.summary)
     health, target, (namespace, name) = subject.health, subject.status.target, subject.key
     has_members, fine = subject.kind.children is Children.MEMBERS, health.as_wanted and health.trouble is None
     causes = by_cause(await _host_notes(reader, subject)) if has_members else []
-    remedies = []
-    if not health.current:
+    remedies, missed = [], health.problem(Code.OUT_OF_DATE)
+    overdue = missed is not None and missed.reason == Silent.SCHEDULE
+    if not health.current or (missed is not None and not overdue):
         advice = "to see whether the fleet Deployment runs and serves the namespace"
         remedies.append(Remedy("CheckManager", advice, "fivespot doctor"))
-    state = await schedule_state(reader, subject.schedule)
-    if state.undecided:
-        advice = "the schedule gives no verdict; to see why"
+    if state.undecided or overdue:
+        advice = f"the schedule {'has not changed' if overdue else 'gives no verdict'}; to see why"
         remedies.append(Remedy("ExplainSchedule", advice, f"fivespot why {subject.schedule}"))
     if target is not None and not fine:
         command = f"kubectl -n {namespace} describe {target.kind.lower()}/{target.name}"
@@ -94,10 +97,10 @@ async def _host_notes(reader: ClusterReader, subject: LendingSummary) -> list[Ho
     """Return the notes of the set's status, and one for each further member in trouble: status names 20 at most."""
     notes = {note.name: note for note in subject.status.trouble}
     with suppress(ApiError, ConfigError):
-        for obj in await reader.machines(subject.key.namespace) if notes else ():
-            if set_of(obj) == subject.key and (problem := summarize_machine(obj).health.trouble) is not None:
-                # The set shortens messages, so its copy of a cause would not equal the original.
-                noted = notes.get(obj.head.name)
-                if noted is None or noted.reason == problem.reason:
-                    notes[obj.head.name] = HostNote(obj.head.name, problem.reason, problem.message)
+        for obj in await reader.machines(subject.key.namespace) if notes or subject.health.trouble else ():
+            if set_of(obj) == subject.key and (troubles := summarize_machine(obj).health.distinct_troubles):
+                # The set has only the most urgent problem, such as lateness, and not what causes it.
+                noted, reason = notes.get(obj.head.name), troubles[0].reason
+                if noted is None or noted.reason == reason:
+                    notes[obj.head.name] = HostNote(obj.head.name, reason, "; ".join(each.message for each in troubles))
     return list(notes.values())

@@ -84,6 +84,8 @@ async def explain_schedule(
     with suppress(ApiError):
         found, _ = await optional_lendings(reader, obj.head.namespace)
         others = tuple(each for kind, other in found if (each := summarize(kind, other)).schedule == schedule.id)
+    machines = machines and tuple(each.at(now, schedule) for each in machines)
+    others = tuple(each.at(now, schedule) for each in others)
     remedies = [
         Remedy("ExplainSchedule", f"{source.label} gives no verdict; to see why", f"fivespot why {source}")
         for source, state in sources.items()

@@ -6,6 +6,7 @@ and cleaned, and instants are seconds since the epoch.
 
 from .lendings import lending_id, lending_row
 from .model import MachineRow, Mark, Removed, Row, RowOutlook, ScheduleRow, seconds, text
+from .overdue import row_at
 from .schedules import STATUS_ONLY, forecast_inputs, schedule_id, schedule_row
 
 __all__ = [
@@ -19,6 +20,7 @@ __all__ = [
     "forecast_inputs",
     "lending_id",
     "lending_row",
+    "row_at",
     "schedule_id",
     "schedule_row",
     "seconds",

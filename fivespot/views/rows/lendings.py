@@ -13,8 +13,8 @@ from fivespot.api import ConditionType, names
 from fivespot.contract.reclaim import Reclaim, read_reclaim
 from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace
 from fivespot.forecast.lending import ShutdownTerms
-from fivespot.lending.controls import CAUSES, Want
-from fivespot.lending.health import Code, Health, State, health_of
+from fivespot.lending.controls import Want
+from fivespot.lending.health import OUTRANK_SCHEDULE, Code, Health, State, health_of
 from fivespot.lending.kinds import MACHINES, Children, LendableKind
 from fivespot.lending.status import Status, read_instant
 from fivespot.runtime import Key, Object
@@ -24,7 +24,6 @@ from fivespot.runtime.objects import share
 from .model import CapacityRow, MachineRow, RowProblem, stamp, text
 from .past import past
 
-_OUTRANK_SCHEDULE: Final = frozenset(want for want, cause in CAUSES.items() if not cause.by_schedule)
 _LABELS: Final[dict[str, str]] = {
     Want.KILLED: "Kill switch",
     Want.DISABLED: "Disabled",
@@ -67,7 +66,7 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES) -> MachineRow:
     health = health_of(status, head.generation)
     failed, late, paused = health.problem(Code.FAILED), health.problem(Code.LATE), health.problem(Code.HELD)
     lateness, obstacle = late or health.problem(Code.AT_RISK), health.problem(Code.NOT_LAUNCHABLE)
-    cause = Want.DELETED if head.deleting else status.decided_by if status.decided_by in _OUTRANK_SCHEDULE else ""
+    cause = Want.DELETED if head.deleting else status.decided_by if status.decided_by in OUTRANK_SCHEDULE else ""
     held = paused or (None if cause else health.problem(Code.NO_VERDICT))
     state: Any = "error" if failed else health.state.value
     reported = health.state is not State.UNKNOWN or bool(health.problems)
@@ -102,7 +101,7 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES) -> MachineRow:
         pinned="Paused" if paused and not head.deleting else share(_LABELS.get(cause, cause)),
         obstacle=_shortened(obstacle.message) if obstacle else "",
         message=_shortened(held.message if held and not failed else "" if quiet else status.message),
-        verdict=status.in_schedule,
+        verdict=health.awaited.verdict,
         late=text(late.reason) if late else "",
         late_since=stamp(lateness and lateness.since),
         lateness=_shortened(lateness.message) if lateness else "",

@@ -49,7 +49,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param cause: the control that outranks its schedule, as a value of :class:`~fivespot.lending.controls.Want`.
     :param pinned: that control, or the pause, in words.
     :param obstacle: why it is not launchable.
-    :param verdict: that of its schedule, as the controller last saw it.
+    :param verdict: that of its schedule, as the controller last saw it; None unless the schedule decides.
     :param late: the reason of condition Late, if that is True.
     :param lateness: the message of that condition; without ``late`` it warns of a deadline that will be missed.
     :param handback: with a deadline, the seconds from an announced close to the instants of a

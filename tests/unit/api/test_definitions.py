@@ -70,7 +70,7 @@ def test_the_machine_kind_has_the_existing_names_and_columns() -> None:
         ("ScheduleName", "string", ".spec.schedule.name"),
     ]
     wide = [name for name, _, _ in columns_of(definition, wide=True)]
-    assert wide == ["AsWanted", "Reason", "NextCleanup", "BackBy", "Late", "Message"]
+    assert wide == ["AsWanted", "Reason", "NextCleanup", "BackBy", "Late", "Launchable", "Message"]
 
 
 def test_the_machine_spec_has_the_existing_fields_and_defaults() -> None:
@@ -104,7 +104,7 @@ def test_the_machine_status_holds_the_memory_of_a_reconcile() -> None:
     members = status["properties"]
     assert set(members) == {
         *("phase", "message", "conditions", "inSchedule", "ready", "providerID", "nodeRef", "machineRef"),
-        *("blocksServer", "stoppedOn"),
+        *("blocksServer", "stoppedOn", "refusal", "stopLease", "takenBackBy"),
         *("launchCheckHash", "kataHash", "kubeconfig", "lastNode"),
         *("bootstrapRef", "infrastructureRef", "observedGeneration", "lastScheduledTime", "nextCleanup"),
         *("shutdownRequestedTime", "spotSchedule", "replacements", "shortestGraceSeconds"),

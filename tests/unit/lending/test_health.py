@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fivespot.lending.health import Code, Grade, State, Tally, health_of, tally
+from fivespot.lending.health import Code, Grade, State, health_of
 from fivespot.lending.status import Status
 
 MACHINE = {"machineRef": {"name": "web"}}
@@ -38,7 +38,8 @@ def test_a_machine_that_cannot_be_read_is_neither_lent_nor_starting():
 
 
 def test_the_tally_counts_only_what_is_certain():
-    assert tally([UP, BACK, BACK, STUCK, RUNS_ON, UNREADABLE]) == Tally(total=6, wanted=2, lent=1, back=2, late=2)
+    healths = [UP, BACK, BACK, STUCK, RUNS_ON, UNREADABLE]
+    assert [sum(getattr(each, name) for each in healths) for name in ("wanted", "lent", "back", "late")] == [2, 1, 2, 2]
 
 
 @pytest.mark.parametrize(

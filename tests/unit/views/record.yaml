@@ -362,10 +362,10 @@ capacity-target-missing:
   status: Pending Ready=False TargetNotFound
   why: exit=1 NotAsWanted
   tree: Pending not-ok
-  doctor: exit=0 warning:FleetObjectInTrouble
-  top: changing
+  doctor: exit=1 error:FleetObjectInTrouble
+  top: in trouble
   report: activations=1
-  ui: starting Pending
+  ui: starting NotLaunchable Pending
 capacity-schedule-missing:
   status: Pending Ready=False ProviderNotFound
   why: exit=1 NotAsWanted

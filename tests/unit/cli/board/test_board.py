@@ -229,3 +229,13 @@ def test_lateness_and_a_reclaim_get_one_line_each_and_stay_in_the_row(told: Told
         "late (HandbackOverdue): not gone",
     ]
     assert headlines[:2] == ["reclaimed by ops until 2026-11-23T17:00:00Z: disk; draining", "late: not gone"]
+
+
+@pytest.mark.contract("B4.11")
+@pytest.mark.parametrize(("closed", "mark"), [("07:59:30", "+"), ("07:00:00", "!")])
+def test_a_machine_is_in_trouble_a_minute_after_a_close_that_it_missed(told: Told, closed: str, mark: str) -> None:
+    told.see(HOURS, "nights", status={"active": False, "lastTransitionTime": f"2026-11-23T{closed}Z"})
+    status = {"phase": "Active", "ready": True, "inSchedule": True, "conditions": conditions(Ready="True")}
+    spec, seen = {"schedule": {"kind": HOURS.kind, "name": "nights"}}, {"observedGeneration": 1}
+    told.see(SCHEDULED_MACHINES, "web-1", metadata={"generation": 1}, spec=spec, status=status | seen)
+    assert f"{mark} web-1" in picture(told)

@@ -1,0 +1,37 @@
+"""Gives a row the problem that only a clock shows."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import Final
+
+import msgspec
+
+from fivespot.lending.health import Announced, Awaited, Code
+
+from .model import MachineRow, Row, RowProblem, ScheduleRow
+
+_VERDICTS: Final = {"active": True, "forced-on": True, "inactive": False, "forced-off": False}
+
+
+def row_at(row: MachineRow, schedule: Row | None, now: datetime) -> MachineRow:
+    """Return the row with the problem ``OutOfDate`` if a report is overdue, else without; itself if nothing changes."""
+    awaited = Awaited(
+        follows=row.verdict is not None,
+        verdict=row.verdict,
+        grace_end=_instant(row.cleanup) if row.state == "grace" and not row.paused else None,
+        created=_instant(row.since) if row.state == "unknown" else None,
+    )
+    announced = None
+    if isinstance(schedule, ScheduleRow) and schedule.state in _VERDICTS:
+        announced = Announced(
+            schedule.name, _VERDICTS[schedule.state], _instant(schedule.since), _instant(schedule.next)
+        )
+    problems = tuple(each for each in row.problems if each.code != Code.OUT_OF_DATE)
+    if (missed := awaited.missed(announced, now)) is not None:
+        problems += (RowProblem(missed.code, missed.severity.name.lower(), missed.message),)
+    return row if problems == row.problems else msgspec.structs.replace(row, problems=problems)
+
+
+def _instant(seconds: int | None) -> datetime | None:
+    return None if seconds is None else datetime.fromtimestamp(seconds, UTC)
