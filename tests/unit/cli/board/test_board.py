@@ -228,7 +228,8 @@ def test_lateness_and_a_reclaim_get_one_line_each_and_stay_in_the_row(told: Told
         "reclaimed by ops until 17:00: disk",
         "late (HandbackOverdue): not gone",
     ]
-    assert headlines[:2] == ["reclaimed by ops until 2026-11-23T17:00:00Z: disk; draining", "late: not gone"]
+    reclaim = "reclaimed by ops until 2026-11-23T17:00:00Z: disk"
+    assert headlines[:2] == [f"{reclaim}; draining", f"late: not gone; {reclaim}"]
 
 
 @pytest.mark.contract("B4.11")
