@@ -18,7 +18,7 @@ by_file := "--dist loadfile --no-loadscope-reorder"
 just := quote(just_executable()) + " --justfile " + quote(justfile())
 
 # The tests of code that needs neither I/O nor a clock, and those among them that take too long for `quick`.
-pure := "tests/unit/{api,contract,lending,schedule,runtime/objects} tests/unit/controllers/test_decide*.py"
+pure := "tests/unit/{api,contract,lending,schedule,runtime/objects} tests/unit/controllers/scheduledmachine/decide/test_{decision,down,up}.py"
 sweeps := "--ignore-glob '*/schedule/test_*oracle.py' --ignore tests/unit/schedule/test_cost.py --ignore tests/unit/schedule/test_hostile_specs.py"
 
 # List the recipes
@@ -68,7 +68,7 @@ test-real *ARGS: build-controlplane
         if ((code == 5 || (code == 0 && ended != 5))); then code=$ended; fi
     }
     stage --server real -m alone "$@"
-    stage --server real -m "(server or programs) and not alone" -n {{ server_jobs }} {{ by_file }} "$@"
+    stage --server real -m "(server or programs or costly) and not alone" -n {{ server_jobs }} {{ by_file }} "$@"
     # The embedded server again, with kubectl and with Cluster API's own definitions.
     stage --programs -m server -n {{ jobs }} {{ by_file }} "$@"
     exit $code
@@ -78,9 +78,10 @@ alias unit := test
 [private]
 alias server := test-real
 
-# The first line compiles the tests of a fresh checkout once; otherwise every worker would.
+# The first lines compile a fresh checkout once; otherwise every worker would, and every program that a test starts.
 [no-exit-message]
 _tests *ARGS:
+    @python -m compileall -qq fivespot tools
     @test -d tests/e2e/__pycache__ || pytest --collect-only >/dev/null 2>&1 || true
     @pytest -n {{ jobs }} {{ by_file }} "$@"
 
@@ -112,10 +113,11 @@ coverage *ARGS:
 prove *ARGS:
     @PYTHONPATH="$PYTHONPATH:tests" exec nice python -m proofs "$@"
 
-# Build the control plane, Cluster API, a Go client and, as root, test hosts once per machine (11 to 14 minutes; nothing when they are there)
+# Build the control plane, Cluster API, a Go client, Chromium and, as root, test hosts once per machine (11 to 14 minutes; nothing when they are there)
 build-controlplane:
     @python -m controlplane build
     @python -m testhosts
+    @-python -m controlplane.chromium
     @python -m release helm >/dev/null
     @-python -m release flux >/dev/null
 
@@ -140,7 +142,7 @@ image *ARGS:
 reference:
     @python -m docsite.reference
 
-# Write the dashboard, the alerts and docs/metrics.md from tools/monitoring/metrics.yaml
+# Write the dashboard, the alerts and docs/reference/metrics.md from tools/monitoring/metrics.yaml
 monitoring: && manifests
     @python -m monitoring
 

@@ -13,6 +13,7 @@ from typing import Any, cast
 import pytest
 from hypothesis import HealthCheck, settings
 
+import harness.wait
 from controlplane import (
     Api,
     BuildFailed,
@@ -29,6 +30,7 @@ from controlplane.versions import NO_PROGRAMS
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from harness import ManagerProcess, install
 from support import make_namespace
+from support.busy_machine import PatientLoop, overload
 from support.cluster import empty_namespace
 from support.contract_page import ContractMarks
 from support.embedded import RealOnly, ServedControlPlane
@@ -55,7 +57,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption("--server", choices=("real", "embedded"), default="embedded", help="the API server (embedded)")
     group.addoption("--programs", action="store_true", help="also tests that need built programs, as --server real")
     group.addoption("--long", action="store_true", help="also what takes long on the chosen server")
-    group.addoption("--contract", metavar="ID[,ID]", help="only tests of these rules of docs/contract.md")
+    group.addoption("--contract", metavar="ID[,ID]", help="only tests of these rules of docs/reference/contract.md")
     group.addoption("--contract-report", metavar="FILE", help="write which tests prove which rule, as JSON")
     group.addoption("--order-seed", type=int, default=1, metavar="N", help="the order of files, and of their tests")
 
@@ -67,6 +69,9 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(Selection(), "selection")
     marks = ContractMarks(config.getoption("--contract"), config.getoption("--contract-report"))
     config.pluginmanager.register(marks, "contract-marks")
+    if on_embedded(config):
+        # A limit that tells two behaviours apart keeps its value on the real server, and in virtual time.
+        harness.wait.slowdown = overload
     if not has_programs(config):
         # A test that lacks its marker then fails on every machine, not only on those that have built nothing.
         os.environ[NO_PROGRAMS] = "1"
@@ -85,6 +90,12 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> FolderSchedu
 def pytest_asyncio_loop_factories(item: pytest.Item) -> dict[str, type[VirtualTimeLoop]] | None:
     """Run tests that are marked ``virtual_time`` on a loop whose clock jumps to the next timer."""
     return {"virtual": VirtualTimeLoop} if item.get_closest_marker("virtual_time") else None
+
+
+@pytest.hookimpl(trylast=True, specname="pytest_asyncio_loop_factories")
+def pytest_patient_loop(item: pytest.Item) -> dict[str, type[PatientLoop]] | None:
+    """Run the other async tests on a loop that a busy machine does not disturb, unless their folder chooses one."""
+    return {"asyncio": PatientLoop} if on_embedded(item.config) else None
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:

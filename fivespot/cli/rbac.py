@@ -11,10 +11,8 @@ import yaml
 
 from fivespot import __version__
 from fivespot.api.names import GROUP, PROVIDER_GROUP
-from fivespot.explanation.live import served_group
 from fivespot.runtime import ConfigError, Discovery, Resource, TransportError, connect
-
-__all__ = ["CHILD_GROUPS", "rbac", "roles"]
+from fivespot.views.reader import served_group
 
 _LIMIT: Final = 30.0
 """Seconds for all requests together: a person waits."""
@@ -28,16 +26,8 @@ _POOLS: Final = ("machinedeployments", "machinepools")
 Json = dict[str, Any]
 
 
-@click.command()
-@click.option("--kubeconfig", metavar="FILE", help="Default: KUBECONFIG, ~/.kube/config, or in-cluster credentials.")
-@click.option("--context", metavar="NAME", help="Context of the kubeconfig; default its current one.")
 def rbac(kubeconfig: str | None, context: str | None) -> None:
-    """Write the controllers' ClusterRoles with the kinds that the cluster serves in place of wildcards.
-
-    They replace the shipped roles of the same names. Run it again whenever a provider is installed:
-
-    fivespot rbac | kubectl apply --server-side --force-conflicts -f -
-    """
+    """Write the controllers' ClusterRoles with the kinds that the cluster serves in place of wildcards."""
     served = asyncio.run(_served(kubeconfig, context))
     click.echo(yaml.safe_dump_all(roles(served), sort_keys=False, width=110), nl=False)
 

@@ -6,16 +6,14 @@ from typing import Any, Final
 
 from fivespot.runtime.objects import Condition
 
-from .hold import EffectiveVerdict, HeldVerdict
+from .last_verdict import EffectiveVerdict, HeldVerdict
 from .resolution import PROVIDER_UNREADABLE, RESOLVED, Reference, Resolution, Resolved, Unreadable, Unresolved
-
-__all__ = ["held_verdict", "resolved_condition", "shown_verdict"]
 
 _CONDITION: Final = "SpotScheduleResolved"
 _MESSAGE_LIMIT: Final = 1024
 
 
-def held_verdict(shown: object) -> HeldVerdict | None:
+def last_verdict(shown: object) -> HeldVerdict | None:
     """Read ``status.spotSchedule``, whatever it holds; None if it is absent."""
     if not isinstance(shown, dict) or not shown:
         return None

@@ -5,13 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fivespot.api.names import CLUSTER_API_GROUP, PROVIDER_GROUP
-from fivespot.explanation.live import LiveKinds, ReadRefused
+from fivespot.api.names import CLUSTER_API_GROUP, GROUP, PROVIDER_GROUP
 from fivespot.runtime import Cache, Client, GroupKind, KindAbsent, KindUnknown
 from fivespot.runtime.cache.informer import Subscription
 from fivespot.runtime.objects import KindState
-
-__all__ = ["Definitions"]
+from fivespot.views.explanation.live import LiveKinds, ReadRefused
 
 _MOST_GROUPS: Final = 32
 """Groups of children that stay watched after they were last asked for. Users name them, so there may be any number."""
@@ -41,7 +39,7 @@ class Definitions:
         return self._watched.in_group(group)
 
     def _watch(self, group: str) -> None:
-        if group in (PROVIDER_GROUP, CLUSTER_API_GROUP):
+        if group in (GROUP, PROVIDER_GROUP, CLUSTER_API_GROUP):
             self._watched.watch_group(group)
             return
         self._held[group] = self._held.pop(group) if group in self._held else self._watched.hold_group(group)

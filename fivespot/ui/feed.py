@@ -13,9 +13,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from .rows import MachineRow, Removed, Row, ScheduleRow
-
-__all__ = ["TOMBSTONES", "Feed", "FeedEntry", "Scope"]
+from fivespot.views.rows import MachineRow, Removed, Row, ScheduleRow
 
 TOMBSTONES: Final = 1000
 """Deletions that are remembered. A reader that has missed more starts over."""
@@ -79,6 +77,10 @@ class Feed:
         self._tombstones[row_id] = None
         if len(self._tombstones) > TOMBSTONES:
             self.floor = self._drop(next(iter(self._tombstones))).revision
+
+    def get(self, row_id: str) -> Row | None:
+        entry = self._entries.get(row_id)
+        return entry.row if entry is not None else None
 
     def after(self, revision: int) -> list[FeedEntry]:
         """Return the entries that changed after a revision, newest first."""

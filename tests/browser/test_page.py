@@ -16,7 +16,7 @@ from browser.pages import PHONE, Visit, expect_at, report, row, screenshot, viol
 from browser.site import Site, open_site
 from fivespot.api import names
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
-from fivespot.controllers.scheduledmachine.observe.spec import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi.core import MACHINES
 from support.ui_fleet import (
@@ -35,7 +35,6 @@ from support.ui_fleet import (
     weekdays,
 )
 
-long = pytest.mark.long
 HOSTILE = '<img src=x onerror="document.title=1"></script>'
 
 
@@ -86,6 +85,7 @@ def test_hostile_texts_stay_text(visit: Visit) -> None:
     name = "w" * 63
     with open_site(NOW) as site:
         site.call(site.system.cluster.install, TIDE_DEFINITION)
+        site.call(site.system.add_cluster, "default")
         site.call(site.client.create, TIDES, body(TIDES, "default/constructor", {}, status=status))
         site.call(site.client.create, SCHEDULED_MACHINES, machine(f"default/{name}", TIDES, "constructor"))
         page = visit(site.address(f"machine=default/{name}&zone={HOSTILE}&zoom=constructor&from=1e99"), **PHONE)
@@ -123,7 +123,7 @@ def test_problems_are_told_whole_and_in_the_zone_of_the_viewer(visit: Visit) -> 
         assert causes.evaluate_all("all => all.map(each => each.scrollWidth <= each.clientWidth)") == [True, True]
         assert violations(page) == []
         row(page, "server-4").click()
-        for text in ("christmas is frozen", "As wanted, but not launchable"):
+        for text in ("christmas is frozen", "Not as wanted", "GpuMachine"):
             expect(page.get_by_role("dialog")).to_contain_text(text)
         page = visit(site.address("machine=default/server-39"), timezone_id="Asia/Tokyo")
         expect(page.get_by_role("dialog")).to_contain_text("until Sat 11:20")
@@ -157,7 +157,6 @@ def test_deadlines_short_windows_and_reclaims_are_drawn_ahead(visit: Visit) -> N
         expect(page.get_by_role("dialog")).to_contain_text("by ops until 17:00: new disk")
 
 
-@long
 def test_the_timeline_shows_every_state_at_its_time(bank: Site, visit: Visit) -> None:
     page = visit(bank.address())
     for name, instant, text in (
@@ -174,7 +173,8 @@ def test_the_timeline_shows_every_state_at_its_time(bank: Site, visit: Visit) ->
         ("pricing-3", november(24, 15), "Late start\nTue 24 Nov 13:45 – 16:15"),
         ("pricing-1", november(24, 22, 5), "Grace and drain"),
         ("pricing-1", november(25, 3), "Down"),
-        ("pricing-gpu", november(25, 15), "Error"),
+        ("pricing-gpu", november(25, 14), "Error"),
+        ("pricing-gpu", november(25, 15), "Late"),
         ("stress-1", november(25, 14), "Up, and held"),
         ("stress-1", november(26, 14), "Unknown"),
         ("var-1", november(26, 2), "Up (planned)"),
@@ -184,7 +184,6 @@ def test_the_timeline_shows_every_state_at_its_time(bank: Site, visit: Visit) ->
         expect_at(page, name, instant, text)
 
 
-@long
 def test_long_pauses_and_slow_drains_are_late_and_silent_schedules_overdue(visit: Visit) -> None:
     announced = {"active": True, "nextTransitionTime": "2026-11-25T16:30:00Z"}
     with open_site(NOW) as site:
@@ -217,7 +216,6 @@ def test_long_pauses_and_slow_drains_are_late_and_silent_schedules_overdue(visit
         expect_at(page, "paused", november(25, 16, 40), "Late: HeldPastClose")
 
 
-@long
 def test_machines_are_out_of_date_when_the_controller_stops(visit: Visit) -> None:
     with open_site(NOW, controllers=False) as site:
         site.call(site.system.add_cluster, "default")
@@ -233,11 +231,10 @@ def test_machines_are_out_of_date_when_the_controller_stops(visit: Visit) -> Non
         site.call(edit, site.client, TIDES, "default/tide", {"status": ebb})
         site.skip_to(november(25, 16, 20))
         summary = visit(site.address()).locator("#summary")
-        expect(summary).to_contain_text("the end of its grace period")
-        expect(summary).to_contain_text(re.compile("for .* since its schedule changed"))
+        expect(summary).to_contain_text("its grace period ended at")
+        expect(summary).to_contain_text("schedule tide changed at")
 
 
-@long
 def test_nothing_is_promised_after_the_end_of_a_calendar(visit: Visit) -> None:
     horizon = horizon_of("XNYS")
     with open_site(horizon - timedelta(days=20)) as site:
@@ -253,12 +250,11 @@ def test_nothing_is_promised_after_the_end_of_a_calendar(visit: Visit) -> None:
         screenshot(page, "month")
 
 
-@long
 def test_filters_and_the_zone_are_in_the_address(bank: Site, visit: Visit) -> None:
     page = visit(bank.address("view=fleet"))
     machines = page.locator(".row.machine .name")
-    page.get_by_role("link", name="1 late in equities").click()
-    expect(machines).to_have_text(["pricing-3"])
+    page.get_by_role("link", name="2 late in equities").click()
+    expect(machines).to_have_text(["pricing-3", "pricing-gpu"])
     page.get_by_role("link", name="Clear filters").click()
     page.get_by_label("Namespace", exact=True).select_option("risk")
     page.get_by_label("Time zone").select_option("America/New_York")
@@ -268,10 +264,9 @@ def test_filters_and_the_zone_are_in_the_address(bank: Site, visit: Visit) -> No
     expect(machines).to_have_text(["var-1", "var-2"])
     expect(row(page, "var-1")).to_contain_text("Down until 14:00")
     page.go_back()
-    expect(machines).to_have_text(["var-1", "var-2", "stress-1"])
+    expect(machines).to_have_text(["stress-1", "var-1", "var-2"])
 
 
-@long
 def test_days_keep_their_length_when_the_clock_changes(bank: Site, visit: Visit) -> None:
     script = """async ([name, date]) => {
         const start = Date.parse(date) / 1000;
@@ -284,7 +279,6 @@ def test_days_keep_their_length_when_the_clock_changes(bank: Site, visit: Visit)
     assert page.evaluate(script, ["America/Santiago", "2026-09-05"]) == [24, 23, 24], "midnight is skipped"
 
 
-@long
 def test_the_keyboard_leads_to_the_remedy_and_back(bank: Site, visit: Visit) -> None:
     page = visit(bank.address(), permissions=["clipboard-read", "clipboard-write"])
     expect(row(page, "var-1")).to_be_visible()
@@ -300,7 +294,6 @@ def test_the_keyboard_leads_to_the_remedy_and_back(bank: Site, visit: Visit) -> 
     assert "machine=" not in page.url
 
 
-@long
 @pytest.mark.parametrize(("screen", "options"), [("desktop", {}), ("dark", {"color_scheme": "dark"}), ("phone", PHONE)])
 def test_axe_finds_no_violation_in_any_view(bank: Site, visit: Visit, screen: str, options: dict[str, Any]) -> None:
     page = visit(bank.address("schedule=risk/TimeBasedSpotSchedule/overnight"), **options)
@@ -333,7 +326,6 @@ def test_axe_finds_no_violation_in_any_view(bank: Site, visit: Visit, screen: st
     report(f"axe, {screen}", "no violations in the timeline, the fleet and both panels")
 
 
-@long
 def test_a_viewer_who_loses_their_rights_sees_nothing(visit: Visit) -> None:
     rights = Rights(("default", SCHEDULED_MACHINES.plural))
     with open_site(NOW, controllers=False) as site:
@@ -355,7 +347,7 @@ def test_a_viewer_who_loses_their_rights_sees_nothing(visit: Visit) -> None:
         report("A viewer without rights", "gets the sign-in form with the reason, and no data")
 
 
-@long
+@pytest.mark.long
 def test_the_demo_prints_the_address_of_its_page(visit: Visit) -> None:
     command = [sys.executable, "-m", "fivespot.cli", "demo", "--headless"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as demo:

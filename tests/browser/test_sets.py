@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 from browser.pages import row, violations
 from browser.site import open_site
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from support.ui_fleet import MANUAL, NOW, body, machine
 
 
@@ -24,12 +24,12 @@ def test_a_set_is_one_row_that_opens_with_its_trouble_first(visit):
         site.skip_to(NOW + timedelta(minutes=20))
         page = visit(site.address("zoom=1h"))
         machines = page.locator(".row.machine .name")
-        expect(row(page, "lab")).to_contain_text("2 of 3 ready")
-        expect(machines).to_have_text(["alone"])
+        expect(row(page, "lab")).to_contain_text("2 of 3 lent")
+        expect(machines).to_have_text(["lab-3", "alone"])
         row(page, "lab").click()
         expect(machines).to_have_text(["lab-3", "lab-1", "lab-2", "alone"])
         assert violations(page) == []
         row(page, "lab").click()
-        expect(machines).to_have_text(["alone"])
+        expect(machines).to_have_text(["lab-3", "alone"])
         page.locator("#q").fill("lab-2")
         expect(machines).to_have_text(["lab-2"])

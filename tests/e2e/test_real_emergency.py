@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from controlplane import select
-from e2e.test_real_node import SWITCH, logs_kept, until
+from e2e.real_hosts import SWITCH, logs_kept, until
 from fivespot.contract import agent
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY
 from harness import MANAGER_USER
@@ -17,7 +17,7 @@ from harness.alerting import alerting
 from harness.manager import REPOSITORY
 from harness.workload import allow_access
 from support.machines import MACHINE
-from support.scenario import Scenario
+from support.rig import Rig
 from testhosts import IMAGE, NAMESPACE, HostCluster
 from testhosts.owner import PROGRAM, Owner
 from testhosts.programs import node_js
@@ -25,7 +25,6 @@ from testhosts.programs import node_js
 pytestmark = [
     pytest.mark.server,
     pytest.mark.slow,
-    pytest.mark.timeout(600),
     pytest.mark.usefixtures("hosts_available"),
     pytest.mark.contract("F10", "F12", "F13", "F14"),
 ]
@@ -93,7 +92,7 @@ def test_a_program_on_the_host_takes_it_out_until_a_person_ends_that():
                 select(plane.audit(since=mark), user=MANAGER_USER, verbs="create", resource="machines", code=201) == []
             )
 
-            page = (REPOSITORY / "docs" / "emergency-reclaim.md").read_text()
+            page = (REPOSITORY / "docs" / "operate" / "emergency-reclaim.md").read_text()
             [words] = [line.split()[1:] for line in page.splitlines() if line.startswith("fivespot reclaim ")]
             command = [sys.executable, "-m", "fivespot.cli", *words]
             subprocess.run([*command, f"--kubeconfig={plane.admin_kubeconfig}"], check=True, capture_output=True)
@@ -151,7 +150,7 @@ def test_an_agent_that_hangs_is_restarted_and_one_that_stays_away_raises_the_ale
 
             api.delete("apps/v1", "DaemonSet", AGENT, AGENT_NAMESPACE)
             until(lambda: api.list("v1", "Pod", AGENT_NAMESPACE) == [], what="the agent is gone")
-            lent = Scenario(api, NAMESPACE, None, host.name)
+            lent = Rig(api, NAMESPACE, host.name)
             lent.wait_condition("ReclaimArmed", "False", timeout=120)
             assert lent.condition("ReclaimArmed")["reason"] == "AgentStopped"
             metrics = "".join(f"{name} {value}\n" for name, value in manager.metrics().items()).encode()

@@ -19,16 +19,14 @@ from support import eventually, five_spot
 from support.cluster import make_namespace
 from support.doc_pages import read_page
 from support.machines import MACHINE, SCHEDULE, machine, market, reference, schedule
+from support.rig import MACHINES
 from support.sandbox import shell_in
-from support.scenario import MACHINES
 from support.transcript import shell
 
-PAGE = MANIFESTS.parent / "docs" / "migrating-from-5-spot.md"
+PAGE = MANIFESTS.parent / "docs" / "guides" / "migrating-from-5-spot.md"
 ALWAYS = {"daysOfWeek": ["mon-sun"], "hoursOfDay": ["0-23"]}
 WINDOWS = {"windows": [{"days": ["mon-sun"], "start": "00:00", "end": "24:00"}]}
 OURS, THEIRS = "fivespot", "5-Spot"
-
-pytestmark = pytest.mark.timeout(600)
 
 
 class Reader:

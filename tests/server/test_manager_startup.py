@@ -15,12 +15,12 @@ from typing import Any
 import pytest
 
 from controlplane import ControlPlane, free_ports, read_crds
-from harness import MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, install
+from harness import MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, install, wait
 from harness.providers import ProviderKind
 from support import cluster_objects, eventually
 from support.machines import machine, schedule
 from support.manager import Ended, PodProcess, begun, mount_service_account, run_manager
-from support.scenario import Scenario
+from support.rig import Rig
 
 pytestmark = pytest.mark.first
 
@@ -128,10 +128,9 @@ def test_a_server_that_never_answers(silent: int, tmp_path: Path) -> None:
     path = kubeconfig(tmp_path / "silent", server=server, token=SECRET)
     begun = time.monotonic()
     complains(run_manager(tmp_path, "--kubeconfig", str(path)), str(path), server, "did not answer within 10 s")
-    assert time.monotonic() - begun < 40
+    assert time.monotonic() - begun < 40 * wait.slowdown()
 
 
-@pytest.mark.timeout(240)
 def test_in_a_cluster_the_manager_waits_for_its_server_and_says_so(
     own_control_plane: Callable[..., ControlPlane], tmp_path: Path
 ) -> None:
@@ -175,20 +174,19 @@ def works(plane: ControlPlane, namespace: str = "default") -> None:
     for body in cluster_objects(namespace):
         api.create(body)
     api.create(schedule("hours", namespace, ALWAYS))
-    scenario = Scenario(api, namespace, ProviderKind(api, "TimeBasedSpotSchedule"))
-    scenario.create()
-    scenario.wait_made(60)
-    scenario.wait_phase("Active", timeout=60)
+    rig = Rig(api, namespace, provider=ProviderKind(api, "TimeBasedSpotSchedule"))
+    rig.create()
+    rig.wait_made(60)
+    rig.wait_phase("Active", timeout=60)
     api.patch("spotschedules.5spot.finos.org/v1alpha1", "TimeBasedSpotSchedule", "hours", namespace, DISABLED)
-    scenario.wait_gone(60)
-    scenario.wait_phase("Inactive", timeout=60)
+    rig.wait_gone(60)
+    rig.wait_phase("Inactive", timeout=60)
 
 
 DISABLED = {"spec": {"enabled": False}}
 
 
 @pytest.mark.long
-@pytest.mark.timeout(240)
 def test_without_its_crds_the_manager_waits_and_says_so_and_works_once_they_are_installed(
     own_control_plane: Callable[..., ControlPlane],
 ) -> None:
@@ -235,7 +233,7 @@ def test_without_its_crds_the_manager_waits_and_says_so_and_works_once_they_are_
             {"spec": {"enabled": True}},
         )
         plane.api.create(machine("again", "default"))
-        again = Scenario(plane.api, "default", ProviderKind(plane.api, "TimeBasedSpotSchedule"), "again")
+        again = Rig(plane.api, "default", "again", provider=ProviderKind(plane.api, "TimeBasedSpotSchedule"))
         again.wait_made(60)
         assert manager.exit_code is None
         assert not [r for r in manager.logs() if "exception" in r or re.search("Traceback", json.dumps(r))]

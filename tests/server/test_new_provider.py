@@ -29,7 +29,6 @@ def project(tmp_path_factory: pytest.TempPathFactory, control_plane: ControlPlan
     control_plane.kubectl("delete", "--ignore-not-found", "--wait=false", "-k", str(folder / "manifests"))
 
 
-@pytest.mark.timeout(240)
 def test_its_tests_pass_as_generated_and_every_rule_is_kept(project: Path, control_plane: ControlPlane) -> None:
     done = subprocess.run(
         [sys.executable, "-m", "pytest", "-v", "-W", "error", "-p", "no:cacheprovider", "-p", "no:randomly"],
@@ -73,6 +72,7 @@ def test_it_works_under_the_rights_of_its_own_manifests(project: Path, control_p
     plane.api.delete("v1", "Namespace", namespace)
 
 
+@pytest.mark.costly
 def test_its_conformance_tests_need_no_cluster(tmp_path: Path) -> None:
     write_project(NAMES, tmp_path / "project")
     command = [sys.executable, "-m", "pytest", "-q", "-W", "error", "-p", "no:cacheprovider", "-k", "conformance"]

@@ -13,14 +13,13 @@ from support.doc_pages import read_page
 
 pytestmark = pytest.mark.programs
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "write-a-provider.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs" / "develop" / "write-a-provider.md"
 SECONDS = 270.0
 """Two minutes on two busy cores; most of it is waiting for what the page waits for."""
 
 
 @pytest.mark.first
 @pytest.mark.slow
-@pytest.mark.timeout(400)
 def test_the_page_works_from_top_to_bottom(control_plane: ControlPlane, tmp_path: Path) -> None:
     """On the API server that the page starts; of the control plane only kubectl is used."""
     guide = read_page(PAGE)

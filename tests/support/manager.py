@@ -17,14 +17,15 @@ from typing import Any
 
 from controlplane import ControlPlane
 from fivespot.cli.options import CONTROLLERS, ManagerOptions
-from fivespot.cli.process import assemble, controller_factory, machine_settings
+from fivespot.cli.process import assemble, controller_factory
 from fivespot.controllers import scheduledmachine
 from fivespot.controllers.scheduledmachine import Timings
 from fivespot.runtime import SystemClock, connect
 from fivespot.runtime.client import WATCH_LIMITS, Limits
 from fivespot.runtime.clock import ThreadOffload, system_random
-from harness import SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess
+from harness import SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, wait
 from harness.manager import START_SECONDS, STOP_SECONDS
+from support.busy_machine import HANG_SECONDS
 
 
 @contextlib.contextmanager
@@ -75,7 +76,7 @@ async def _run(
         )
         for name in CONTROLLERS:
             if name == "scheduledmachine":
-                manager.add(partial(scheduledmachine.build, timings=timings, settings=machine_settings(options)))
+                manager.add(partial(scheduledmachine.build, timings=timings, settings=options.machine_settings))
             else:
                 manager.add(controller_factory(name, options))
         running = asyncio.create_task(manager.run(stop))
@@ -105,9 +106,6 @@ def _options(namespaces: Sequence[str] | None, changes: dict[str, Any]) -> Manag
         "lease_renew_deadline": 10.0,
         "lease_retry_period": 2.0,
         "dry_run": False,
-        "force_finalizer_on_timeout": False,
-        "max_deletions_per_minute": None,
-        "capi_version": None,
         "instance_id": 0,
         "pod_name": "in-process",
         "event_loop": "asyncio",
@@ -128,14 +126,14 @@ class _Thread:
 
     def start(self) -> None:
         self._thread.start()
-        if not self._ready.wait(START_SECONDS) or self._error is not None:
+        if not self._ready.wait(START_SECONDS * wait.slowdown()) or self._error is not None:
             self.stop()
             raise AssertionError("the manager did not become ready")
 
     def stop(self) -> None:
         if self._loop is not None and self._stop is not None and not self._loop.is_closed():
             self._loop.call_soon_threadsafe(self._stop.set)
-        self._thread.join(STOP_SECONDS)
+        self._thread.join(STOP_SECONDS * wait.slowdown())
         assert not self._thread.is_alive(), "the manager did not stop"
         if self._error is not None:
             raise self._error
@@ -151,9 +149,6 @@ class _Thread:
             self._error = error
         finally:
             self._ready.set()
-
-
-_SECONDS = 60
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,7 +175,7 @@ def run_manager(folder: Path, *arguments: str, environment: dict[str, str] | Non
         capture_output=True,
         text=True,
         check=False,
-        timeout=_SECONDS,
+        timeout=HANG_SECONDS,
         cwd=folder,
         env={"HOME": str(folder), "PATH": os.environ["PATH"], **(environment or {})},
     )

@@ -40,7 +40,7 @@ class Selection:
     def pytest_itemcollected(self, item: pytest.Item) -> None:
         if _fixtures(item) & _SERVER_FIXTURES:
             item.add_marker("server")
-        if "kubectl" in _fixtures(item):
+        if _fixtures(item) & {"kubectl", "chromium"}:
             item.add_marker("programs")
 
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
@@ -55,7 +55,7 @@ class Selection:
 
     def _runs(self, item: pytest.Item) -> bool:
         config, long = item.config, bool(item.config.getoption("--long"))
-        if item.get_closest_marker("programs") and not has_programs(config):
+        if (item.get_closest_marker("programs") or item.get_closest_marker("costly")) and not has_programs(config):
             return False
         if not on_embedded(config) or not item.get_closest_marker("server"):
             return long or not item.get_closest_marker("long")

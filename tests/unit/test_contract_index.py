@@ -1,4 +1,4 @@
-"""Tests and `docs/contract.md` agree: every rule has a test with its id, or is marked as planned on the page."""
+"""Tests and the contract agree: every rule has a test with its id, or is marked as planned on the page."""
 
 from __future__ import annotations
 
@@ -33,7 +33,6 @@ def tests_by_rule(pytestconfig: pytest.Config, tmp_path: Path) -> dict[str, list
     return json.loads(report.read_text())
 
 
-@pytest.mark.timeout(400)
 def test_every_rule_has_a_test_or_is_planned(tests_by_rule: dict[str, list[str]]) -> None:
     assert list(contract_problems(contract_rows(), tests_by_rule)) == []
 

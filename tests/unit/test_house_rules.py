@@ -11,11 +11,13 @@ from pathlib import Path
 
 import pytest
 
-from support.house_rules import seam_violations, yields_inside_scopes
+from support.house_rules import imported_tests, seam_violations, yields_inside_scopes
 
 ROOT = Path(__file__).resolve().parents[2]
 PRODUCT = ROOT / "fivespot"
-LONGEST_FILE = 500
+LONGEST_FILE = 400
+# Each is one protocol or one algorithm, which reads better in one piece. These and the tools may have 500 lines.
+IN_ONE_PIECE = ("runtime/client/client.py", "runtime/client/http1.py", "schedule/search.py")
 
 # The only places that read the clock or make a random source.
 SEAMS = frozenset({PRODUCT / "runtime" / "clock.py"})
@@ -72,9 +74,29 @@ def test_no_traceback_is_left_to_a_renderer_that_may_print_local_variables() -> 
     assert not [str(path) for path in sources(*folders) if "log.exception(" in path.read_text()]
 
 
+def test_no_test_imports_another() -> None:
+    """What tests share belongs in a module beside them, or in ``tests/support``."""
+    texts = {path: path.read_text() for path in sources(ROOT / "tests", ROOT / "tools", ROOT / "benchmarks")}
+    # Parsing every file would take seconds.
+    suspect = re.compile(r"import .*\btest_|from .*\btest_|^\s+test_\w+(?: as \w+)?,$", re.MULTILINE)
+    found = {str(path.relative_to(ROOT)): imported_tests(text) for path, text in texts.items() if suspect.search(text)}
+    assert not {path: names for path, names in found.items() if names}
+
+
+@pytest.mark.parametrize(
+    "line", ["from .test_a import b", "from . import test_a", "from unit.test_a import b", "import unit.test_a as a"]
+)
+def test_the_import_rule_finds(line: str) -> None:
+    assert imported_tests(line)
+    assert not imported_tests(line.replace("test_a", "latest_a"))
+
+
 def test_no_file_is_too_long_to_read() -> None:
     lengths = {path: len(path.read_text().splitlines()) for path in sources(PRODUCT, ROOT / "tools")}
-    assert not {str(path.relative_to(ROOT)): lines for path, lines in lengths.items() if lines > LONGEST_FILE}
+    longer = {*sources(ROOT / "tools"), *(PRODUCT / name for name in IN_ONE_PIECE)}
+    assert not {
+        str(path): lines for path, lines in lengths.items() if lines > (500 if path in longer else LONGEST_FILE)
+    }
 
 
 def test_every_package_states_its_public_names() -> None:

@@ -16,7 +16,7 @@ from pathlib import Path
 import yaml
 
 import fivespot
-from fivespot.api import names, scheduledcapacity
+from fivespot.api import names
 from fivespot.contract import late
 from fivespot.lending.controls import Want
 from fivespot.providers.registry import SHIPPED
@@ -24,12 +24,11 @@ from fivespot.runtime.status_writer import ANOTHER_WRITER
 
 from .markup import table
 
-__all__ = ["meanings", "status_reference", "written_names"]
-
 _PACKAGE = Path(fivespot.__file__).parent
 _ANY_SCHEDULE = "Common to schedules"
 _CAMEL_CASE = re.compile("(?:[A-Z]+[a-z]+)+")
 _NOT_REASONS = frozenset({"True", "False", "Unknown", names.Phase.PENDING, *SHIPPED})
+_ENUMS = ("Reason", "ProviderReason", "ConditionType", "CapacityReason", "CapacityCondition")
 
 
 def status_reference() -> Iterator[str]:
@@ -67,7 +66,9 @@ def written_names() -> dict[str, dict[str, str]]:
     sources |= {kind: [f"providers/{module.split('.')[-2]}/*.py"] for kind, module in SHIPPED.items()}
     written: dict[str, dict[str, str]] = defaultdict(dict)
     for owner, patterns in sources.items():
-        for path in (path for pattern in patterns for path in _PACKAGE.glob(pattern)):
+        # The verdict on a status names conditions of every kind, and writes none.
+        paths = (path for pattern in patterns for path in _PACKAGE.glob(pattern))
+        for path in (path for path in paths if path != _PACKAGE / "lending/health.py"):
             for name, event in _scan(ast.parse(path.read_text())):
                 if _CAMEL_CASE.fullmatch(name) and name not in _NOT_REASONS:
                     written[owner][name] = event or written[owner].get(name, "")
@@ -115,10 +116,8 @@ def _strings(expression: ast.expr, constants: Mapping[str, str]) -> list[str]:
             return [text]
         case ast.Name(name) if name in constants:
             return [constants[name]]
-        case ast.Attribute(ast.Name("Reason" | "ProviderReason" | "ConditionType" as enum), member):
+        case ast.Attribute(ast.Name(enum), member) if enum in _ENUMS:
             return [getattr(names, enum)[member].value]
-        case ast.Attribute(ast.Name("CapacityReason" | "CapacityCondition" as enum), member):
-            return [getattr(scheduledcapacity, enum)[member].value]
         case ast.Attribute(ast.Name("Want"), member):
             return [Want[member].value]
         case ast.Attribute(ast.Name("late"), member) if member.isupper():

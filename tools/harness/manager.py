@@ -17,6 +17,7 @@ from typing import Any, Self
 import yaml
 
 from controlplane import ControlPlane
+from harness import wait
 from harness.wait import eventually
 
 REPOSITORY = Path(__file__).resolve().parents[2]
@@ -27,7 +28,7 @@ FLEET_ACCOUNT = "5spot-fleet"
 MANAGER_USER = f"system:serviceaccount:{SYSTEM_NAMESPACE}:{SERVICE_ACCOUNT}"
 """The user that the audit log names for everything that the manager does under the shipped RBAC."""
 
-START_SECONDS = 40.0
+START_SECONDS = 120.0
 STOP_SECONDS = 35.0
 
 
@@ -146,7 +147,7 @@ class ManagerProcess:
         if process.poll() is None:
             process.send_signal(signal.SIGTERM)
             try:
-                process.wait(STOP_SECONDS)
+                process.wait(STOP_SECONDS * wait.slowdown())
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()

@@ -8,8 +8,6 @@ from fivespot.api import names
 
 from .table import Alert, Metric, all_metrics
 
-__all__ = ["prometheus_rule", "rule_file"]
-
 
 def rule_file() -> dict[str, Any]:
     """Return the rules in the format of Prometheus' ``rule_files``."""
@@ -40,6 +38,6 @@ def _rule(metric: Metric, alert: Alert) -> dict[str, Any]:
         "annotations": {
             "summary": alert.summary,
             "description": metric.text(alert.description),
-            "runbook": f"docs/runbooks.md#{alert.name.lower()}",
+            "runbook": f"docs/operate/runbooks.md#{alert.name.lower()}",
         },
     }

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Final
 
-from fivespot.apiserver.status import FieldCause
+from fivespot.apiserver.protocol.status import FieldCause
 
 from .cel import CelError, compile_expression
 from .cel_times import time_type
@@ -20,8 +20,6 @@ from .formats import go_duration
 from .node import Node, ValidationRule, cel_name
 from .patterns import go_pattern
 from .validation import format_value
-
-__all__ = ["rule_problems"]
 
 _REASONS: Final = ("FieldValueDuplicate", "FieldValueForbidden", "FieldValueInvalid", "FieldValueRequired")
 _LITERAL: Final = re.compile(r"""[rRbB]{0,2}(?:\"(?:\\.|[^\"\\])*\"|'(?:\\.|[^'\\])*')""")

@@ -11,12 +11,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from fivespot.apiserver.status import FieldCause
+from fivespot.apiserver.protocol.status import FieldCause
 
 from .cel_syntax import Expression, parse
 from .node import Node, cel_name
-
-__all__ = ["cost_problems"]
 
 _RULE_LIMIT: Final = 10_000_000
 _SCHEMA_LIMIT: Final = 100_000_000

@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Final
 
-from fivespot.apiserver.names import (
+from fivespot.apiserver.protocol.names import (
     label1035_problem,
     label_problem,
     qualified_problem,
@@ -21,8 +21,6 @@ from fivespot.apiserver.names import (
 
 from .cel_library import Function
 from .formats import FORMATS
-
-__all__ = ["FORMAT_FUNCTIONS", "with_optionals"]
 
 _Check = Callable[[str], str]
 

@@ -9,15 +9,13 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, Final
 
-from fivespot.apiserver.json_codec import decode_json, encode_json, json_equal
-from fivespot.apiserver.status import FieldCause
+from fivespot.apiserver.protocol.json_codec import decode_json, encode_json, json_equal
+from fivespot.apiserver.protocol.status import FieldCause
 
 from .cel import CelError, Program, compile_expression
 from .cel_times import cel_time, conversion
 from .node import Node, ValidationRule, cel_name
 from .validation import ABSENT, format_value, identity, lists_alike
-
-__all__ = ["check_rules"]
 
 _SELF: Final = re.compile(r"\bself\b(?:\.\??(\w+))?")
 _OLD: Final = re.compile(r"\boldSelf\b(?:\.\??(\w+))?")

@@ -7,11 +7,9 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
-from fivespot.apiserver.wire import wire_fields
+from fivespot.apiserver.protocol.wire import wire_fields
 
 from .cel import serialized
-
-__all__ = ["Expression", "parse"]
 
 
 @dataclass(frozen=True, slots=True)

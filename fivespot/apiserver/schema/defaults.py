@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from fivespot.apiserver.json_codec import decode_json
+from fivespot.apiserver.protocol.json_codec import decode_json
 
 from .node import Node
-
-__all__ = ["apply_defaults", "drop_nulls", "prune"]
 
 _TYPE_META: Final = frozenset({"apiVersion", "kind", "metadata"})
 _NO_MEMBERS: Final = Node(raw={}, type="object")

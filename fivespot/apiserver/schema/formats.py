@@ -9,9 +9,7 @@ from collections.abc import Callable
 from datetime import date, datetime
 from typing import Final
 
-from fivespot.apiserver.names import label_problem, subdomain_problem
-
-__all__ = ["FORMATS", "duration_seconds", "go_duration", "is_format"]
+from fivespot.apiserver.protocol.names import label_problem, subdomain_problem
 
 _DURATION: Final = re.compile(r"[-+]?(?:0|(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h)"
                               r"(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))*)")  # fmt: skip

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from fivespot.apiserver.status import FieldCause
+from fivespot.apiserver.protocol.status import FieldCause
 
 from .node import Node
 from .validation import ABSENT, format_value, identity
-
-__all__ = ["list_problems"]
 
 
 def list_problems(value: Any, node: Node, old: Any = ABSENT) -> list[FieldCause]:

@@ -7,12 +7,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeAlias
 
-from fivespot.apiserver.json_codec import encode_json
+from fivespot.apiserver.protocol.json_codec import encode_json
 
 from .formats import FORMATS
 from .patterns import go_pattern
-
-__all__ = ["Node", "ValidationRule", "cel_name", "compile_schema"]
 
 PythonType: TypeAlias = type[Any]
 _NO_NODES: Final[Mapping[str, Node]] = {}

@@ -6,13 +6,11 @@ from collections.abc import Mapping
 from types import NoneType
 from typing import Any, Final
 
-from fivespot.apiserver.json_codec import encode_json, json_equal
-from fivespot.apiserver.status import FieldCause
+from fivespot.apiserver.protocol.json_codec import encode_json, json_equal
+from fivespot.apiserver.protocol.status import FieldCause
 
 from .formats import FORMATS
 from .node import Node
-
-__all__ = ["ABSENT", "BLOCKED", "is_blocking", "lists_alike", "validate"]
 
 _JSON_TYPES: Final[Mapping[type, str]] = {
     bool: "boolean",

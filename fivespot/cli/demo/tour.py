@@ -7,13 +7,11 @@ from dataclasses import dataclass
 from typing import Final
 
 from fivespot.cli.board.model import Board
-from fivespot.cli.cluster.summaries import ScheduleId
+from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import Key
 
 from .sample import MARKET, NAMESPACE
-
-__all__ = ["FIRST_MACHINE", "STOPS", "Tour"]
 
 FIRST_MACHINE: Final = Key(NAMESPACE, "web-1")
 """The machine under the cursor at the start."""
@@ -34,7 +32,7 @@ class TourStop:
 
 def _first_is_up(board: Board) -> bool:
     row = board.machines.get(FIRST_MACHINE)
-    return row is not None and row.phase == "Active" and row.as_wanted
+    return row is not None and row.health.lent and row.health.as_wanted
 
 
 def _first_is_killed(board: Board) -> bool:

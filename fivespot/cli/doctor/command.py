@@ -1,8 +1,7 @@
-"""``fivespot doctor``: its flags, output and exit codes."""
+"""Run ``fivespot doctor`` with the flags that were given."""
 
 from __future__ import annotations
 
-import re
 import sys
 import textwrap
 from collections import Counter
@@ -13,13 +12,16 @@ from typing import Final
 import click
 from click.core import ParameterSource
 
-from fivespot.cli.cluster.flags import ClusterFlags, cluster_options, output_option, parse_duration
-from fivespot.cli.console import colours, count, echo_json, progress, text_width
+from fivespot.cli.cluster.flags import ClusterFlags
+from fivespot.cli.cluster.session import Session
+from fivespot.cli.cluster.zones import zone_of_namespace
+from fivespot.cli.console import colours, echo_json, progress, text_width
+from fivespot.cli.zones import in_zone
+from fivespot.schedule import Zone
+from fivespot.views.checks.findings import CheckResult, Severity
+from fivespot.views.wording import count
 
 from .checks import CHECK_NAMES, run_checks
-from .findings import CheckResult, Severity
-
-__all__ = ["doctor"]
 
 _COLOURS: Final = {Severity.OK: "green", Severity.SKIPPED: "cyan", Severity.WARNING: "yellow", Severity.ERROR: "red"}
 _SHOWN: Final = 10
@@ -29,32 +31,6 @@ _NAMED: Final = 5
 _INDENT: Final = " " * 21
 
 
-def _account(ctx: click.Context, param: click.Parameter, value: str | None) -> str | None:
-    if value is not None and not re.fullmatch(r"[a-z0-9-]+/[a-z0-9.-]+", value):
-        raise click.BadParameter(f"{value!r} is not NAMESPACE/NAME, such as 5spot-system/5spot-controller")
-    return value
-
-
-@click.command()
-@click.option("--check", "checks", type=click.Choice(CHECK_NAMES), multiple=True, help="Run only this one. Repeatable.")
-@click.option(
-    "--service-account",
-    metavar="NAMESPACE/NAME",
-    callback=_account,
-    help="Account of the manager; by default it is taken from the manager's Deployment.",
-)
-@click.option(
-    "--stuck-after",
-    metavar="TIME",
-    default="30m",
-    show_default=True,
-    callback=parse_duration,
-    help="Time after which a deletion counts as stuck. If you give it, so does a machine on its way up that is not "
-    "late yet.",
-)
-@click.option("--strict", is_flag=True, help="Also fail on warnings, and on checks that had to be skipped.")
-@output_option
-@cluster_options
 def doctor(
     *,
     checks: tuple[str, ...],
@@ -64,29 +40,27 @@ def doctor(
     output: str,
     cluster: ClusterFlags,
 ) -> None:
-    """Check an installation and its objects, and say what to do about each fault.
-
-    Looks at all namespaces unless -n names one. Changes nothing, works with your own rights, and says what it could
-    not check.
-
-    Exit codes: 0 no errors, 1 errors, 2 the arguments or the cluster cannot be used.
-    """
+    """Check an installation and its objects, and say what to do about each fault."""
     given = click.get_current_context().get_parameter_source("stuck_after") is not ParameterSource.DEFAULT
     names, up_within = checks or CHECK_NAMES, stuck_after if given else None
+
+    async def check(session: Session) -> tuple[list[CheckResult], Zone]:
+        results = await run_checks(session, names, service_account, stuck_after, step, up_within)
+        return results, await zone_of_namespace(session, session.namespace_flag)
+
     with progress() as step:
-        results = cluster.run(
-            lambda session: run_checks(session, names, service_account, stuck_after, step, up_within), limit=None
-        )
+        results, zone = cluster.run(check, limit=None)
     worst = max(result.severity for result in results)
     if output == "json":
         echo_json({"status": str(worst), "checks": [result.to_json() for result in results]})
     else:
-        click.echo("\n".join(_lines(results, text_width())), color=colours())
+        click.echo("\n".join(_lines(results, text_width(), zone)), color=colours())
     sys.exit(int(worst >= (Severity.SKIPPED if strict else Severity.ERROR)))
 
 
-def _lines(results: Sequence[CheckResult], width: int) -> Iterator[str]:
+def _lines(results: Sequence[CheckResult], width: int, zone: Zone) -> Iterator[str]:
     def wrapped(text: str) -> str:
+        text = in_zone(zone, text)
         parts = textwrap.wrap(text, max(width - len(_INDENT), 30), break_long_words=False, break_on_hyphens=False)
         return f"\n{_INDENT}".join(parts)
 

@@ -16,14 +16,13 @@ from fivespot.api import names
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.cluster.kinds import INSTALL
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.summaries import items_at, text_at, value_at
 from fivespot.cli.options import CONTROLLERS, FLEET_CONTROLLERS, MACHINE_CONTROLLER
-from fivespot.controllers.scheduledmachine import POLICIES, kinds_of, named_users
+from fivespot.controllers.policies import POLICIES, named_users
+from fivespot.controllers.scheduledmachine import kinds_of
 from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.runtime import ApiError, ForbiddenError, GroupKind, Key, Object, Resource, Selector
 from fivespot.settings import lease_name
-
-__all__ = ["DeployedManager", "Installation", "custom_kinds", "read_deployment", "user_of"]
 
 _DEPLOYMENTS: Final = Resource("apps", "v1", "deployments", "Deployment")
 _CLUSTER_ROLE_BINDINGS: Final = GroupKind("rbac.authorization.k8s.io", "ClusterRoleBinding")

@@ -7,15 +7,13 @@ from collections import defaultdict
 
 from fivespot.api import names
 from fivespot.api.types import DNS_SUBDOMAIN_PATTERN
-from fivespot.cli.cluster.summaries import text_at
-from fivespot.cli.console import count, natural
+from fivespot.lending.status import text_at
 from fivespot.runtime import ForbiddenError, Key, NotFoundError
 from fivespot.runtime.resources import SECRETS
+from fivespot.views.checks.findings import Cause, CheckResult
+from fivespot.views.wording import count, natural
 
-from .findings import Cause, CheckResult
 from .installation import Installation
-
-__all__ = ["check_keys"]
 
 
 async def check_keys(installation: Installation, result: CheckResult) -> None:

@@ -10,16 +10,14 @@ from typing import Final, NamedTuple
 from fivespot.api import names
 from fivespot.cli.cluster.session import Session
 from fivespot.contract import clean
-from fivespot.controllers.scheduledmachine import read_instant
+from fivespot.lending.status import read_instant
 from fivespot.runtime import Key, NotFoundError
+from fivespot.runtime.manager.candidacy import LEASES
 from fivespot.runtime.manager.clock_skew import SKEW_LIMIT
-from fivespot.runtime.manager.election import LEASES
 from fivespot.runtime.manager.lease import ElectionTimings, Lease, read_lease
+from fivespot.views.checks.findings import CheckResult
 
-from .findings import CheckResult
 from .installation import DeployedManager, Installation
-
-__all__ = ["check_clock", "check_manager"]
 
 _POLL: Final = 0.5
 _LONGEST_WAIT: Final = 30.0
@@ -77,7 +75,9 @@ def _report_down(manager: DeployedManager, evidence: str, result: CheckResult) -
         result.error("ManagerDown", f"no manager is leading: {evidence}", advice, command)
     else:
         problem = f"no manager was found: you see no Deployment of an installation, and {evidence}"
-        result.error("ManagerDown", problem, "Unless it runs outside the cluster, install it; see docs/install.md.")
+        result.error(
+            "ManagerDown", problem, "Unless it runs outside the cluster, install it; see docs/operate/install.md."
+        )
 
 
 async def check_clock(installation: Installation, result: CheckResult) -> None:

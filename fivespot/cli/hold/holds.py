@@ -7,14 +7,14 @@ from typing import Final
 
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import MACHINE
-from fivespot.cli.cluster.summaries import summarize_machine, value_at
-from fivespot.controllers.scheduledmachine import Pause, read_instant, read_pause, read_spec
+from fivespot.controllers.scheduledmachine import read_spec
+from fivespot.lending.pause import Pause, read_pause
+from fivespot.lending.status import read_instant, value_at
 from fivespot.runtime import ApiError, Object, TransportError
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome, Terms
-
-__all__ = ["set_holds"]
 
 _FIELD_MANAGER: Final = "fivespot-hold"
 

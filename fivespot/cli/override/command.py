@@ -1,84 +1,43 @@
-"""``fivespot override``: its flags and output."""
+"""Run ``fivespot override`` with the flags that were given."""
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any
 
 import click
 
 from fivespot.cli.cluster.flags import (
     ClusterFlags,
-    all_namespaces_option,
-    cluster_options,
-    complete_schedules,
-    output_option,
 )
-from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE, find_kind, named_kind
+from fivespot.cli.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE, find_kind, named_kind
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.cluster.summaries import ScheduleId, summarize_machine
 from fivespot.cli.cluster.targets import read_target
+from fivespot.cli.cluster.zones import zone_for_input, zone_for_output
 from fivespot.cli.console import echo_json, table
 from fivespot.cli.timeline.live import with_dependencies
-from fivespot.cli.timeline.period import read_zone
+from fivespot.cli.zones import in_zone
 from fivespot.contract import clean
+from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.sdk import Override
 from fivespot.runtime import ApiError, ConfigError, Key
+from fivespot.schedule import Zone
+from fivespot.views.summaries import summarize_machine
 
 from .effect import describe, predict
 from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, owners, remove_entries
 from .instants import read_duration, read_until
 from .schedule import LiveSchedule, read_schedule
 
-__all__ = ["override"]
 
-
-_DEFAULT_NAME: Final = "by-hand"
-
-
-@click.group()
-def override() -> None:
-    """Decide by hand what a schedule says, for a limited time.
-
-    An override is an entry of spec.overrides. It ends by itself; then the schedule decides again.
-
-    \b
-    fivespot override set tbss/office-hours --on --until 20:00 --reason "release 4.2"
-    fivespot override set tbss/office-hours --off --for 2h
-    fivespot override list
-    fivespot override clear tbss/office-hours
-    """
-
-
-@override.command(name="set", context_settings={"show_default": True})
-@click.argument("schedule", metavar="KIND/NAME", shell_complete=complete_schedules)
-@click.option("--on/--off", "active", default=None, help="Machines exist, or do not, while the override holds.")
-@click.option("--for", "duration", metavar="TIME", help="How long it holds, such as 90m, 2h or 3d.")
-@click.option(
-    "--until",
-    metavar="TIME",
-    help='When it ends: 20:00, "fri 20:00", "2027-03-12 20:00", an instant, nextTransition or forever.  '
-    "[default: nextTransition]",
-    show_default=False,
-)
-@click.option("--timezone", metavar="ZONE", help="Zone of --until; default that of the schedule.")
-@click.option("--reason", metavar="TEXT", default="", help="Shown in the message of the schedule.", show_default=False)
-@click.option(
-    "--name", default=_DEFAULT_NAME, metavar="NAME", help="Name of the entry; an entry of that name is replaced."
-)
-@click.option("--force", is_flag=True, help="Write it even if it changes nothing.")
-@click.option("--dry-run", is_flag=True, help="Show the effect and write nothing.")
-@output_option
-@cluster_options
 def set_override(
     schedule: str,
     *,
     active: bool | None,
     duration: str | None,
     until: str | None,
-    timezone: str | None,
     reason: str,
     name: str,
     force: bool,
@@ -86,13 +45,7 @@ def set_override(
     output: str,
     cluster: ClusterFlags,
 ) -> None:
-    """Add an override, or replace the one of its name.
-
-    Without --for and --until it ends at the next transition of the schedule itself. To keep machines beyond the end
-    of a window give a later end: --on --until 20:00.
-
-    Only this entry is written, by server-side apply, so overrides of other people and of a Git repository stay.
-    """
+    """Add an override, or replace the one of its name."""
     if active is None:
         raise ConfigError("--on or --off is required")
     if duration is not None and until is not None:
@@ -100,12 +53,12 @@ def set_override(
 
     async def work(session: Session, found: LiveSchedule) -> None:
         now = found.free_start(await session.now())
-        zone = read_zone(timezone, "--timezone") if timezone is not None else found.zone
+        zone = await zone_for_input(session, found.id)
         end = (
             now + read_duration(duration) if duration is not None else read_until(until or "nextTransition", now, zone)
         )
         entry = Override(name, active, now, end, reason)
-        effect = predict(found, entry, now, zone)
+        effect = predict(found, entry, now, await zone_for_output(session, [found.id]))
         facts = {"override": entry_of(entry), "effective": effect.changes}
         if not (effect.changes or force):
             message = f"{effect.sentence}. Not written; --force writes it all the same."
@@ -124,12 +77,6 @@ def set_override(
     _run(schedule, cluster, work)
 
 
-@override.command(name="clear")
-@click.argument("schedule", metavar="KIND/NAME", shell_complete=complete_schedules)
-@click.option("--name", "names", multiple=True, metavar="NAME", help="Entry to remove; may be given several times.")
-@click.option("--all", "everything", is_flag=True, help="Remove all entries, whoever made them.")
-@output_option
-@cluster_options
 def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: str, cluster: ClusterFlags) -> None:
     """Remove overrides; by default those that this command made."""
 
@@ -147,8 +94,8 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
             _report(output, found, f"{found.label} has no override made by this command{others}", removed=[])
             return
         left = replace(await remove_entries(session.client, found, chosen), sources=found.sources)
-        now = await session.now()
-        message = f"Removed override {', '.join(chosen)}. {describe(left, left.overrides, now)}."
+        now, zone = await session.now(), await zone_for_output(session, [found.id])
+        message = f"Removed override {', '.join(chosen)}. {describe(left, left.overrides, now, zone)}."
         _report(output, found, message, removed=chosen)
         for name in chosen:
             foreign = [m for m in managers.get(name, ()) if not m.startswith(FIELD_MANAGER)]
@@ -158,18 +105,19 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
     _run(schedule, cluster, work)
 
 
-@override.command(name="list")
-@click.argument("schedule", metavar="[KIND[/NAME]]", required=False)
-@all_namespaces_option
-@output_option
-@cluster_options
 def list_overrides(schedule: str | None, *, all_namespaces: bool, output: str, cluster: ClusterFlags) -> None:
     """List overrides with their state and end, of one schedule or of all."""
-    rows = cluster.run(lambda session: _rows(session, schedule, all_namespaces=all_namespaces))
+
+    async def read(session: Session) -> tuple[list[dict[str, Any]], Zone]:
+        rows = await _rows(session, schedule, all_namespaces=all_namespaces)
+        schedules = (ScheduleId(row["namespace"], *row["schedule"].split("/")) for row in rows)
+        return rows, await zone_for_output(session, schedules)
+
+    rows, zone = cluster.run(read)
     if output == "json":
         echo_json(rows)
     elif rows:
-        click.echo(_table(rows), nl=False)
+        click.echo(_table(rows, zone), nl=False)
     else:
         click.echo("no overrides")
 
@@ -187,6 +135,9 @@ async def _rows(session: Session, schedule: str | None, *, all_namespaces: bool)
     if "/" in name:
         namespace, (kind, _, name) = kind, name.partition("/")
     kinds = await session.schedule_kinds()
+    if schedule and name and named_kind(kinds, kind) is None and named_kind(list(OPTIONAL_KINDS.values()), kind):
+        # This refuses it, and names its schedule.
+        await read_target(session, schedule)
     rows = []
     for resource in [find_kind(kinds, kind)] if kind else [each.resource for each in kinds]:
         if name and namespace:
@@ -217,11 +168,12 @@ def _row(found: LiveSchedule, entry: dict[str, Any], managers: dict[str, tuple[s
     }
 
 
-def _table(rows: list[dict[str, Any]]) -> str:
+def _table(rows: list[dict[str, Any]], zone: Zone) -> str:
     columns = ("namespace", "schedule", "name", "active", "state", "from", "until", "managers", "reason")
     lines = [[column.upper() for column in columns]]
     for row in rows:
         shown = {**row, "active": "on" if row["active"] else "off", "managers": ",".join(row["managers"])}
+        shown |= {column: in_zone(zone, str(row[column] or "")) for column in ("from", "until")}
         lines.append(["" if shown[column] is None else clean(str(shown[column]), 256) for column in columns])
     return table(lines)
 
@@ -233,7 +185,7 @@ def _run(schedule: str, cluster: ClusterFlags, work: Callable[[Session, LiveSche
 
     async def find_and_work(session: Session) -> None:
         kind = schedule.split("/")[-2]
-        if named_kind([SCHEDULED_MACHINE], kind) is None:
+        if named_kind([SCHEDULED_MACHINE, *OPTIONAL_KINDS.values()], kind) is None:
             # A mistyped kind must not be taken for a namespace.
             find_kind(await session.schedule_kinds(), kind)
         target, obj = await read_target(session, schedule)

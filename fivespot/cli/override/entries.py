@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any, Final
 
-from fivespot.cli.cluster.summaries import value_at
+from fivespot.lending.status import value_at
 from fivespot.providers.sdk import Override
 from fivespot.providers.sdk.override_spec import MAX_OVERRIDES
 from fivespot.runtime import Client, ConfigError, ConflictError, InvalidError, NotFoundError, json_patch
@@ -15,8 +15,6 @@ from fivespot.runtime.errors import BadRequestError
 from fivespot.runtime.objects import rfc3339
 
 from .schedule import LiveSchedule, read_schedule
-
-__all__ = ["FIELD_MANAGER", "apply_entry", "client_side_owner", "entry_of", "owners", "remove_entries"]
 
 FIELD_MANAGER: Final = "fivespot-override"
 """Prefix of the field managers; the name of the entry follows, so that no apply removes an entry of another name."""

@@ -1,4 +1,4 @@
-"""``fivespot tree``: its flags and output."""
+"""Run ``fivespot tree`` with the flags that were given."""
 
 from __future__ import annotations
 
@@ -12,51 +12,55 @@ import click
 from fivespot.cli.cluster.flags import (
     FLEET_LIMIT,
     ClusterFlags,
-    all_namespaces_option,
-    cluster_options,
-    complete_objects,
-    output_option,
 )
+from fivespot.cli.cluster.kinds import OPTIONAL_KINDS
+from fivespot.cli.cluster.session import Session
+from fivespot.cli.cluster.targets import read_target
+from fivespot.cli.cluster.zones import zone_for_output
 from fivespot.cli.console import colours, echo_json, shows, table
+from fivespot.cli.zones import in_zone
+from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import ConfigError
-
-from .branches import Branch, read_tree
-
-__all__ = ["tree"]
+from fivespot.schedule import Zone
+from fivespot.views.tree import Branch, tree_of, whole_tree
 
 _ASCII: Final = str.maketrans("├└│─", "|`|-")
 _SHORTEST_DETAIL: Final = 16
 
 
-@click.command()
-@click.argument("name", metavar="[[NAMESPACE/][KIND/]NAME]", required=False, shell_complete=complete_objects)
-@all_namespaces_option
-@output_option
-@cluster_options
 def tree(*, name: str | None, all_namespaces: bool, output: str, cluster: ClusterFlags) -> None:
-    """Show schedules with their machines, and each machine's objects down to its Node.
-
-    \b
-    fivespot tree                     everything in the namespace
-    fivespot tree web-1               one machine, below its schedule
-    fivespot tree tbss/office-hours   one schedule with its machines
-
-    Exit codes: 0 shown, 2 the arguments or the cluster cannot be used.
-    """
+    """Show schedules with their machines, and each machine's objects down to its Node."""
     if name is not None and all_namespaces:
         raise ConfigError("a name and --all-namespaces exclude each other; write NAMESPACE/NAME")
-    roots = cluster.run(lambda session: read_tree(session, name, all_namespaces=all_namespaces), limit=FLEET_LIMIT)
+
+    async def read(session: Session) -> tuple[list[Branch], Zone]:
+        roots = await _read(session, name, all_namespaces)
+        return roots, await zone_for_output(session, (ScheduleId(r.namespace, r.kind, r.name) for r in roots))
+
+    roots, zone = cluster.run(read, limit=FLEET_LIMIT)
     if output == "json":
         echo_json([root.to_json() for root in roots])
     elif roots:
-        text = _render(roots, all_namespaces)
+        text = _render(roots, all_namespaces, zone)
         click.echo(text if shows(sys.stdout, "├") else text.translate(_ASCII), nl=False, color=colours())
     else:
         click.echo(f"no schedules or machines{'' if all_namespaces else ' in this namespace; try -A'}", err=True)
 
 
-def _render(roots: Sequence[Branch], namespaces: bool) -> str:
+async def _read(session: Session, name: str | None, all_namespaces: bool) -> list[Branch]:
+    if name is None:
+        namespace = None if all_namespaces else session.namespace
+        session.snapshot.prefer_lists(namespace)
+        return await whole_tree(session, namespace)
+    target, obj = await read_target(session, name, also=OPTIONAL_KINDS.values())
+    if not target.is_machine:
+        session.snapshot.prefer_lists(target.key.namespace)
+    return await tree_of(session, target.resource, obj)
+
+
+def _render(roots: Sequence[Branch], namespaces: bool, zone: Zone) -> str:
     rows = [["NAMESPACE", "NAME", "STATE", "DETAIL"], *(row for root in roots for row in _rows(root))]
+    rows = [[*row, in_zone(zone, detail)] for *row, detail in rows]
     if not namespaces:
         rows = [row[1:] for row in rows]
     if sys.stdout.isatty():

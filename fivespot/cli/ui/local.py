@@ -9,14 +9,12 @@ import click
 import msgspec
 
 from fivespot.cli.cluster.session import Session
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import CRDS, Cache, Client, ConfigError, Resource
 from fivespot.runtime.clock import ThreadOffload, system_random
 from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped
 from fivespot.runtime.objects import replace
 from fivespot.ui import TokenViewers, UiSettings, WebUi
-
-__all__ = ["serve_locally"]
 
 
 async def serve_locally(session: Session, settings: UiSettings, announce: Callable[[str], None]) -> None:

@@ -9,8 +9,6 @@ from fivespot.runtime import Manager
 from fivespot.runtime.manager.serving_certificate import ServingCertificate
 from fivespot.ui import ReviewedViewers, UiSettings, WebUi
 
-__all__ = ["add_ui"]
-
 _log = structlog.get_logger(__name__)
 
 
@@ -24,7 +22,7 @@ def add_ui(manager: Manager, options: ManagerOptions) -> None:
         certificate=ServingCertificate(options.ui_cert_dir, flags=("--ui", "--ui-cert-dir"), name="fivespot-ui"),
         providers=options.providers,
         provider_settings=options.provider_settings,
-        capi_version=options.capi_version,
+        capi_version=options.machine_settings.capi_version,
         metrics=context.metrics,
     )
     page = WebUi(context.cache, client, context.offload, ReviewedViewers(client, context.clock), settings)

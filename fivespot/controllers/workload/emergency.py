@@ -18,7 +18,9 @@ from typing import Final
 from fivespot.api import ConditionType, names
 from fivespot.contract import agent
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, EMERGENCY_DRAIN, Emergency, read_emergency
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES, MachineView, read_instant
+from fivespot.lending.cluster_api import MachineView
+from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.status import read_instant
 from fivespot.runtime import (
     DONE,
     AlreadyExistsError,
@@ -37,6 +39,7 @@ from fivespot.runtime import (
     owner_reference,
 )
 from fivespot.runtime.errors import NotLeaderError
+from fivespot.runtime.status_writer import StatusRecord
 from fivespot.runtime.telemetry import EventNote
 
 from .access import WorkloadAccess, WorkloadNode
@@ -45,9 +48,7 @@ from .conditions import Reporter, describe
 from .contents import CONFIG_MAPS
 from .nodes import NODES
 from .observations import Heartbeat, Verdict, heard
-from .wishes import Wishes, read_wishes
-
-__all__ = ["build"]
+from .view import WorkloadView, read_workload_view
 
 _LABELS: Final = {"app.kubernetes.io/name": "5spot", "app.kubernetes.io/component": "reclaim-agent"}
 _FIELD_MANAGER: Final = f"{names.FIELD_MANAGER}-reclaim-agent"
@@ -77,13 +78,14 @@ class _Record:
     verdict: Verdict = field(default_factory=Verdict)
     missing_since: float | None = None
     no_access: str = ""
+    status: StatusRecord = field(default_factory=StatusRecord)
 
 
 class EmergencyReconciler:
     def __init__(self, access: WorkloadAccess) -> None:
         self._access = access
         self._context = access.context
-        self._reporter = Reporter(access.context)
+        self._reporter = Reporter(access.context, access.scheduled_machines.get)
         self.records = Records(_Record, dropped=self._dropped)
         metrics, labels = access.context.metrics, ("namespace", "name")
         self._reclaims = metrics.counter("fivespot_emergency_reclaims_total", "Emergency reclaims.", labels)
@@ -103,69 +105,67 @@ class EmergencyReconciler:
         obj = self._access.scheduled_machines.get(key)
         if obj is None or self._context.settings.dry_run:
             return DONE
-        wishes, record, monotonic = read_wishes(obj), self.records.of(obj), self._context.clock.monotonic()
-        shown = wishes.status.spot_schedule
+        view, record, monotonic = read_workload_view(obj), self.records.of(obj), self._context.clock.monotonic()
+        shown = view.status.spot_schedule
         record.verdict = verdict = record.verdict.seen(shown.active if shown.resolved else None, monotonic)
         unsure = verdict.closed_from - monotonic if monotonic < verdict.closed_from < math.inf else None
-        result = await self._run(obj, wishes, record, active=None if unsure else verdict.active)
+        result = await self._run(obj, view, record, active=None if unsure else verdict.active)
         waits = result.requeue_after, unsure if ANNOTATION_EMERGENCY in obj.head.annotations else None
         return Result(requeue_after=min(filter(None, waits), default=None))
 
-    async def _run(self, obj: Object, wishes: Wishes, record: _Record, *, active: bool | None) -> Result:
+    async def _run(self, obj: Object, view: WorkloadView, record: _Record, *, active: bool | None) -> Result:
         key, found, now = obj.key, self._access.node_of(obj.key), self._context.clock.now()
         stored = read_emergency(obj.head.annotations)
         left_over = found is not None and is_left_over(found.node.head, found.machine.head)
         asking = found.node.head if found and not left_over else None
-        if (new := next_record(stored, wishes, asking, now, active=active)) is not None:
+        if (new := next_record(stored, view, asking, now, active=active)) is not None:
             obj = await self._record(obj, new)
             if stored is None or not stored.in_force(now):
                 self._announce(obj, new)
         in_force = (emergency := new or stored) is not None and emergency.in_force(now)
         self._time_drain(obj, in_force, now)
 
-        settings = None if in_force else wishes.spec.agent_settings
-        reachable = find_condition(wishes.status.conditions, ConditionType.CHILD_CLUSTER_REACHABLE) or {}
+        settings = None if in_force else view.spec.agent_settings
+        reachable = find_condition(view.status.conditions, ConditionType.CHILD_CLUSTER_REACHABLE) or {}
         record.no_access = str(reachable.get("reason")) if reachable.get("status") == "False" else ""
         missing_since, record.missing_since = record.missing_since, None
         if settings is not None and record.no_access:
             message = f"a request would not be seen; see condition {reachable['type']}"
-            return await self._report(obj, wishes, Condition(_ARMED, "False", "NoAccess", message))
+            return await self._report(obj, view, Condition(_ARMED, "False", "NoAccess", message))
         if found is None:
             # Without a connection nothing is known of a Node that exists, as after a start.
             machine, record.heartbeat = self._access.machine_of(obj), None
             if machine is None or not machine.node or machine.deleting or settings is None:
-                return await self._report(obj, wishes, None)
+                return await self._report(obj, view, None)
             if not self._access.reaches(key):
                 return DONE
             if not machine.ready:
-                return await self._report(obj, wishes, None)
+                return await self._report(obj, view, None)
             monotonic = self._context.clock.monotonic()
             record.missing_since = monotonic if missing_since is None else missing_since
-            before = find_condition(wishes.status.conditions, _ARMED) or {}
-            return await self._report(
-                obj, wishes, *without_node(machine.node, before, monotonic - record.missing_since)
-            )
+            before = find_condition(view.status.conditions, _ARMED) or {}
+            return await self._report(obj, view, *without_node(machine.node, before, monotonic - record.missing_since))
         condition, again = None, None
         if settings is not None:
-            before, monotonic = find_condition(wishes.status.conditions, _ARMED) or {}, self._context.clock.monotonic()
+            before, monotonic = find_condition(view.status.conditions, _ARMED) or {}, self._context.clock.monotonic()
             node, was_armed = found.node.head, before.get("status") == "True"
             record.heartbeat = beat = heard(record.heartbeat, node, was_armed=was_armed, now=now, monotonic=monotonic)
             condition, again = armed_condition(settings, node, before, now, scans_for=beat.valid_until - monotonic)
         arming = plan_arming(settings, found.node.head, spent=in_force or left_over)
-        if arming is not None and self._access.cluster_paused(key.namespace, wishes.spec.cluster_name):
+        if arming is not None and self._access.cluster_paused(key.namespace, view.spec.cluster_name):
             again = _RETRY
         elif arming is not None:
             try:
                 async with found.link.turn() as client, asyncio.timeout(_WRITE_SECONDS):
                     await _arm(client, found, arming)
             except (ConflictError, AlreadyExistsError):
-                # A heartbeat has changed the Node's version, and wakes nobody.
+                # A heartbeat has changed the Node's version. Heartbeats cause no run, so it is retried after a delay.
                 again = 1.0
             except NotLeaderError:
                 raise
             except (FivespotError, TimeoutError) as error:
                 condition, again = None if in_force else _failure(error), _RETRY
-        return await self._report(obj, wishes, condition, again)
+        return await self._report(obj, view, condition, again)
 
     async def _record(self, obj: Object, emergency: Emergency) -> Object:
         patch = merge_patch({"metadata": {"annotations": {ANNOTATION_EMERGENCY: emergency.encode()}}}, obj.head)
@@ -206,9 +206,11 @@ class EmergencyReconciler:
             self._drains.child("error" if failed else outcome).observe(seconds)
 
     async def _report(
-        self, obj: Object, wishes: Wishes, condition: Condition | None, again: float | None = None
+        self, obj: Object, view: WorkloadView, condition: Condition | None, again: float | None = None
     ) -> Result:
-        await self._reporter.write(obj, wishes.status, [condition] if condition else [], [_ARMED])
+        await self._reporter.write(
+            obj, self.records.of(obj).status, view.status, [condition] if condition else [], [_ARMED]
+        )
         return Result(requeue_after=again)
 
     def _without_access(self) -> Iterable[tuple[tuple[str, ...], float]]:
@@ -229,7 +231,7 @@ async def _arm(client: Client, found: WorkloadNode, arming: Arming) -> None:
         with suppress(NotFoundError):
             stored = await client.get(CONFIG_MAPS, key)
     if arming.settings is not None:
-        # With the Node goes our access, so the garbage collector has to remove it.
+        # The Node owns the ConfigMap, so the garbage collector removes it: we may have no access once the Node is gone.
         owner = owner_reference(NODES, node, controller=False, block=False)
         metadata = {"name": key.name, "namespace": key.namespace, "labels": _LABELS, "ownerReferences": [owner]}
         body = {"metadata": metadata, "data": {agent.SETTINGS_KEY: arming.settings.toml}}

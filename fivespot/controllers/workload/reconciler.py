@@ -11,7 +11,8 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from fivespot.api import ConditionType, Reason
-from fivespot.controllers.scheduledmachine import KATA_PATHS, read_pause
+from fivespot.lending.child_kinds import KATA_PATHS
+from fivespot.lending.pause import read_pause
 from fivespot.runtime import (
     DONE,
     Condition,
@@ -21,21 +22,21 @@ from fivespot.runtime import (
     Key,
     NotFoundError,
     Object,
+    Records,
     Result,
     merge_patch,
 )
 from fivespot.runtime.errors import NotLeaderError
+from fivespot.runtime.status_writer import StatusRecord
 
 from .access import WorkloadAccess
 from .conditions import Problem, Reporter, describe
 from .kata import KataCopies
 from .links import Link, NoTurn
 from .nodes import NODES, node_spec
-from .returns import LastNodes
+from .returns import LastNodes, Lingering
 from .taints import plan_taints
-from .wishes import Kata, SecretRef, Spec, Wishes, read_wishes
-
-__all__ = ["build"]
+from .view import Kata, SecretRef, Spec, WorkloadView, read_workload_view
 
 _REACHABLE: Final = ConditionType.CHILD_CLUSTER_REACHABLE
 _TAINTED: Final = ConditionType.NODE_TAINTED
@@ -51,9 +52,15 @@ _WRITERS: Final = 8
 
 def build(access: WorkloadAccess) -> Controller:
     reconciler = WorkloadReconciler(access)
-    controller = access.controller("workload", reconciler, records=reconciler.last_nodes.records)
+    controller = access.controller("workload", reconciler, records=reconciler.records)
     access.watch_inputs(controller)
     return controller
+
+
+@dataclass(slots=True)
+class _Record:
+    last_node: Lingering = field(default_factory=Lingering)
+    status: StatusRecord = field(default_factory=StatusRecord)
 
 
 @dataclass(slots=True)
@@ -75,9 +82,10 @@ class WorkloadReconciler:
     def __init__(self, access: WorkloadAccess) -> None:
         self._access = access
         self._context = access.context
-        self.last_nodes = LastNodes(access)
+        self.records = Records(_Record)
+        self._last_nodes = LastNodes(access)
         self._copies = KataCopies(access)
-        self._reporter = Reporter(access.context)
+        self._reporter = Reporter(access.context, access.scheduled_machines.get)
         self._writers = asyncio.Semaphore(_WRITERS)
 
     async def reconcile(self, key: Key) -> Result:
@@ -85,12 +93,13 @@ class WorkloadReconciler:
         if obj is None:
             self._access.disconnect(key)
             return DONE
-        wishes, report = read_wishes(obj), _Report()
-        spec = wishes.spec
+        view, report = read_workload_view(obj), _Report()
+        spec = view.spec
         has_machine = self._access.machine_of(obj) is not None
-        # Access outlasts the last field that needs it, so that what that field did to the Node can be undone.
-        # It keeps the kubeconfig that was judged: a spec without such fields stands for no right on the default one.
-        judged = self._access.kubeconfig_of(key) or wishes.status.kubeconfig
+        # Access stays after the last field that needs it is removed, so that its changes to the Node can be undone.
+        # It keeps the kubeconfig that admission has checked: the author of a spec without such fields was not checked
+        # for the right to the default one.
+        judged = self._access.kubeconfig_of(key) or view.status.kubeconfig
         if (kubeconfig := spec.secret if spec.needs_access else judged if has_machine else None) is not None:
             link = await self._connect(obj, spec, kubeconfig, report)
             report.kubeconfig = self._access.kubeconfig_of(key) or judged
@@ -98,8 +107,8 @@ class WorkloadReconciler:
             link = None
             self._access.disconnect(key)
             report.absent.append(_REACHABLE)
-        report.absent += [type_ for type_, wish in ((_TAINTED, spec.node_taints), (_KATA, spec.kata)) if not wish]
-        look_again = self._last_node(obj, wishes, link, report)
+        report.absent += [type_ for type_, asked in ((_TAINTED, spec.node_taints), (_KATA, spec.kata)) if not asked]
+        look_again = self._last_node(obj, view, link, report)
         try:
             if self._may_act(obj, spec, report):
                 if spec.kata is not None:
@@ -111,17 +120,17 @@ class WorkloadReconciler:
                         link.drop_source(key)
                     await self._taints(obj, spec, report)
         except NoTurn:
-            await self._write(obj, wishes, report)
+            await self._write(obj, view, report)
             raise
-        await self._write(obj, wishes, report)
+        await self._write(obj, view, report)
         return Result(
             requeue_after=min((each for each in (report.again, look_again) if each is not None), default=None)
         )
 
-    def _last_node(self, obj: Object, wishes: Wishes, link: Link | None, report: _Report) -> float | None:
+    def _last_node(self, obj: Object, view: WorkloadView, link: Link | None, report: _Report) -> float | None:
         """Report whether the last Node is back; return the seconds after which to look again."""
-        seen = self.last_nodes.look(obj, wishes, link)
-        report.last_node = None if seen.passed_on else wishes.status.last_node
+        seen = self._last_nodes.look(obj, view, link, self.records.of(obj).last_node)
+        report.last_node = None if seen.passed_on else view.status.last_node
         if seen.condition is not None:
             report.conditions.append(seen.condition)
         elif seen.known or (report.no_access is not None and report.no_access.reason == Reason.CLUSTER_NOT_FOUND):
@@ -149,7 +158,7 @@ class WorkloadReconciler:
                 return link
             status = link.nodes.status
             if status.error_since is None:
-                # A cache that has ended reports nothing any more.
+                # The first list has a time limit, because a cache that has stopped would never report an error.
                 left = link.since + _FIRST_LIST - self._context.clock.monotonic()
                 if left <= 0:
                     raise Problem(*describe(None, "list and watch Nodes"))
@@ -205,7 +214,8 @@ class WorkloadReconciler:
                     async with found.link.turn() as client, asyncio.timeout(_PATCH_SECONDS):
                         await client.patch(NODES, node.key, merge_patch(plan.patch, node.head))
             except (ConflictError, NotFoundError):
-                # A heartbeat has changed the version, and wakes nobody.
+                # A heartbeat has changed the Node's version. Heartbeats cause no run, so the patch is retried after a
+                # delay.
                 report.again = 1.0
                 return
             except NotLeaderError:
@@ -216,11 +226,12 @@ class WorkloadReconciler:
         if spec.node_taints or condition.status == "False":
             report.conditions.append(condition)
 
-    async def _write(self, obj: Object, wishes: Wishes, report: _Report) -> None:
-        kata_hash = wishes.status.kata_hash
-        if wishes.spec.kata is None or wishes.spec.bootstrap_spec.kind not in KATA_PATHS:
+    async def _write(self, obj: Object, view: WorkloadView, report: _Report) -> None:
+        kata_hash = view.status.kata_hash
+        if view.spec.kata is None or view.spec.bootstrap_spec.kind not in KATA_PATHS:
             kata_hash = None
         elif self._access.secrets[obj.head.namespace].synced:
             kata_hash = self._copies.hash_of(obj)
         fields = {"kata_hash": kata_hash, "kubeconfig": report.kubeconfig, "last_node": report.last_node}
-        await self._reporter.write(obj, wishes.status, report.conditions, report.absent, **fields)
+        record = self.records.of(obj).status
+        await self._reporter.write(obj, record, view.status, report.conditions, report.absent, **fields)

@@ -16,7 +16,9 @@ from fivespot._deprecated import keep_old_names
 from fivespot.api import ApiModel
 from fivespot.contract import UNREADABLE_PATIENCE, CalendarEnd, Resolution, Resolved, Unreadable, Unresolved
 from fivespot.runtime.crd import Column
+from fivespot.runtime.telemetry import EventNote
 
+from . import events
 from .almanac import Almanac
 from .context import SCHEDULES, Context, Index, Poller, Selection
 from .controller import build_controller
@@ -27,7 +29,7 @@ from .overrides import OVERRIDDEN, Override, OverrideOutcome, OverrideRecord, ap
 from .rbac import rbac_manifests, rbac_rules
 from .spec_types import Instant
 from .status import DECISION_FAILED, INVALID_SPEC, broken_status, decided_status
-from .verdict import EventNote, NoVerdict, SpecError, Verdict
+from .verdict import NoVerdict, SpecError, Verdict
 
 __all__ = [
     "DECISION_FAILED",
@@ -69,4 +71,4 @@ __all__ = [
 ]
 
 
-keep_old_names(__name__)
+keep_old_names(__name__, Note=events.Note)

@@ -5,16 +5,15 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
 from fivespot.runtime import EventRecorder, Object, ObjectRef, Resource
 from fivespot.runtime.objects import field_writer, parse_rfc3339, replace
+from fivespot.runtime.telemetry import EventNote
 
 from .overrides import OVERRIDE_STARTED
-from .verdict import EventNote
-
-__all__ = ["ScheduleEvents", "with_setter", "with_switch"]
 
 _BACKLOG: Final = 4096
 """The most events that are kept back."""
@@ -83,3 +82,13 @@ def with_setter(note: EventNote, answer: Object | None) -> EventNote:
         body, "spec", "overrides"
     )
     return note if writer is None else replace(note, message=f"{note.message}; {writer}")
+
+
+@dataclass(frozen=True, slots=True)
+class Note:
+    """Deprecated: an ``EventNote`` that takes positional arguments, and is a warning by default."""
+
+    reason: str
+    message: str
+    once: str
+    warning: bool = True

@@ -11,8 +11,6 @@ from fivespot.runtime.status_writer import StatusRecord
 from .decider import DecisionFailure, PreparedSpec
 from .verdict import Verdict
 
-__all__ = ["Decision", "ObjectState"]
-
 DECISION_SECONDS: Final = 60.0
 """Seconds for which a decision serves later runs, such as those that a write by somebody else causes."""
 _UNPREPARED: Final = PreparedSpec("", 0, failure=DecisionFailure("", "the spec has not been read yet"))
@@ -27,7 +25,7 @@ class Decision:
     at: datetime
     verdict: Verdict
 
-    def holds(self, prepared: PreparedSpec, now: datetime) -> bool:
+    def applies(self, prepared: PreparedSpec, now: datetime) -> bool:
         """Whether the verdict would be the same now: the spec is the same, and no instant of change has passed."""
         ends = [instant for instant in (self.verdict.until, self.verdict.again) if instant is not None]
         return (

@@ -7,12 +7,10 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Final, TypeAlias
 
-from . import checks, crd_checks, invariants, surroundings
+from . import boundary_checks, checks, crd_checks, invariants, surroundings
 from .harness import Harness
 from .history import Observation
 from .invariants import check_histories
-
-__all__ = ["RULES", "Check", "CheckPhase", "ConformanceRule"]
 
 Check: TypeAlias = Callable[[Harness], Awaitable[str | None]]
 """Checks one provider; returns a remark or None, raises ViolationError or InconclusiveError."""
@@ -142,7 +140,7 @@ RULES: Final = (
         "C8",
         "Requeue for the instant itself rather than the next poll, and announce it in status.nextTransitionTime.",
         CheckPhase.LIVE,
-        checks.check_boundary,
+        boundary_checks.check_boundary,
     ),
     ConformanceRule(
         "first-write",

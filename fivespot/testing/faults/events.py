@@ -9,12 +9,10 @@ from typing import Any, Literal
 import msgspec
 
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
-from fivespot.apiserver.json_codec import decode_json
+from fivespot.apiserver.protocol.json_codec import decode_json
 
 from .answers import Fail
 from .streams import EditedStream
-
-__all__ = ["Duplicate", "EndMarker", "LoseEvents", "NoBookmarks", "Stale"]
 
 _INITIAL_END = "k8s.io/initial-events-end"
 

@@ -18,7 +18,7 @@ from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.machines import MACHINE, machine
 from support.measurements import lasting_tasks, resident_bytes, tasks
-from support.scenario import MACHINES
+from support.rig import MACHINES
 
 EACH = 3
 """Machines per kind that comes and goes."""
@@ -113,7 +113,6 @@ def one_round(
 
 @pytest.mark.server
 @pytest.mark.slow
-@pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     ("count", "machines"),
     [pytest.param(4, 40, id="four"), pytest.param(20, 440, id="twenty", marks=pytest.mark.long)],

@@ -21,7 +21,7 @@ from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.machines import MACHINE, machine
 from support.measurements import lasting_tasks, tasks
-from support.scenario import CHILDREN, MACHINES
+from support.rig import CHILDREN, MACHINES
 
 pytestmark = pytest.mark.first
 
@@ -161,7 +161,6 @@ def works(plane: ControlPlane, since: int, seconds: float) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     ("restarts", "each"),
     [

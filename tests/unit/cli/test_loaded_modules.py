@@ -8,18 +8,20 @@ import importlib.util
 import json
 import os
 import re
+import subprocess
 import sys
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from typing import Any
 
 import aiohttp
+import pytest
 import yaml
 
 from fivespot.apiserver import ApiRequest, ApiServer, HttpListener, kubeconfig, write_kubeconfig
 from fivespot.cli.crds.definitions import definitions
+from support.busy_machine import HANG_SECONDS
 
-PATIENCE = 60.0
 MAPS = "/api/v1/namespaces/default/configmaps"
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 MACHINES = "/apis/5spot.finos.org/v1beta1/namespaces/default/scheduledmachines"
@@ -99,7 +101,7 @@ class Process:
 
 @contextlib.asynccontextmanager
 async def running(server: ApiServer, code: str, folder: Path) -> AsyncIterator[Process]:
-    async with HttpListener(server) as front, asyncio.timeout(PATIENCE):
+    async with HttpListener(server) as front, asyncio.timeout(HANG_SECONDS):
         file = folder / "kubeconfig"
         write_kubeconfig(file, kubeconfig(front.url, token="secret"))
         environ = {name: value for name, value in os.environ.items() if not name.startswith(("OTEL_", "KUBERNETES_"))}
@@ -192,6 +194,18 @@ async def test_a_manager_that_has_done_everything_once_loads_what_it_uses(tmp_pa
             modules = await program.modules()
     assert "pydantic" in modules
     assert loaded(modules, NEVER) == {}
+
+
+@pytest.mark.parametrize(
+    ("commands", "unneeded"),
+    [
+        (("report", "tree"), {"pydantic", "fivespot.controllers", "fivespot.forecast"}),
+        (("hold", "why"), {"fivespot.providers.sdk", "fivespot.controllers.scheduledmachineset"}),
+    ],
+)
+def test_daily_commands_load_what_they_use(commands: tuple[str, ...], unneeded: set[str]) -> None:
+    code = _LISTED_AT_EXIT + "".join(f"import fivespot.cli.{name}.command\n" for name in commands)
+    assert not unneeded & set(subprocess.check_output([sys.executable, "-c", code], text=True).split())
 
 
 def test_the_names_of_refused_modules_are_those_of_modules() -> None:

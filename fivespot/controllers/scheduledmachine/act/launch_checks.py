@@ -12,6 +12,7 @@ from datetime import timedelta
 from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, Reason
+from fivespot.controllers.redact import conceal
 from fivespot.runtime import (
     DONE,
     AlreadyExistsError,
@@ -29,17 +30,14 @@ from fivespot.runtime.errors import BadRequestError
 from ..decide.children import build_embedded, build_machine, source_of
 from ..decide.launchable import check_due, launch_inputs
 from ..decide.run import Run
-from ..decide.step_errors import REFUSALS, is_over_quota, refusal, taints_differ, taints_refused
+from ..decide.step_errors import REFUSALS, RefusedStep, is_over_quota, refusal, taints_differ, taints_refused
 from ..observe.informers import MachineInformers
 from ..observe.record import Record
-from ..observe.redact import conceal
-from ..observe.snapshot import Slot
+from ..observe.snapshot import ChildRole
 from ..observe.spec import SpecView
 from ..observe.stored_status import LaunchCheck
 from ..observe.world import machine_resource, template_resources
 from .create import together
-
-__all__ = ["LANES", "LaunchChecks"]
 
 LANES: Final = (Key("", "launch-check-1"), Key("", "launch-check-2"))
 """The keys under which checks run, one at a time each."""
@@ -90,22 +88,22 @@ class LaunchChecks:
 
     def schedule(self, run: Run) -> float | None:
         """Queue the machine's check if it is due; otherwise return the seconds until it is, if ever."""
-        key, (s, plan) = run.obj.key, run.decided
+        key, (snapshot, plan) = run.obj.key, run.decided
         if self._dry_run or key in self._running:
             return None
         last = self._leading_since if run.record.launch_checked is None else run.record.launch_checked
-        due = check_due(s, plan, s.now - timedelta(seconds=s.monotonic - last))
-        if due is None or due > s.now:
+        due = check_due(snapshot, plan, snapshot.now - timedelta(seconds=snapshot.monotonic - last))
+        if due is None or due > snapshot.now:
             self.withdraw(key)
-            return None if due is None else (due - s.now).total_seconds() + 0.001
-        occupied = plan.machine is not None or bool(s.ours)
+            return None if due is None else (due - snapshot.now).total_seconds() + 0.001
+        occupied = plan.machine is not None or bool(snapshot.ours)
         self._waiting.setdefault(key.namespace, {})[key] = _Request(
-            s.head.uid,
-            s.head.generation,
-            s.spec,
-            launch_inputs(s),
-            s.world.capi.version,
-            s.kubernetes_version,
+            snapshot.head.uid,
+            snapshot.head.generation,
+            snapshot.spec,
+            launch_inputs(snapshot),
+            snapshot.world.capi.version,
+            snapshot.kubernetes_version,
             occupied,
         )
         for lane in LANES:
@@ -123,15 +121,17 @@ class LaunchChecks:
         self._running.add(key)
         try:
             async with asyncio.timeout(_SECONDS):
-                condition = await self._check(key, request)
+                check = await self._check(key, request)
         except (FivespotError, TimeoutError) as error:
-            condition = _failed(str(error) or f"a dry run was not answered within {_SECONDS:g} s")
+            check = LaunchCheck(
+                request.inputs, _failed(str(error) or f"a dry run was not answered within {_SECONDS:g} s")
+            )
         finally:
             self._running.discard(key)
         obj = self._informers.scheduled_machines.get(key)
-        if condition is not None and obj is not None and obj.head.uid == request.uid:
+        if check is not None and obj is not None and obj.head.uid == request.uid:
             record = self._records.of(obj)
-            record.launch_check, record.launch_checked = LaunchCheck(request.inputs, condition), self._clock.monotonic()
+            record.launch_check, record.launch_checked = check, self._clock.monotonic()
         self._enqueue(key, 0.0)
         if self._waiting:
             self._enqueue(lane, 0.0)
@@ -143,28 +143,29 @@ class LaunchChecks:
         if requests is not None and requests.pop(key, None) is not None and not requests:
             del self._waiting[key.namespace]
 
-    async def _check(self, key: Key, request: _Request) -> Condition | None:
+    async def _check(self, key: Key, request: _Request) -> LaunchCheck | None:
         """Return the result; None if the spec or the kinds have changed since the request."""
         obj = self._informers.scheduled_machines.get(key)
         machines = machine_resource(self._informers, request.capi_version)
         templates = template_resources(self._informers, request.spec)
         if obj is None or (obj.head.uid, obj.head.generation) != (request.uid, request.generation):
             return None
-        if machines is None or len(templates) < len(Slot):
+        if machines is None or len(templates) < len(ChildRole):
             return None
         body, known_hash = source_of(obj), request.spec.template_hash
         machine = build_machine(body, machines.version, known_hash=known_hash, kubernetes=request.kubernetes_version)
         embedded = {
-            slot: build_embedded(body, slot.field, known_hash=known_hash, kata=request.spec.kata) for slot in Slot
+            role: build_embedded(body, role.field, known_hash=known_hash, kata=request.spec.kata) for role in ChildRole
         }
-        runs = [(slot.field, templates[slot], built) for slot, built in embedded.items()]
+        runs = [(role.field, templates[role], built) for role, built in embedded.items()]
         found = await together(self._try(*run, request) for run in (*runs, ("", machines, machine)))
-        # A refusal says more than an outage.
-        return min(filter(None, found), key=lambda condition: condition.status != "False", default=_PASSED)
+        # If one dry run is refused and another cannot be sent, the refusal is reported.
+        passed = LaunchCheck(request.inputs, _PASSED)
+        return min(filter(None, found), key=lambda check: check.condition.status != "False", default=passed)
 
     async def _try(
         self, field: str, resource: Resource, body: Mapping[str, Any], request: _Request
-    ) -> Condition | None:
+    ) -> LaunchCheck | None:
         """Send one dry run, and return what is wrong.
 
         :param field: the template in the spec; "" for the Machine.
@@ -177,17 +178,16 @@ class LaunchChecks:
         except ApiError as error:
             if request.occupied and is_over_quota(error):
                 return None
-            return _refused(field, resource, error, conceal(error, body).message if field else error.message)
+            message = conceal(error, body).message if field else error.message
+            return _refused(request.inputs, field, resource, error, message)
         if not field and taints_differ(body, answer.decode()):
-            return Condition(
-                ConditionType.LAUNCHABLE, "False", Reason.NODE_TAINTS_UNSUPPORTED, taints_refused().message
-            )
+            return _not_launchable(request.inputs, taints_refused())
         return None
 
 
-def _refused(field: str, resource: Resource, error: ApiError, message: str) -> Condition:
+def _refused(inputs: str, field: str, resource: Resource, error: ApiError, message: str) -> LaunchCheck:
     if not isinstance(error, REFUSALS):
-        return _failed(f"{error.request}: {message}")
+        return LaunchCheck(inputs, _failed(f"{error.request}: {message}"))
     refused = refusal(error, Reason.DRY_RUN_REFUSED, message)
     if isinstance(error, BadRequestError) and _STRICT in error.message:
         # The server names fields here and quotes no value.
@@ -200,8 +200,13 @@ def _refused(field: str, resource: Resource, error: ApiError, message: str) -> C
                 f"{where}: {resource.kind} ({resource.api_version}) has {unknown}; the machine is created without it: "
                 f"correct the name, see kubectl explain {resource.plural}.spec --api-version={resource.api_version}"
             )
-            return Condition(ConditionType.LAUNCHABLE, "False", Reason.UNKNOWN_FIELDS, text)
-    return Condition(ConditionType.LAUNCHABLE, "False", refused.reason, refused.message)
+            refused = RefusedStep(Reason.UNKNOWN_FIELDS, text, stalled=False)
+    return _not_launchable(inputs, refused)
+
+
+def _not_launchable(inputs: str, refused: RefusedStep) -> LaunchCheck:
+    condition = Condition(ConditionType.LAUNCHABLE, "False", refused.reason, refused.message)
+    return LaunchCheck(inputs, condition, refused.request)
 
 
 def _failed(message: str) -> Condition:

@@ -8,38 +8,26 @@ import msgspec
 
 from fivespot.api import Phase
 from fivespot.contract import EffectiveVerdict
+from fivespot.lending.cluster_api import MachineView
 from fivespot.lending.controls import Want
+from fivespot.lending.status import RefusedRequest
 from fivespot.runtime import Head
 from fivespot.runtime.telemetry import EventNote
 
-from ..observe.cluster_api import MachineView
-from ..observe.snapshot import Child, Question, Slot
+from ..observe.snapshot import Child, ChildRole, Question
 from ..observe.stored_status import ReplacementCount
 from .step_errors import RefusedStep
-
-__all__ = [
-    "CreateChildren",
-    "CreateReleasingMachine",
-    "DeleteChildren",
-    "DeleteMachine",
-    "DropFinalizer",
-    "PatchMachine",
-    "Plan",
-    "Step",
-    "StepResults",
-    "Want",
-]
 
 
 class CreateChildren(msgspec.Struct, frozen=True):
     """Create the missing children: the bootstrap object, the Machine, then the infrastructure object.
 
-    :param slots: the children to create; the others exist and are reused.
+    :param roles: the children to create; the others exist and are reused.
     :param rehearse: send the Machine with ``dryRun=All`` before anything else (it has taints).
     :param machine: the Machine, if an earlier attempt got that far.
     """
 
-    slots: tuple[Slot, ...]
+    roles: tuple[ChildRole, ...]
     rehearse: bool
     machine: MachineView | None = None
 
@@ -110,7 +98,7 @@ class StepResults(msgspec.Struct):
     """
 
     machine: MachineView | None = None
-    children: dict[Slot, Child] = msgspec.field(default_factory=dict)
+    children: dict[ChildRole, Child] = msgspec.field(default_factory=dict)
     refused: RefusedStep | None = None
     failure: Exception | None = None
     unprepared: RefusedStep | None = None
@@ -133,6 +121,7 @@ class Plan(msgspec.Struct, frozen=True):
     :param repeated: the failure was reported before, perhaps with another message.
     :param undecided: nothing could be concluded about the machine; status keeps its last known state.
     :param why_waiting: the reason why a quiet plan waits.
+    :param refused: the request whose refusal phase Error reports.
     """
 
     want: Want
@@ -162,3 +151,4 @@ class Plan(msgspec.Struct, frozen=True):
     repeated: bool = False
     undecided: bool = False
     why_waiting: str = ""
+    refused: RefusedRequest | None = None

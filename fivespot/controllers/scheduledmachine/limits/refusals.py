@@ -4,17 +4,15 @@ from __future__ import annotations
 
 import re
 
+from fivespot.lending.controls import Want
 from fivespot.runtime import Random
 from fivespot.runtime.objects import replace
 
 from ..decide.decision import wanted
-from ..decide.plan import Want
 from ..decide.step_errors import RefusedStep
 from ..observe.record import Record
 from ..observe.snapshot import Refusal, Snapshot
 from ..timings import Timings
-
-__all__ = ["fingerprint", "note_refusal", "outdate_refusal", "with_refusal"]
 
 _OUTDATED = ""
 """The fingerprint that equals no other."""
@@ -22,10 +20,14 @@ _VARYING = re.compile(r"(?<![A-Za-z-])[A-Za-z-]*[0-9](?:[0-9A-Za-z-]|[.:](?=[0-9
 """Counters, times and ids of requests: words with a digit in them."""
 
 
-def with_refusal(record: Record, s: Snapshot) -> Snapshot:
+def with_refusal(record: Record, snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with the last refusal, if nothing relevant has changed since."""
     refusal = record.refusal[0] if record.refusal is not None else None
-    return replace(s, refusal=refusal) if refusal is not None and refusal.fingerprint == fingerprint(s) else s
+    return (
+        replace(snapshot, refusal=refusal)
+        if refusal is not None and refusal.fingerprint == fingerprint(snapshot)
+        else snapshot
+    )
 
 
 def note_refusal(
@@ -50,7 +52,8 @@ def note_refusal(
         if _VARYING.sub("#", before.message) == _VARYING.sub("#", message):
             message = before.message
     seconds = timings.refusal_delay(attempt) * (1 + rng.uniform(-timings.refusal_jitter, timings.refusal_jitter))
-    refusal = Refusal(print_, attempt, monotonic + seconds, refused.reason, message, refused.stalled, optional, cause)
+    due = monotonic + seconds
+    refusal = Refusal(print_, attempt, due, refused.reason, message, refused.stalled, optional, cause, refused.request)
     record.refusal = (refusal, want)
     return refusal
 
@@ -65,17 +68,17 @@ def outdate_refusal(record: Record, want: Want) -> None:
         record.refusal = (replace(record.refusal[0], fingerprint=_OUTDATED), want)
 
 
-def fingerprint(s: Snapshot) -> str:
+def fingerprint(snapshot: Snapshot) -> str:
     """Return everything watched that could make the next try of a refused step end differently."""
-    world = s.world
+    world = snapshot.world
     children = sorted((str(c.group_kind), c.head.uid, c.deleting, c.ours) for c in world.children)
     machine = (world.machine.head.uid, world.machine.deleting) if world.machine else None
     # The schedule matters only where it decides, so that it cannot end a back-off by flapping.
-    _, want = wanted(s)
+    _, want = wanted(snapshot)
     parts = (
-        s.head.uid,
-        s.head.generation,
-        s.head.deleting,
+        snapshot.head.uid,
+        snapshot.head.generation,
+        snapshot.head.deleting,
         world.capi,
         world.cluster,
         world.templates,

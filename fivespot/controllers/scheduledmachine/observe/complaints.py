@@ -9,14 +9,12 @@ from typing import Any, Final
 import msgspec
 
 from fivespot.contract import clean
+from fivespot.controllers.redact import conceal_text
 from fivespot.runtime import Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import UNDECODABLE
 
-from .redact import conceal_text
 from .snapshot import Complaint
-
-__all__ = ["read_complaint"]
 
 _LIMIT: Final = 400
 _FAILURE: Final = re.compile("Error|Fail|Invalid|Missing|NotFound")
@@ -69,9 +67,9 @@ def read_complaint(obj: Object) -> Complaint:
     unmet = [c for part in parts for c in part.conditions or () if c.status != "True" and c.type != "Paused"]
     failures = [part.failure_message for part in parts if part.failure_message]
     failures += [_words(c) for c in unmet if c.severity == "Error" or _FAILURE.search(c.reason)]
-    said = failures or [_words(c) for c in unmet if c.message]
+    messages = failures or [_words(c) for c in unmet if c.message]
     embedded: Mapping[str, Any] = {"spec": reported.spec}
-    text = clean(conceal_text(said[0], embedded), _LIMIT) if said else ""
+    text = clean(conceal_text(messages[0], embedded), _LIMIT) if messages else ""
     removing = any(_REMOVAL.match(c.reason) for c in unmet)
     return Complaint(text, failed=bool(failures), removing=removing, hostless=_hostless(reported.spec))
 

@@ -7,6 +7,8 @@ from functools import partial
 
 from fivespot.api import names
 from fivespot.contract import SCHEDULE_PROJECTION
+from fivespot.lending.cluster_api import CLUSTER, CLUSTER_KIND, MACHINE, MACHINE_KIND, machine_version
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import (
     Cache,
     Change,
@@ -15,17 +17,15 @@ from fivespot.runtime import (
     GroupKind,
     Informer,
     Key,
-    KindAbsent,
     KindUnknown,
     Object,
     Resource,
     not_written_by,
 )
-from fivespot.runtime.cache.dynamic_informers import DynamicInformers, Opened
+from fivespot.runtime.cache.dynamic_informers import DynamicInformers, KindFacts, Opened
 from fivespot.runtime.cache.informer import Subscription
 from fivespot.runtime.objects import KindState
 
-from .cluster_api import CLUSTER, MACHINE
 from .protocols import NamedKind
 from .servers import ServerUsers
 from .sources import (
@@ -41,12 +41,6 @@ from .sources import (
     schedule_changed,
     schedule_value,
 )
-from .spec import SCHEDULED_MACHINES
-from .world import CLUSTER_KIND, MACHINE_KIND, machine_version
-
-__all__ = ["MachineInformers"]
-
-KindInfo = KindState | KindAbsent | KindUnknown
 
 
 class MachineInformers:
@@ -72,13 +66,16 @@ class MachineInformers:
         self._machines: Informer | None = None
         self._clusters: Informer | None = None
         self._outages: dict[tuple[str, str | None], str] = {}
-        self._schedules = DynamicInformers(cache, SCHEDULE_PROJECTION, self._schedule_changed, self._kind_changed)
-        self._children = DynamicInformers(cache, CHILDREN, self._child_changed, self._kind_changed)
-        self.servers = ServerUsers(self.scheduled_machines, lambda: self._machines, self._child_informers, enqueue)
-        # The facts of the kinds that decisions rest on; each entry is removed with the last machine that names the
-        # kind.
-        self._required: dict[GroupKind, KindInfo] = {}
-        self._held: dict[GroupKind, Subscription] = {}
+        self._schedules = DynamicInformers(
+            partial(cache.informer, projection=SCHEDULE_PROJECTION), self._schedule_changed, self._kind_changed
+        )
+        self._children = DynamicInformers(
+            partial(cache.informer, projection=CHILDREN), self._child_changed, self._kind_changed
+        )
+        self.servers = ServerUsers(self.scheduled_machines, lambda: self._machines, self._children.informers, enqueue)
+        # The definitions as decisions last saw them, until no machine names the kind any more.
+        self._required: dict[GroupKind, KindFacts] = {}
+        self._groups: dict[GroupKind, Subscription] = {}
 
     # What an evaluation reads --------------------------------------------------------------------------------------
 
@@ -90,12 +87,13 @@ class MachineInformers:
     def clusters(self) -> Informer | None:
         return self._clusters
 
-    def lookup(self, gk: GroupKind) -> KindInfo:
+    def lookup(self, gk: GroupKind) -> KindFacts:
         return self._kinds.lookup(gk)
 
     def in_group(self, group: str) -> tuple[KindState, ...] | KindUnknown:
         if group in names.BOOTSTRAP_GROUPS or group in names.INFRASTRUCTURE_GROUPS:
-            # Searched although no machine names them. Other groups are held by the machines that do.
+            # These groups are searched for leftovers even if no machine names them. Others are watched only while one
+            # does.
             self._kinds.watch_group(group)
         return self._kinds.in_group(group)
 
@@ -119,8 +117,8 @@ class MachineInformers:
         if isinstance(state, KindState) and state.usable and state.namespaced:
             self._schedules.open(schedule, state)
         for named in children:
-            if named.group_kind not in self._held:
-                self._held[named.group_kind] = self._kinds.hold_group(named.group_kind.group)
+            if named.group_kind not in self._groups:
+                self._groups[named.group_kind] = self._kinds.hold_group(named.group_kind.group)
             state = self._required[named.group_kind] = self._kinds.lookup(named.group_kind)
             usable = isinstance(state, KindState) and state.established and state.served
             if isinstance(state, KindState) and usable and self._children.get(named.group_kind) is None:
@@ -193,9 +191,6 @@ class MachineInformers:
         self._machines.subscribe(self.servers.object_changed)
         return self._machines
 
-    def _child_informers(self) -> Iterable[Informer]:
-        return [opened.informer for kind in self._children.kinds() if (opened := self._children.get(kind))]
-
     def _open_clusters(self, resource: Resource) -> Informer:
         self._clusters = self._cache.informer(resource, projection=CLUSTER)
         return self._clusters
@@ -226,8 +221,8 @@ class MachineInformers:
             self._enqueue(key, 0.0)
 
     def _group_changed(self, group: str) -> None:
-        self._schedules.refresh(group)
-        self._children.refresh(group)
+        self._schedules.close_gone(self._kinds.lookup)
+        self._children.close_gone(self._kinds.lookup)
         if group == names.CLUSTER_API_GROUP:
             self.enqueue_all()
         for group_kind, before in list(self._required.items()):
@@ -248,7 +243,7 @@ class MachineInformers:
         A run may be under way while its object is deleted or edited, and requires the kinds of the old one again.
         """
         opened = {*self._schedules.kinds(), *self._children.kinds()}
-        self._close([group_kind for group_kind in {*self._required, *self._held} if group_kind not in opened])
+        self._close([group_kind for group_kind in {*self._required, *self._groups} if group_kind not in opened])
 
     def _close(self, kinds: Iterable[GroupKind]) -> None:
         for group_kind in kinds:
@@ -256,5 +251,5 @@ class MachineInformers:
                 self._schedules.close(group_kind)
                 self._children.close(group_kind)
                 self._required.pop(group_kind, None)
-                if (held := self._held.pop(group_kind, None)) is not None:
-                    held.close()
+                if (subscription := self._groups.pop(group_kind, None)) is not None:
+                    subscription.close()

@@ -9,6 +9,7 @@ import msgspec
 
 from fivespot.api import ConditionType, Reason
 from fivespot.lending.controls import Want
+from fivespot.lending.status import text_at
 from fivespot.runtime import find_condition
 
 from .stored_status import StoredStatus
@@ -19,12 +20,14 @@ class TakenBack(msgspec.Struct, frozen=True):
 
     :param at_once: it leaves no grace.
     :param limited: the administrator's limit on deletions applies.
+    :param by: the name of the ScheduledMachine that has it.
     """
 
     words: str
     until: datetime | None = None
     at_once: bool = False
     limited: bool = False
+    by: str = ""
 
 
 class Others(msgspec.Struct, frozen=True):
@@ -47,12 +50,13 @@ ALONE: Final = Others()
 def reported_others(stored: StoredStatus) -> Others:
     """Return the others as status reports them, for a reader that sees one ScheduledMachine alone."""
 
-    def said(type_: str, reason: str) -> str:
+    def message_of(type_: str, reason: str) -> str:
         found = find_condition(stored.raw.get("conditions"), type_) or {}
         return str(found.get("message", "")) if found.get("reason") == reason else ""
 
-    taken_back = said(ConditionType.SCHEDULED, Want.TAKEN_BACK)
+    taken_back = message_of(ConditionType.SCHEDULED, Want.TAKEN_BACK)
     at_once = stored.raw.get("nextCleanup") is None
-    in_use = said(ConditionType.RECONCILING, Reason.WAITING_FOR_SERVER)
-    running = said(ConditionType.LAUNCHABLE, Reason.SERVER_SHARED)
-    return Others(TakenBack(taken_back, at_once=at_once) if taken_back else None, in_use, bool(in_use), running)
+    in_use = message_of(ConditionType.RECONCILING, Reason.WAITING_FOR_SERVER)
+    running = message_of(ConditionType.LAUNCHABLE, Reason.SERVER_SHARED)
+    stop = TakenBack(taken_back, at_once=at_once, by=text_at(stored.raw, "takenBackBy")) if taken_back else None
+    return Others(stop, in_use, bool(in_use), running)

@@ -7,24 +7,22 @@ from contextlib import suppress
 from typing import Final
 
 from fivespot.contract import Resolved, Unreadable, Unresolved, due_wait
+from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND, Known
+from fivespot.lending.large_objects import abridged
 from fivespot.runtime import Clock, Head, Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import replace
 
 from ..settings import MachineSettings
 from ..timings import Timings
-from .cluster_api import Known
 from .informers import MachineInformers
-from .large_objects import abridged
 from .record import Record
 from .servers import server_named
 from .snapshot import Snapshot, World
 from .spec import SpecView, read_spec, spec_checksum
 from .stored_status import StoredStatus, read_stored_status, stored_status_of
 from .workload import with_access
-from .world import CLUSTER_KIND, MACHINE_KIND, observe_machine
-
-__all__ = ["LARGE_OBJECT", "SnapshotSource", "status_to_decide_by"]
+from .world import observe_machine
 
 LARGE_OBJECT: Final = 64 * 1024
 """The size in bytes above which parsing a spec can take a noticeable time."""
@@ -61,8 +59,8 @@ class SnapshotSource:
         resolution = world.resolution
         now, monotonic = self._clock.now(), self._clock.monotonic()
 
-        def lasting(since: float | None, holds: bool) -> tuple[float | None, float]:
-            since = None if not holds else monotonic if since is None else since
+        def lasting(since: float | None, applies: bool) -> tuple[float | None, float]:
+            since = None if not applies else monotonic if since is None else since
             return since, 0.0 if since is None else monotonic - since
 
         record.unreadable_since, unreadable_for = lasting(record.unreadable_since, isinstance(resolution, Unreadable))
@@ -97,9 +95,9 @@ class SnapshotSource:
             leading_for=running,
         )
 
-    def refreshed(self, s: Snapshot) -> Snapshot:
+    def refreshed(self, snapshot: Snapshot) -> Snapshot:
         """Return a snapshot with the world as the caches show it now."""
-        return replace(s, world=self._world(s.head, s.spec, s.stored))
+        return replace(snapshot, world=self._world(snapshot.head, snapshot.spec, snapshot.stored))
 
     def _world(self, head: Head, spec: SpecView, stored: StoredStatus) -> World:
         world = observe_machine(self._informers, head, spec, stored, self._settings.capi_version)

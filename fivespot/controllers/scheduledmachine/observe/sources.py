@@ -9,31 +9,15 @@ from typing import Final
 import msgspec
 
 from fivespot.api import Phase, names
+from fivespot.lending.large_objects import with_status_only
 from fivespot.runtime import Change, ChangeType, GroupKind, Head, Informer, Object, Projection
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import group_of, share
 from fivespot.runtime.reconcile.triggers import DropsWrites, Predicate
 
-from .large_objects import with_status_only
 from .spec import outline, read_references
 from .stored_status import read_stored_children
 from .world import named_kinds
-
-__all__ = [
-    "CHILDREN",
-    "CONTROLLER",
-    "INDEX_CLUSTER",
-    "INDEX_KIND",
-    "INDEX_SCHEDULE",
-    "add_indexes",
-    "child_changed",
-    "kept_part_changed",
-    "kinds_of",
-    "phase_of",
-    "schedule_changed",
-    "schedule_value",
-    "settled_since",
-]
 
 CONTROLLER: Final = "scheduledmachine"
 """The name of the controller, in logs, metrics and on its writes."""
@@ -146,8 +130,8 @@ def kept_part_changed(change: Change) -> bool:
     if change.type is not ChangeType.MODIFIED or old is None:
         return True
     # B9.2: a releasing Machine is deleted as soon as it has Cluster API's finalizer.
-    held = names.ANNOTATION_RELEASING in change.head.annotations and old.head.finalizers != change.head.finalizers
-    return held or old.raw != change.object.raw or _belongs(old.head) != _belongs(change.head)
+    finalized = names.ANNOTATION_RELEASING in change.head.annotations and old.head.finalizers != change.head.finalizers
+    return finalized or old.raw != change.object.raw or _belongs(old.head) != _belongs(change.head)
 
 
 def schedule_changed(change: Change) -> bool:

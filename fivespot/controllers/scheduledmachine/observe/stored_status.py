@@ -12,26 +12,15 @@ from typing import Any, TypedDict
 
 import msgspec
 
-from fivespot.api import ConditionType
+from fivespot.api import ConditionType, Phase
 from fivespot.contract import HeldVerdict
-from fivespot.contract.verdict_status import held_verdict
+from fivespot.contract.verdict_status import last_verdict
+from fivespot.lending.cluster_api import ChildRef
 from fivespot.lending.controls import Cause
+from fivespot.lending.large_objects import with_status_only
+from fivespot.lending.status import RefusedRequest, read_instant, read_refusal
 from fivespot.runtime import Condition, GroupKind, Object, find_condition
 from fivespot.runtime.objects import group_of
-
-from .cluster_api import ChildRef
-from .instants import read_instant
-from .large_objects import with_status_only
-
-__all__ = [
-    "LaunchCheck",
-    "ReplacementCount",
-    "StoredStatus",
-    "read_shortest_grace",
-    "read_stored_children",
-    "read_stored_status",
-    "stored_status_of",
-]
 
 
 class ReplacementCount(msgspec.Struct, frozen=True):
@@ -47,6 +36,7 @@ class LaunchCheck(msgspec.Struct, frozen=True):
 
     inputs: str
     condition: Condition
+    refused: RefusedRequest | None = None
 
 
 class StoredStatus(msgspec.Struct, frozen=True):
@@ -78,7 +68,8 @@ class StoredStatus(msgspec.Struct, frozen=True):
         if found is None or found.get("status") not in ("True", "False", "Unknown"):
             return None
         words = _text(found.get("reason")), _text(found.get("message"))
-        return LaunchCheck(inputs, Condition(ConditionType.LAUNCHABLE, found["status"], *words))
+        refused = read_refusal(self.raw) if found["status"] == "False" and self.phase != Phase.ERROR else None
+        return LaunchCheck(inputs, Condition(ConditionType.LAUNCHABLE, found["status"], *words), refused)
 
     @property
     def scheduled_reason(self) -> str:
@@ -128,7 +119,7 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
     return StoredStatus(
         raw=status,
         phase=_text(status.get("phase")),
-        schedule=held_verdict(status.get("spotSchedule")),
+        schedule=last_verdict(status.get("spotSchedule")),
         reference_changed=read_instant(_mapping(status.get("spotSchedule")).get("referenceChangedTime")),
         machine_uid=_text(_mapping(status.get("machineRef")).get("uid")),
         bootstrap=_child(status.get("bootstrapRef")),

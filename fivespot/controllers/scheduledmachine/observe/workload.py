@@ -2,27 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import clean
+from fivespot.lending.child_kinds import KATA_PATHS
 from fivespot.runtime import find_condition
 from fivespot.runtime.objects import replace
 
-from .provider_kinds import KATA_PATHS
 from .spec import SpecView
 from .stored_status import StoredStatus
-
-__all__ = ["WORKLOAD_CONDITIONS", "with_access"]
-
-WORKLOAD_CONDITIONS: Final = (
-    ConditionType.CHILD_CLUSTER_REACHABLE,
-    ConditionType.NODE_TAINTED,
-    ConditionType.KATA_CONFIGURED,
-    ConditionType.RECLAIM_ARMED,
-    ConditionType.NODE_RETURNED,
-)
-"""The controllers of workload clusters write them. Where access is off, the machine controller removes them."""
 
 
 def with_access(spec: SpecView, stored: StoredStatus) -> SpecView:
@@ -38,6 +25,7 @@ def with_access(spec: SpecView, stored: StoredStatus) -> SpecView:
         return replace(spec, kata=True, template_hash=f"{spec.template_hash}-{clean(str(content), 16)}")
     found = find_condition(stored.raw.get("conditions"), ConditionType.KATA_CONFIGURED) or {}
     if found.get("reason") == Reason.NOT_ADMITTED:
-        # It has opened without the file so far, and turning access on must not keep it closed.
+        # So far its machines have started without the file. Turning on access to the workload cluster must not stop
+        # them from starting.
         return spec
     return replace(spec, kata_pending=clean(str(found.get("message")), 768) if found.get("status") == "False" else "")

@@ -9,34 +9,29 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.contract import Reference, Resolution, resolve_schedule
+from fivespot.lending.cluster_api import (
+    CLUSTER_KIND,
+    CONTRACT_LABELS,
+    KNOWN_VERSIONS,
+    MACHINE_KIND,
+    ChildRef,
+    ClusterApi,
+    ClusterView,
+    Known,
+    MachineView,
+    machine_version,
+    read_cluster,
+    read_machine,
+)
+from fivespot.lending.ownership import child_is_ours, machine_is_ours
 from fivespot.runtime import ForbiddenError, GroupKind, Head, Key, KindAbsent, KindUnknown, Resource
 from fivespot.runtime.errors import ProtocolError
-from fivespot.runtime.objects import KindState
+from fivespot.runtime.objects import KindState, replace
 
-from .cluster_api import ChildRef, ClusterApi, ClusterView, Known, MachineView, read_cluster, read_machine
-from .ownership import child_is_ours, machine_is_ours
 from .protocols import Inputs, NamedKind
-from .snapshot import Child, Slot, TemplateState, World
+from .snapshot import Child, ChildRole, TemplateState, World
 from .spec import SpecView, TemplateKind
 from .stored_status import StoredStatus
-
-__all__ = [
-    "CLUSTER_KIND",
-    "MACHINE_KIND",
-    "SeenMachine",
-    "machine_resource",
-    "machine_version",
-    "named_kinds",
-    "observe",
-    "observe_machine",
-    "see_machine",
-    "template_resources",
-]
-
-MACHINE_KIND = GroupKind(names.CLUSTER_API_GROUP, "Machine")
-CLUSTER_KIND = GroupKind(names.CLUSTER_API_GROUP, "Cluster")
-KNOWN_VERSIONS = ("v1beta2", "v1beta1")
-CONTRACT_LABELS = tuple(f"{names.CLUSTER_API_GROUP}/{version}" for version in KNOWN_VERSIONS)
 
 
 def named_kinds(spec: SpecView, stored: StoredStatus, machine: MachineView | None) -> tuple[NamedKind, ...]:
@@ -45,7 +40,7 @@ def named_kinds(spec: SpecView, stored: StoredStatus, machine: MachineView | Non
     What is to be deleted is never derived from spec alone (contract B2.3), so the Machine's own references and those
     in status count too.
     """
-    return _kinds_in_slots(
+    return _kinds_in_roles(
         spec.bootstrap,
         _kinds(machine.bootstrap if machine else None, stored.bootstrap),
         spec.infrastructure,
@@ -58,7 +53,7 @@ def _kinds(*refs: ChildRef | None) -> tuple[GroupKind, ...]:
 
 
 @lru_cache(maxsize=128)
-def _kinds_in_slots(
+def _kinds_in_roles(
     bootstrap: TemplateKind | None,
     bootstrap_refs: tuple[GroupKind, ...],
     infrastructure: TemplateKind | None,
@@ -67,13 +62,13 @@ def _kinds_in_slots(
     # Cached, because thousands of machines name the same few kinds.
     referred = bootstrap_refs + infrastructure_refs
     found: dict[GroupKind, NamedKind] = {}
-    for slot, template, refs in (
-        (Slot.BOOTSTRAP, bootstrap, bootstrap_refs),
-        (Slot.INFRASTRUCTURE, infrastructure, infrastructure_refs),
+    for role, template, refs in (
+        (ChildRole.BOOTSTRAP, bootstrap, bootstrap_refs),
+        (ChildRole.INFRASTRUCTURE, infrastructure, infrastructure_refs),
     ):
         candidates = [(template.group_kind, template.version)] if template else []
         for group_kind, version in candidates + [(ref, "") for ref in refs]:
-            found.setdefault(group_kind, NamedKind(slot, group_kind, version, group_kind in referred))
+            found.setdefault(group_kind, NamedKind(role, group_kind, version, group_kind in referred))
     return tuple(found.values())
 
 
@@ -247,7 +242,7 @@ def _child(inputs: Inputs, named: NamedKind, head: Head, machine: MachineView | 
     if found is None:
         return None, "", False
     ours = child_is_ours(found.head, group_kind, owner_uid=head.uid, owner_name=head.name, machine=machine)
-    return Child(named.slot, opened.resource, found.head, ours), "", False
+    return Child(named.role, opened.resource, found.head, ours), "", False
 
 
 def _templates(inputs: Inputs, spec: SpecView) -> TemplateState:
@@ -255,7 +250,7 @@ def _templates(inputs: Inputs, spec: SpecView) -> TemplateState:
     for template in spec.templates:
         state = _template(inputs, template)
         if state.usable is not Known.YES:
-            return state
+            return replace(state, kind=template.group_kind)
         definitions += state.definitions
     return TemplateState(Known.YES, definitions=definitions)
 
@@ -305,29 +300,18 @@ def _told_apart(inputs: Inputs, state: KindState) -> TemplateState:
     return TemplateState(Known.NO, why)
 
 
-def machine_version(state: KindState, wanted: str | None) -> str:
-    """Return the version of Machines to use: the configured one if served, else the stored one, else the newest
-    known.
-    """
-    if wanted and wanted in state.served:
-        return wanted if wanted in KNOWN_VERSIONS else ""
-    if state.storage in state.served and state.storage in KNOWN_VERSIONS:
-        return state.storage
-    return next((version for version in KNOWN_VERSIONS if version in state.served), "")
-
-
 def machine_resource(inputs: Inputs, version: str) -> Resource | None:
     """Return the resource of Machines at a version; None where that is not served (any more)."""
     state = inputs.lookup(MACHINE_KIND)
     return state.resource(version) if isinstance(state, KindState) and version in state.served else None
 
 
-def template_resources(inputs: Inputs, spec: SpecView) -> dict[Slot, Resource]:
+def template_resources(inputs: Inputs, spec: SpecView) -> dict[ChildRole, Resource]:
     """Return the resources of the templates that are served."""
     resources = {}
-    for slot, template in ((Slot.BOOTSTRAP, spec.bootstrap), (Slot.INFRASTRUCTURE, spec.infrastructure)):
+    for role, template in ((ChildRole.BOOTSTRAP, spec.bootstrap), (ChildRole.INFRASTRUCTURE, spec.infrastructure)):
         if template is not None:
             state = inputs.lookup(template.group_kind)
             if isinstance(state, KindState) and template.version in state.served:
-                resources[slot] = state.resource(template.version)
+                resources[role] = state.resource(template.version)
     return resources

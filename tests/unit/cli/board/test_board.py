@@ -12,10 +12,13 @@ from rich.console import Console
 
 from fivespot.cli.board.feed import ActivityFeed
 from fivespot.cli.board.keys import DOWN, ENTER, PAGE_DOWN, UP, split_keys
-from fivespot.cli.board.model import Board, in_one_zone
+from fivespot.cli.board.model import Board
 from fivespot.cli.board.view import BoardView, Frame
-from fivespot.cli.demo.sample import HOURS, SCHEDULED_MACHINES
+from fivespot.cli.demo.sample import HOURS
+from fivespot.cli.zones import in_one_zone
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM
+from fivespot.lending import kinds
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Change, ChangeType, Key, Object, Resource
 from fivespot.testing.clusterapi.core import MACHINES
 
@@ -38,7 +41,7 @@ class Told:
         kind = ChangeType.DELETED if deleted else ChangeType.MODIFIED
         change = Change(kind, Object.parse(json.dumps(body).encode()))
         if resource == SCHEDULED_MACHINES:
-            self.board.machine_changed(change)
+            self.board.lending_changed(kinds.MACHINES, change)
         elif resource == MACHINES:
             self.board.cluster_machine_changed(change)
         else:
@@ -103,7 +106,7 @@ def test_a_new_message_updates_the_row_without_a_line(told: Told) -> None:
         status={"phase": "Active", "message": "still waiting", "conditions": conditions(Ready="False")},
     )
     assert len(told.lines) == 4
-    assert told.board.machines[WEB].message == "still waiting"
+    assert told.board.machines[WEB].headline == "still waiting"
 
 
 def test_what_has_no_status_yet_is_not_spoken_of(told: Told) -> None:
@@ -225,4 +228,15 @@ def test_lateness_and_a_reclaim_get_one_line_each_and_stay_in_the_row(told: Told
         "reclaimed by ops until 17:00: disk",
         "late (HandbackOverdue): not gone",
     ]
-    assert headlines[:2] == ["reclaimed by ops until 2026-11-23T17:00:00Z: disk; draining", "late: not gone"]
+    reclaim = "reclaimed by ops until 2026-11-23T17:00:00Z: disk"
+    assert headlines[:2] == [f"{reclaim}; draining", f"late: not gone; {reclaim}"]
+
+
+@pytest.mark.contract("B4.11")
+@pytest.mark.parametrize(("closed", "mark"), [("07:59:30", "+"), ("07:00:00", "!")])
+def test_a_machine_is_in_trouble_a_minute_after_a_close_that_it_missed(told: Told, closed: str, mark: str) -> None:
+    told.see(HOURS, "nights", status={"active": False, "lastTransitionTime": f"2026-11-23T{closed}Z"})
+    status = {"phase": "Active", "ready": True, "inSchedule": True, "conditions": conditions(Ready="True")}
+    spec, seen = {"schedule": {"kind": HOURS.kind, "name": "nights"}}, {"observedGeneration": 1}
+    told.see(SCHEDULED_MACHINES, "web-1", metadata={"generation": 1}, spec=spec, status=status | seen)
+    assert f"{mark} web-1" in picture(told)

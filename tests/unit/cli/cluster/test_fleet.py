@@ -14,11 +14,12 @@ from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.demo.pool import POOLS, build_pools, pool_definition
 from fivespot.cli.doctor.coverage import check_namespaces
-from fivespot.cli.doctor.findings import CheckResult
 from fivespot.cli.doctor.installation import DeployedManager, Installation
 from fivespot.controllers.scheduledcapacity import build
+from fivespot.lending.kinds import CAPACITIES
 from fivespot.runtime import Cache, Key
 from fivespot.testing.system import EmbeddedSystem
+from fivespot.views.checks.findings import CheckResult
 from simulation.fleet import SWITCHES, add_machine
 from support.capacities import scaling
 
@@ -44,13 +45,13 @@ def fleet(running):
 
 
 @pytest.fixture
-def lent(fleet, terminal):
+def lent(fleet, rig):
     """A capacity ``web`` that is up, beside the machine of that name, and a second one for its target."""
-    terminal.create(POOLS, "pool", {"replicas": 0})
+    rig.of(POOLS, "pool").add({"replicas": 0})
     for name in ("web", "rival"):
-        terminal.create(SCHEDULED_CAPACITIES, name, scaling("pool", of=POOLS, schedule=HOURS)["spec"])
-        terminal.wait(200)
-    return terminal
+        rig.of(SCHEDULED_CAPACITIES, name).add(scaling("pool", of=POOLS, schedule=HOURS)["spec"])
+        rig.wait(200)
+    return rig
 
 
 def test_why_explains_a_capacity_and_its_exit_code_says_whether_it_is_as_wanted(lent):
@@ -109,7 +110,10 @@ def test_the_board_has_a_row_and_a_line_for_each_capacity(lent):
             await asyncio.sleep(1)
 
     lent.do(watch())
-    assert {row.key.name: row.failed for row in board.fleet.values()} == {"scap/web": False, "scap/rival": True}
+    assert {row.name: bool(row.health.trouble) for row in board.lendings[CAPACITIES].values()} == {
+        "scap/web": False,
+        "scap/rival": True,
+    }
     assert ("ScheduledCapacity/web", "Active") in lines
 
 

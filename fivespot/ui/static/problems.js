@@ -1,0 +1,36 @@
+// Sorts the problems that the server has found into the kinds that the page filters by. Pure.
+
+import { duration, MINUTE } from "./time.js";
+
+/** Time for a controller to report a change that is due. */
+const PATIENCE = MINUTE;
+
+/** The kinds, the most urgent first. */
+export const PROBLEMS = ["late", "error", "stale", "unlaunchable", "warning", "held"];
+/** By the codes of lending/health.py. Any other code counts as its severity says. */
+const KINDS = new Map([
+  ["Late", { kind: "late" }],
+  ["OutOfDate", { kind: "stale" }],
+  ["NoVerdict", { kind: "held", label: "No verdict" }],
+  ["NotLaunchable", { kind: "unlaunchable" }],
+  ["HandbackAtRisk", { kind: "warning", label: "Will be late" }],
+  ["Held", { kind: "held" }],
+]);
+
+const urgency = (problem) => (problem ? PROBLEMS.indexOf(problem.kind) : PROBLEMS.length);
+export const rank = (row) => urgency(row?.problem);
+export const troubleFirst = (rows) => rows.toSorted((a, b) => rank(a) - rank(b));
+export const problemOf = (row, kind) => row.troubles.find((each) => each.kind === kind);
+
+export function scheduleTroubles({ state, message, next }, now) {
+  if (state === "unresolved") return [{ kind: "held", label: "No verdict", text: message }];
+  if (!next || now <= next + PATIENCE) return [];
+  return [{ kind: "stale", label: "Overdue", text: `its change is ${duration(now - next)} overdue` }];
+}
+
+export function machineTroubles({ problems = [] }) {
+  return problems
+    .filter(({ code, severity }) => KINDS.has(code) || severity !== "note")
+    .map(({ code, severity, text }) => ({ kind: severity, text, ...KINDS.get(code) }))
+    .sort((a, b) => urgency(a) - urgency(b));
+}

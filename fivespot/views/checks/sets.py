@@ -1,0 +1,50 @@
+"""Checks ScheduledMachineSets. What is wrong with a member's machine is found as for any other."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Sequence
+
+from fivespot.api import Reason, names
+from fivespot.controllers.scheduledmachineset import left_by_set
+from fivespot.lending.health import REMARKS
+from fivespot.runtime import Key, Object
+from fivespot.views.reader import set_of
+from fivespot.views.summaries import LendingSummary
+
+from .findings import Cause, CheckResult
+
+
+def check_set(found: LendingSummary, result: CheckResult) -> None:
+    """Report the hosts that the set cannot write, or that differ from it."""
+    path = found.path
+    for note in found.status.trouble:
+        if note.reason in (*REMARKS, Reason.MEMBER_REFUSED, Reason.MEMBER_NAME_TAKEN):
+            report = result.warning if note.reason in REMARKS else result.error
+            cause = Cause((path, note.reason), Key(found.key.namespace, note.name))
+            problem = f"{path}: {note.name} ({note.reason}): {note.message}"
+            report(note.reason, problem, "For all its hosts:", f"fivespot why {path}", cause=cause)
+
+
+def check_members(machines: Sequence[Object], sets: Container[Key], result: CheckResult) -> None:
+    """Find members whose set is gone: left for a stop, or with nothing to give them a turn or remove them."""
+    for obj in machines:
+        owner = set_of(obj)
+        if not owner.name or owner in sets or obj.head.deleting:
+            continue
+        if left_by_set(obj.head):
+            result.warning(
+                Reason.MEMBER_KEPT,
+                f"{obj.key} has outlived {names.SET_KIND} {owner.name}, to keep its server from being lent",
+                "It is deleted when its reclaim or kill switch ends. To see which it has:",
+                f"fivespot why {obj.key}",
+                cause=Cause(owner, obj.key),
+            )
+        else:
+            report = result.error if names.ANNOTATION_AWAIT_TURN in obj.head.annotations else result.warning
+            report(
+                "SetMissing",
+                f"{obj.key} belongs to {names.SET_KIND} {owner.name}, which does not exist",
+                "Create the set again, or let its members go on by themselves:",
+                f"kubectl -n {owner.namespace} label sm -l {names.LABEL_SET}={owner.name} {names.LABEL_SET}-",
+                cause=Cause(owner, obj.key),
+            )

@@ -1,0 +1,131 @@
+"""Explains a schedule of any kind by its status, which is all that machines see of it."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import asdict, dataclass
+from datetime import datetime
+from typing import Any
+
+from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.status import items_at, text_at, value_at
+from fivespot.runtime import ApiError, ConfigError, Object, Resource
+from fivespot.runtime.objects import rfc3339
+from fivespot.views.explanation.verdict import Remedy, Settled
+from fivespot.views.reader import ClusterReader, optional_lendings, schedule_state, sources_of
+from fivespot.views.summaries import LendingSummary, ScheduleSummary, summarize, summarize_machine, summarize_schedule
+from fivespot.views.wording import stable_word
+
+
+@dataclass(frozen=True, slots=True)
+class ScheduleExplanation:
+    """A schedule with what it depends on and what depends on it.
+
+    :param overrides: a line for each entry of ``spec.overrides``.
+    :param sources: the state of each schedule that it refers to.
+    :param machines: those that refer to it; None if they cannot be listed.
+    :param others: the sets and capacities that refer to it, as far as they can be listed.
+    """
+
+    schedule: ScheduleSummary
+    at: datetime
+    overrides: tuple[str, ...]
+    sources: dict[ScheduleId, str]
+    machines: tuple[LendingSummary, ...] | None
+    others: tuple[LendingSummary, ...]
+    remedies: tuple[Remedy, ...]
+
+    @property
+    def settled(self) -> Settled:
+        return Settled.NOT_AS_WANTED if self.schedule.problem(self.at) else Settled.AS_WANTED
+
+    @property
+    def headline(self) -> str:
+        schedule = self.schedule
+        verdict = f"is {schedule.state}" + (f": {schedule.message}" if schedule.message else "")
+        return f"{schedule.id} {schedule.problem(self.at) or verdict}"
+
+    def to_json(self) -> dict[str, Any]:
+        """Convert it to plain values. Later releases may add fields and do not rename any."""
+        schedule = self.schedule
+        return {
+            "schedule": str(schedule.id),
+            "at": rfc3339(self.at),
+            "verdict": self.settled.value,
+            "headline": self.headline,
+            "active": schedule.active,
+            "reason": schedule.reason,
+            "message": schedule.message,
+            "since": schedule.since and rfc3339(schedule.since),
+            "nextTransition": schedule.next and rfc3339(schedule.next),
+            "warnings": schedule.warnings,
+            "overrides": list(self.overrides),
+            "sources": [
+                {"schedule": str(source), "state": stable_word(state)} for source, state in self.sources.items()
+            ],
+            "machines": _users(self.machines) if self.machines is not None else None,
+            "usedBy": _users(self.others),
+            "remedies": [asdict(remedy) for remedy in self.remedies],
+        }
+
+
+async def explain_schedule(
+    reader: ClusterReader, resource: Resource, obj: Object, now: datetime
+) -> ScheduleExplanation:
+    """Read what surrounds a schedule, and explain it."""
+    schedule = summarize_schedule(resource.kind, obj)
+    sources = {each: await schedule_state(reader, each) for each in await sources_of(reader, resource.kind, obj)}
+    try:
+        neighbours = map(summarize_machine, await reader.machines(obj.head.namespace))
+        machines = tuple(machine for machine in neighbours if machine.schedule == schedule.id)
+    except (ApiError, ConfigError):
+        machines = None
+    others: tuple[LendingSummary, ...] = ()
+    with suppress(ApiError):
+        found, _ = await optional_lendings(reader, obj.head.namespace)
+        others = tuple(each for kind, other in found if (each := summarize(kind, other)).schedule == schedule.id)
+    machines = machines and tuple(each.at(now, schedule) for each in machines)
+    others = tuple(each.at(now, schedule) for each in others)
+    remedies = [
+        Remedy("ExplainSchedule", f"{source.label} gives no verdict; to see why", f"fivespot why {source}")
+        for source, state in sources.items()
+        if state.undecided
+    ]
+    if schedule.problem(now):
+        remedies.append(_remedy(resource, schedule))
+    if behind := next((machine for machine in machines or () if not machine.health.as_wanted), None):
+        remedies.append(
+            Remedy("ExplainMachine", f"{behind.key.name} is not as wanted; to see why", f"fivespot why {behind.key}")
+        )
+    states = {source: state.word for source, state in sources.items()}
+    return ScheduleExplanation(schedule, now, _overrides(obj), states, machines, others, tuple(remedies))
+
+
+def _users(users: tuple[LendingSummary, ...]) -> list[dict[str, Any]]:
+    return [{"name": each.name, "phase": each.status.phase, "asWanted": each.health.as_wanted} for each in users]
+
+
+def _remedy(resource: Resource, schedule: ScheduleSummary) -> Remedy:
+    namespace, name = schedule.id.key
+    if not schedule.reported or schedule.active is not None:
+        return Remedy("CheckManager", f"to see whether a controller runs for {resource.kind}", "fivespot doctor")
+    if schedule.reason == "InvalidSpec":
+        return Remedy("EditSpec", "to correct the spec", f"kubectl -n {namespace} edit {resource.plural} {name}")
+    return Remedy(
+        "DescribeSchedule",
+        "to see its conditions and events",
+        f"kubectl -n {namespace} describe {resource.plural} {name}",
+    )
+
+
+def _overrides(obj: Object) -> tuple[str, ...]:
+    body = obj.decode(truncate=True)
+    reports = {text_at(report, "name"): report for report in items_at(body, "status", "overrides")}
+    lines = []
+    for entry in items_at(body, "spec", "overrides"):
+        name, reason = text_at(entry, "name"), text_at(entry, "reason")
+        until = text_at(reports.get(name), "endsAt") or text_at(entry, "until") or "nextTransition"
+        state = text_at(reports.get(name), "state") or "not reported"
+        switch = "on" if value_at(entry, "active") is True else "off"
+        lines.append(f"{name} ({state}): {switch} until {until}" + (f": {reason}" if reason else ""))
+    return tuple(lines)

@@ -1,0 +1,233 @@
+"""The state of schedules and lendings as their objects report it. Pure.
+
+Tenants and third-party providers write these objects, so every text is shortened and freed of control characters, and
+a value of the wrong type counts as absent.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime
+from itertools import islice
+from typing import Any, Final
+
+from fivespot.api import ConditionType, Reason, names
+from fivespot.contract import Resolved, read_provider
+from fivespot.contract.reclaim import Reclaim, read_reclaim
+from fivespot.lending.health import PATIENCE, Announced, Code, Health, health_of
+from fivespot.lending.kinds import MACHINES, LendableKind, ScheduleId
+from fivespot.lending.pause import Pause, read_pause
+from fivespot.lending.status import Status, read_instant, text_at, value_at
+from fivespot.runtime import Key, Object
+from fivespot.runtime.objects import group_of, rfc3339
+from fivespot.views.wording import problem_line, verdict_word
+
+_WARNINGS: Final = (
+    "SpecWarnings",
+    "FeedWarnings",
+    "MemberWarnings",
+    "CalendarEnding",
+    "CalendarChanged",
+    "CalendarProvisional",
+)
+"""Conditions that ask for attention while they are True."""
+_MOST_REFERENCES: Final = 256
+_DEEPEST_REFERENCE: Final = 8
+
+
+@dataclass(frozen=True, slots=True)
+class ScheduleSummary:
+    """A schedule of any kind, read by the contract.
+
+    :param active: its verdict; None if it gives none, so that its machines hold the last one.
+    :param reported: whether a controller has written a verdict or a Ready condition.
+    :param outdated: whether the status is that of an earlier spec.
+    :param sources: the schedules that its spec refers to.
+    """
+
+    id: ScheduleId
+    active: bool | None
+    reported: bool
+    outdated: bool
+    reason: str
+    message: str
+    since: datetime | None
+    next: datetime | None
+    warnings: str
+    sources: tuple[ScheduleId, ...]
+
+    @property
+    def state(self) -> str:
+        return "no verdict" if self.active is None else verdict_word(self.active, self.reason)
+
+    @property
+    def announced(self) -> Announced | None:
+        return None if self.active is None else Announced(self.id.name, self.active, self.since, self.next)
+
+    def problem(self, now: datetime) -> str:
+        """The reason why machines cannot rely on it, as the rest of a sentence; "" if they can."""
+        if not self.reported:
+            return "has no verdict: its controller does not run, or fails"
+        if self.active is None:
+            return f"gives no verdict ({self.reason or 'not Ready'})" + (f": {self.message}" if self.message else "")
+        if self.next is not None and self.next < now - PATIENCE:
+            return f"was to change at {rfc3339(self.next)} and has not: its controller does not run, or fails"
+        return "was edited, and its controller has not reported on the new spec" if self.outdated else ""
+
+
+def summarize_schedule(kind: str, obj: Object) -> ScheduleSummary:
+    """Read a schedule."""
+    head, body = obj.head, obj.decode(truncate=True)
+    status = Status(body.get("status"))
+    resolution = read_provider(obj.raw, name=head.name, generation=head.generation)
+    display, ready = resolution.display, status.condition(ConditionType.READY)
+    sources = islice(_references(body.get("spec"), head.namespace, _DEEPEST_REFERENCE), _MOST_REFERENCES)
+    return ScheduleSummary(
+        id=ScheduleId(head.namespace, kind, head.name),
+        active=resolution.active if isinstance(resolution, Resolved) else None,
+        reported=isinstance(status.raw.get("active"), bool) or bool(ready),
+        outdated=display.observed_generation is not None and display.observed_generation < head.generation,
+        reason=display.reason,
+        message=ready.message,
+        since=read_instant(display.last_transition_time),
+        next=read_instant(status.raw.get("nextTransitionTime")),
+        warnings="; ".join(each.message for each in map(status.condition, _WARNINGS) if each.is_true),
+        sources=tuple(dict.fromkeys(sources)),
+    )
+
+
+def _references(value: object, namespace: str, depth: int) -> Iterator[ScheduleId]:
+    """Find references by their shape, ``{kind, name}``, which works for kinds that this program does not know."""
+    kind, name = text_at(value, "kind"), text_at(value, "name")
+    if kind and name:
+        if group_of(text_at(value, "apiVersion") or names.PROVIDER_API_VERSION) == names.PROVIDER_GROUP:
+            yield ScheduleId(text_at(value, "namespace") or namespace, kind, name)
+    elif depth and isinstance(value, Mapping | list):
+        for member in value.values() if isinstance(value, Mapping) else value:
+            yield from _references(member, namespace, depth - 1)
+
+
+@dataclass(frozen=True, slots=True)
+class LendingSummary:
+    """An object of any lendable kind, without its embedded specs.
+
+    :param pause: its own paused annotation, which may have expired.
+    :param reclaim: its reclaim annotation, which may have expired.
+    """
+
+    kind: LendableKind
+    key: Key
+    uid: str
+    schedule: ScheduleId
+    status: Status
+    health: Health
+    kill_switch: bool
+    pause: Pause | None
+    reclaim: Reclaim | None
+
+    @property
+    def name(self) -> str:
+        """``NAME`` of a machine, ``KIND/NAME`` of anything else."""
+        return self.kind.label(self.key.name)
+
+    @property
+    def path(self) -> str:
+        """The name with its namespace, as commands accept it."""
+        return f"{self.key.namespace}/{self.name}"
+
+    @property
+    def node(self) -> str:
+        """The name of its node, or of the one that it had when it was reclaimed."""
+        return self.status.node or (self.reclaim.node if self.reclaim is not None else "")
+
+    @property
+    def paused(self) -> bool:
+        """Whether the controller reports a hold, a pause or the stop."""
+        return self.health.problem(Code.HELD) is not None
+
+    @property
+    def taken_back(self) -> str:
+        """By whom, until when and why, while the controller reports that a reclaim decides."""
+        return str(self.reclaim) if self.reclaim is not None and self.status.decided_by == Reason.RECLAIMED else ""
+
+    @property
+    def headline(self) -> str:
+        """What needs attention and who took it back, else what keeps it as it is, else the controller's message."""
+        message = self.status.message
+        if troubles := self.health.distinct_troubles:
+            return "; ".join(filter(None, (*map(problem_line, troubles), self.taken_back)))
+        if self.taken_back:
+            return message if message == self.taken_back else f"{self.taken_back}; {message}"
+        held = self.health.problem(Code.HELD)
+        return held.message if held is not None and not self.kill_switch else message
+
+    def at(self, now: datetime, schedule: ScheduleSummary | None) -> LendingSummary:
+        """Return it with the health that it has at an instant, beside its schedule."""
+        health = self.health.at(now, schedule.announced if schedule is not None else None)
+        return self if health is self.health else replace(self, health=health)
+
+    def reclaimed(self, now: datetime) -> Reclaim | None:
+        """Return the reclaim that is in force."""
+        return self.reclaim if self.reclaim is not None and self.reclaim.in_force(now) else None
+
+
+def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
+    """Read an object of a lendable kind."""
+    head, body = obj.head, obj.decode(truncate=True)
+    status = Status(body.get("status"))
+    return LendingSummary(
+        kind=kind,
+        key=obj.key,
+        uid=head.uid,
+        schedule=kind.schedule_of(head.namespace, body),
+        status=status,
+        health=health_of(status, head.generation),
+        kill_switch=value_at(body, "spec", "killSwitch") is True,
+        pause=read_pause(head.annotations),
+        reclaim=read_reclaim(head.annotations),
+    )
+
+
+def summarize_machine(obj: Object) -> LendingSummary:
+    return summarize(MACHINES, obj)
+
+
+def health_json(health: Health) -> dict[str, Any]:
+    """Convert a verdict to plain values."""
+    problems = [
+        {
+            "code": each.code.value,
+            "severity": each.severity.name.lower(),
+            "reason": each.reason,
+            "message": each.message,
+        }
+        for each in health.problems
+    ]
+    return {"state": health.state.value, "problems": problems}
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterMachineSummary:
+    """A Machine of Cluster API, and its Node as Cluster API reports it: the Node itself is in the workload cluster.
+
+    :param owner: the uid of its controller; "" if it has none.
+    :param node_state: ``ready``, ``not ready`` or ``unknown``; "" without a Node.
+    """
+
+    owner: str
+    phase: str
+    node: str
+    node_state: str
+
+
+def summarize_cluster_machine(obj: Object) -> ClusterMachineSummary:
+    """Read a Machine at v1beta1 or v1beta2."""
+    status, owner = Status(obj.decode(truncate=True).get("status")), obj.head.controller
+    node, health = status.node, (status.condition("NodeReady") or status.condition("NodeHealthy")).status
+    return ClusterMachineSummary(
+        owner=owner.uid if owner is not None else "",
+        phase="Deleting" if obj.head.deleting else status.phase or "Pending",
+        node=node,
+        node_state={"True": "ready", "False": "not ready"}.get(health, "unknown") if node else "",
+    )
