@@ -241,6 +241,18 @@ ReadyTimeout = Annotated[
 HostID = Annotated[str, Field(min_length=1, max_length=253)]
 
 
+_OwnerNames = Annotated[list[Annotated[str, Field(min_length=1, max_length=512)]], Field(max_length=32)]
+
+
+class Owners(ApiModel):
+    """The people to whom a server belongs, named as `kubectl auth whoami` shows them."""
+
+    users: _OwnerNames | None = None
+    """Names of users, such as oidc:ana@example.com."""
+    groups: _OwnerNames | None = None
+    """Names of groups, all of whose members are owners."""
+
+
 class ScheduledMachineSpec(ApiModel):
     """The desired machine and the schedule that it follows."""
 
@@ -265,6 +277,8 @@ class ScheduledMachineSpec(ApiModel):
     """Identity of the server, such as its serial number. ScheduledMachines of a namespace with the same hostID take
     turns, and a reclaim or kill switch on one keeps all of them down. Without it, the address and port in
     infrastructureSpec identify the server; pools and selectors have neither, and need a hostID."""
+    owners: Owners | None = None
+    """The server's owners. They see it on their page of the web UI, and the owner's role lets them reclaim it."""
     machine_template: MachineTemplate | None = None
     """Labels, annotations and version of the Machine."""
     priority: Annotated[int, Field(ge=0, le=255)] = 50

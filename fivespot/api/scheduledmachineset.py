@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import Field
 
 from fivespot.api.names import GROUP, LABEL_CLUSTERCTL, LABEL_CLUSTERCTL_MOVE, MAX_NAME_LENGTH, SET_KIND
-from fivespot.api.scheduledmachine import NAME_RULE, HostID, ScheduledMachineSpec
+from fivespot.api.scheduledmachine import NAME_RULE, HostID, Owners, ScheduledMachineSpec
 from fivespot.api.types import (
     DNS_SUBDOMAIN_PATTERN,
     LABEL_VALUE_PATTERN,
@@ -70,6 +70,8 @@ class Host(ApiModel):
     """Name of the host's ScheduledMachine."""
     host_id: Annotated[HostID | None, Field(alias="hostID")] = None
     """Identity of the server, such as its serial number: spec.hostID of its ScheduledMachine."""
+    owners: Owners | None = None
+    """Replaces the template's owners."""
     # No rules on the keys: for 2,000 entries they would exceed the API server's budget.
     labels: (
         Annotated[dict[str, Annotated[str, Field(max_length=63, pattern=LABEL_VALUE_PATTERN)]], Field(max_length=64)]

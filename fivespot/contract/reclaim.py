@@ -1,11 +1,22 @@
-"""The annotations by which the owner of a machine takes it back: for a time, or in an emergency (contract B13, F13)."""
+"""The annotations by which the owner of a machine takes it back: now, ahead or in an emergency (contract B13, F13).
+
+.. code-block:: text
+
+    5spot.finos.org/reclaim:            {"by":"ana","until":"2027-01-07T17:00:00Z"}
+    5spot.finos.org/reclaim.NAME:       ana|{"from":"2027-01-07T08:00:00Z","until":"2027-01-07T17:00:00Z"}
+    5spot.finos.org/emergency-reclaim:  {"since":"2027-01-07T02:10:00Z"}
+
+The author of a named reclaim is everything before the last ``|``, so an admission policy can compare it with any user's
+name. The unnamed reclaim never has a start, because a manager of 0.3.0 would act on it at once.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from functools import lru_cache
 from typing import ClassVar, Final
 
 import msgspec
@@ -15,11 +26,13 @@ from fivespot.runtime.objects import UNDECODABLE, parse_rfc3339, rfc3339
 from .provider import clean
 
 ANNOTATION_RECLAIM: Final = "5spot.finos.org/reclaim"
+RECLAIM_PREFIX: Final = f"{ANNOTATION_RECLAIM}."
 ANNOTATION_EMERGENCY: Final = "5spot.finos.org/emergency-reclaim"
 EMERGENCY_DRAIN: Final = timedelta(seconds=60)
 
 _TEXT_BYTES: Final = 256
 _VALUE_LENGTH: Final = 4096
+_AFTER_AUTHOR: Final = "|"
 
 
 class _Value(msgspec.Struct, omit_defaults=True):
@@ -33,16 +46,29 @@ class _Value(msgspec.Struct, omit_defaults=True):
     closed: bool = False
 
 
+class _Terms(msgspec.Struct, omit_defaults=True):
+    start: str = msgspec.field(default="", name="from")
+    until: str = ""
+    reason: str = ""
+    now: bool = False
+    limited: bool = False
+    node: str = ""
+
+
 @dataclass(frozen=True, slots=True)
 class Reclaim:
     """A request to have one machine back.
 
-    :param by: the author, as claimed by the annotation; nothing verifies it.
+    :param by: the author, fit to be shown. Only the owners' admission policy verifies it.
     :param until: None for a reclaim that lasts until the annotation is removed.
     :param now: there is no grace; the node is still drained.
     :param limited: the administrator's limit on deletions applies, as it does when many machines are reclaimed at once.
     :param node: the node that the machine had, by which commands still find it once it is down.
     :param until_opening: the schedule's next opening ends it; of an emergency only.
+    :param start: the instant at which the server has to be back. A reclaim that has one is a *booking*.
+    :param name: the end of its annotation's key; "" for ``5spot.finos.org/reclaim``.
+    :param author: ``by`` exactly as it is stored, where that is not fit to be shown.
+    :param problem: what is wrong with its value.
     """
 
     by: str = ""
@@ -52,19 +78,41 @@ class Reclaim:
     limited: bool = False
     node: str = ""
     until_opening: bool = False
+    start: datetime | None = field(default=None, kw_only=True)
+    name: str = field(default="", kw_only=True)
+    author: str = field(default="", kw_only=True)
+    problem: str = field(default="", kw_only=True)
+
+    @property
+    def key(self) -> str:
+        """The key of its annotation."""
+        return RECLAIM_PREFIX + self.name if self.name else ANNOTATION_RECLAIM
+
+    def is_by(self, user: str) -> bool:
+        return (self.author or self.by) == user
 
     def in_force(self, now: datetime) -> bool:
-        return self.until is None or now < self.until
+        return (self.start is None or self.start <= now) and not self.expired(now)
+
+    def expired(self, now: datetime) -> bool:
+        return self.until is not None and self.until <= now
 
     def encode(self) -> str:
-        """Return the value of the annotation."""
-        until = rfc3339(self.until) if self.until else ""
+        """Return the value of the annotation. :raises ValueError: it has a start and no name."""
+        start, until = (rfc3339(each) if each else "" for each in (self.start, self.until))
+        if self.name:
+            terms = msgspec.json.encode(_Terms(start, until, self.reason, self.now, self.limited, self.node)).decode()
+            return (self.author or self.by) + _AFTER_AUTHOR + terms.replace(_AFTER_AUTHOR, r"\u007c")
+        if start:
+            raise ValueError(f"{ANNOTATION_RECLAIM} cannot have a start")
         return msgspec.json.encode(_Value(self.by, until, self.reason, self.now, self.limited, self.node)).decode()
 
     def __str__(self) -> str:
         by = f" by {self.by}" if self.by else ""
         reason = f": {self.reason}" if self.reason else ""
-        return f"reclaimed{by} until {rfc3339(self.until) if self.until else 'further notice'}{reason}"
+        what = f"booked{by} from {rfc3339(self.start)}" if self.start else f"reclaimed{by}"
+        problem = f" (annotation {self.key} {self.problem})" if self.problem else ""
+        return f"{what} until {rfc3339(self.until) if self.until else 'further notice'}{reason}{problem}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,8 +130,12 @@ class Emergency(Reclaim):
     since: datetime | None = None
     closed: bool = False
 
-    def in_force(self, now: datetime) -> bool:
-        return self.until is None
+    @property
+    def key(self) -> str:
+        return ANNOTATION_EMERGENCY
+
+    def expired(self, now: datetime) -> bool:
+        return self.until is not None
 
     def encode(self) -> str:
         # The manager's admission policy lets it change only a value that has the key `until`.
@@ -103,6 +155,14 @@ def read_reclaim(annotations: Mapping[str, str]) -> Reclaim | None:
     """Return the emergency that is in force, or else the ordinary reclaim, which may have expired."""
     emergency = read_emergency(annotations)
     return emergency if emergency is not None and emergency.until is None else read_ordinary_reclaim(annotations)
+
+
+def read_reclaims(annotations: Mapping[str, str]) -> list[Reclaim]:
+    """Return every reclaim but the emergency, expired ones too: first those without a start, then by their starts."""
+    found = [_named(key, text) for key, text in annotations.items() if key.startswith(RECLAIM_PREFIX)]
+    if (unnamed := read_ordinary_reclaim(annotations)) is not None:
+        found.append(unnamed)
+    return sorted(found, key=lambda each: (each.start is not None, each.start, each.name)) if found else found
 
 
 def read_ordinary_reclaim(annotations: Mapping[str, str]) -> Reclaim | None:
@@ -129,9 +189,43 @@ def read_emergency(annotations: Mapping[str, str]) -> Emergency | None:
 
 
 def reclaim_in_force(annotations: Mapping[str, str], now: datetime) -> Reclaim | None:
-    """Return the reclaim that decides; None if there is none, or it has expired."""
-    reclaim = read_reclaim(annotations)
-    return reclaim if reclaim is not None and reclaim.in_force(now) else None
+    """Return the reclaim that decides: the emergency, or else the longest, at the pace of the fastest."""
+    if (emergency := read_emergency(annotations)) is not None and emergency.in_force(now):
+        return emergency
+    holding = [each for each in read_reclaims(annotations) if each.in_force(now)]
+    if len(holding) < 2:
+        return holding[0] if holding else None
+    longest = max(holding, key=lambda each: (each.until is None, each.until or now, bool(each.problem)))
+    return replace(longest, now=any(each.now for each in holding), limited=all(each.limited for each in holding))
+
+
+@lru_cache(maxsize=64)
+def _named(key: str, text: str) -> Reclaim:
+    """Read a named reclaim. Whatever cannot be read is decided for the owner: it begins now, or it has no end."""
+    author, _, rest = text.rpartition(_AFTER_AUTHOR)
+    try:
+        terms, problem = msgspec.json.decode(rest[:_VALUE_LENGTH], type=_Terms), ""
+    except UNDECODABLE:
+        terms, problem = _Terms(), 'is not of the form AUTHOR|{"from":"TIME","until":"TIME"}'
+    start, until = _instant(terms.start), _instant(terms.until)
+    if (terms.start and start is None) or (terms.until and until is None):
+        problem = "has a time that is not of the form 2027-01-31T06:00:00Z"
+    elif start is not None and until is not None and until <= start:
+        until, problem = None, "does not end after its start"
+    by, reason, node = (clean(each, _TEXT_BYTES) for each in (author, terms.reason, terms.node))
+    return Reclaim(
+        by,
+        until,
+        reason,
+        terms.now,
+        terms.limited,
+        node,
+        # Status has whole seconds, and earlier years leave no room for arithmetic.
+        start=start.replace(microsecond=0) if start is not None and start.year >= 1970 else None,
+        name=key.removeprefix(RECLAIM_PREFIX),
+        author="" if author == by else author,
+        problem=problem,
+    )
 
 
 def _decode(text: str) -> _Value:

@@ -301,6 +301,27 @@ spec:
                         type: string
                         maxLength: 253
                         minLength: 1
+                      owners:
+                        description: The server's owners. They see it on their page of the web UI, and the owner's
+                          role lets them reclaim it.
+                        type: object
+                        properties:
+                          users:
+                            description: Names of users, such as oidc:ana@example.com.
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 512
+                              minLength: 1
+                            maxItems: 32
+                          groups:
+                            description: Names of groups, all of whose members are owners.
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 512
+                              minLength: 1
+                            maxItems: 32
                       machineTemplate:
                         description: Labels, annotations and version of the Machine.
                         type: object
@@ -648,6 +669,26 @@ spec:
                       type: string
                       maxLength: 253
                       minLength: 1
+                    owners:
+                      description: Replaces the template's owners.
+                      type: object
+                      properties:
+                        users:
+                          description: Names of users, such as oidc:ana@example.com.
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 512
+                            minLength: 1
+                          maxItems: 32
+                        groups:
+                          description: Names of groups, all of whose members are owners.
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 512
+                            minLength: 1
+                          maxItems: 32
                     labels:
                       description: Labels of the ScheduledMachine, over those of the template. Keys with a reserved
                         prefix are ignored.

@@ -21,6 +21,7 @@ PLAIN_EDITS = {
     "infrastructureSpec": infrastructure(spec={"size": "small"}),
     "machineTemplate": {"labels": {"a": "b"}},
     "hostID": "serial-7",
+    "owners": {"users": ["ana"]},
     "priority": 1,
     "gracefulShutdownTimeout": "1s",
     "nodeDrainTimeout": "7m",
@@ -43,6 +44,7 @@ SET_EDITS = {
 HOST_EDITS = {
     "name": "b",
     "hostID": "serial-7",
+    "owners": {"groups": ["lab"]},
     "labels": {"a": "b"},
     "priority": 1,
     "bootstrap": {"a": 1},

@@ -144,7 +144,7 @@ def _host(owner: str, template: Mapping[str, Any], entry: Mapping[str, Any], adm
     for field in ("bootstrap", "infrastructure"):
         embedded = spec[f"{field}Spec"]
         spec[f"{field}Spec"] = {**embedded, "spec": _merged(_merged({}, embedded["spec"]), entry.get(field) or {})}
-    spec |= {field: entry[field] for field in ("priority", "hostID") if entry.get(field) is not None}
+    spec |= {field: entry[field] for field in ("priority", "hostID", "owners") if entry.get(field) is not None}
     metadata = template.get("metadata") or {}
     given = {**(metadata.get("labels") or {}), **(entry.get("labels") or {})}
     labels = {key: value for key, value in given.items() if may_set(key)} | {names.LABEL_SET: owner}

@@ -85,7 +85,7 @@ def test_the_machine_spec_has_the_existing_fields_and_defaults() -> None:
     assert set(spec["properties"]) == {
         *("schedule", "enabled", "clusterName", "bootstrapSpec", "infrastructureSpec", "machineTemplate", "priority"),
         *("gracefulShutdownTimeout", "nodeDrainTimeout", "killSwitch", "nodeTaints", "handback", "readyTimeout"),
-        "hostID",
+        *("hostID", "owners"),
         *("killIfCommands", "killIfArguments", "emergencyReclaim", "kubeconfigSecretRef", "kata"),
     }
     assert set(spec["properties"]["schedule"]["properties"]) == {"apiVersion", "kind", "name"}, "A2: no namespace"

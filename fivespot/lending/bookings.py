@@ -1,0 +1,139 @@
+"""Makes, lists and ends the reclaims of a server, and says when it has to be back (contract B13).
+
+A change is the ``metadata.annotations`` of a merge patch. Send it with the version of the object that it was computed
+from, so that it counts a reclaim that somebody else makes meanwhile.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from fivespot.contract.handback import Handback
+from fivespot.contract.reclaim import Reclaim, read_reclaims
+from fivespot.runtime.errors import ConfigError
+from fivespot.runtime.objects import rfc3339
+
+MAX_RECLAIMS: Final = 16
+_LAST_YEAR: Final = 8999
+"""Later years leave no room for arithmetic."""
+
+Changes = dict[str, str | None]
+
+
+def list_reclaims(annotations: Mapping[str, str], now: datetime) -> list[Reclaim]:
+    """Return the reclaims that are in force or still to come, in the order of their starts; not the emergency."""
+    return [each for each in read_reclaims(annotations) if not each.expired(now)]
+
+
+def new_reclaim(
+    user: str,
+    now: datetime,
+    *,
+    start: datetime | None = None,
+    until: datetime | None = None,
+    reason: str = "",
+    at_once: bool = False,
+    limited: bool = False,
+    node: str = "",
+) -> Reclaim:
+    """Return a named reclaim. Its name follows from its author and times, so making it twice stores it once.
+
+    :param user: exactly as the API server names the author.
+    :param start: one that is not ahead makes a reclaim that begins now, with its grace period and its whole drain.
+    :raises ConfigError: it would never be in force.
+    """
+    start, until = (each and each.replace(microsecond=0) for each in (start, until))
+    start = start if start is not None and start > now else None
+    if until is not None and until <= (start or now):
+        raise ConfigError(f"the reclaim would end at {rfc3339(until)}, which is not after {rfc3339(start or now)}")
+    times = [rfc3339(each) if each else "" for each in (start, until)]
+    name = hashlib.sha256(repr([user, *times]).encode()).hexdigest()[:8]
+    return Reclaim(user, until, reason, at_once, limited, node, start=start, name=f"r-{name}")
+
+
+def add_reclaim(annotations: Mapping[str, str], reclaim: Reclaim, now: datetime) -> Changes:
+    """Return the change that stores a reclaim, and removes the expired ones of its author.
+
+    :raises ConfigError: the machine has as many as it may have.
+    """
+    if sum(each.key != reclaim.key for each in list_reclaims(annotations, now)) >= MAX_RECLAIMS:
+        raise ConfigError(f"a machine can have at most {MAX_RECLAIMS} reclaims and bookings; end one first")
+    return drop_expired(annotations, now, by=reclaim.author or reclaim.by) | {reclaim.key: reclaim.encode()}
+
+
+def drop_reclaims(reclaims: Iterable[Reclaim]) -> Changes:
+    """Return the change that ends reclaims."""
+    return dict.fromkeys(each.key for each in reclaims)
+
+
+def drop_expired(annotations: Mapping[str, str], now: datetime, *, by: str | None = None) -> Changes:
+    """Return the change that removes expired reclaims.
+
+    :param by: only the named ones of this user, which is all that the owner's role allows.
+    """
+    expired = (each for each in read_reclaims(annotations) if each.expired(now))
+    return drop_reclaims(each for each in expired if by is None or (each.name and each.is_by(by)))
+
+
+def reclaimed_until(reclaims: Iterable[Reclaim], at: datetime, lead: timedelta = timedelta()) -> datetime | None:
+    """Return the first instant from ``at`` on that no reclaim covers; None if there is none.
+
+    :param lead: the time before a booking in which no machine is started.
+    """
+    for each in sorted(reclaims, key=lambda each: each.start or at):
+        if each.start is not None and each.start - at > lead:
+            break
+        if each.until is None:
+            return None
+        at = max(at, each.until)
+    return at
+
+
+def first_booking(reclaims: Iterable[Reclaim], now: datetime) -> Reclaim | None:
+    """Return the booking that starts first, of those that are in force or still to come."""
+    booked = (each for each in reclaims if each.start and each.start.year <= _LAST_YEAR and not each.expired(now))
+    return min(booked, key=lambda each: each.start or now, default=None)
+
+
+def booking_terms(handback: Handback | None) -> Handback:
+    """Return the terms of a hand-back for a booking: those of a close at its start, with no time after it."""
+    return Handback(timedelta()) if handback is None else replace(handback, deadline=timedelta())
+
+
+@dataclass(frozen=True, slots=True)
+class Return:
+    """The next time that a lent server goes back to its owner.
+
+    :param drain_start: when its Machine is deleted.
+    :param at: the close, or the start of the booking.
+    :param back_by: when nothing of the machine may be left; None for a close without ``spec.handback``.
+    :param booked: it is for a booking.
+    """
+
+    drain_start: datetime
+    at: datetime
+    back_by: datetime | None
+    booked: bool = False
+
+
+def next_return(
+    *, close: datetime | None, booked: datetime | None, handback: Handback | None, grace: timedelta, drain: timedelta
+) -> Return | None:
+    """Return the close or the booking, whichever drains the server first; None if neither is known.
+
+    :param close: the close that the schedule announces.
+    :param booked: the start of the first booking under any name of the server.
+    :param grace: the grace period, or the administrator's shortest if that is longer.
+    """
+    found = []
+    if booked is not None:
+        found.append(Return(booking_terms(handback).latest_start(booked, drain), booked, booked, booked=True))
+    if close is not None and handback is not None:
+        found.append(Return(handback.drain_start(close, grace, drain), close, handback.gone_by(close)))
+    elif close is not None:
+        found.append(Return(close + grace, close, None))
+    return min(found, key=lambda each: each.drain_start, default=None)

@@ -1,0 +1,135 @@
+"""The stored form of named reclaims, and the pure functions that make, list and end them."""
+
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from fivespot.contract.handback import Handback
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim, read_reclaims, reclaim_in_force
+from fivespot.lending.bookings import (
+    Return,
+    add_reclaim,
+    drop_expired,
+    list_reclaims,
+    new_reclaim,
+    next_return,
+    reclaimed_until,
+)
+from fivespot.lending.owners import owners_of
+from fivespot.runtime import ConfigError
+
+NOW = datetime(2027, 3, 1, tzinfo=UTC)
+MINUTE = timedelta(minutes=1)
+
+
+def at(hours):
+    return None if hours is None else NOW + timedelta(hours=hours)
+
+
+def booking(start, until, user="ana", **terms):
+    return new_reclaim(user, NOW, start=at(start), until=at(until), **terms)
+
+
+def stored(*reclaims):
+    return {each.key: each.encode() for each in reclaims}
+
+
+@given(st.text(st.sampled_from('a|"{}\\\n :é'), min_size=1), st.text(st.sampled_from('a|"{}\\')))
+def test_the_author_is_what_precedes_the_last_bar_whatever_name_and_reason_hold(user, reason):
+    annotations = stored(booking(8, 17, user, reason=reason))
+    [value], [read] = annotations.values(), read_reclaims(annotations)
+    assert value[: value.rindex("|")] == user
+    assert (read.start, read.until, read.reason, read.problem) == (at(8), at(17), reason, "")
+    assert (read.is_by(user), read.is_by(user + " "), read.by.isprintable()) == (True, False, True)
+    assert stored(read) == annotations
+
+
+def test_the_unnamed_reclaim_never_has_a_start():
+    with pytest.raises(ValueError, match="cannot have a start"):
+        Reclaim("ana", start=at(1)).encode()
+    assert reclaim_in_force({ANNOTATION_RECLAIM: '{"from":"2030-01-01T00:00:00Z"}'}, NOW) is not None
+
+
+@pytest.mark.parametrize(
+    ("value", "start", "until"),
+    [
+        ("", None, None),
+        ("ana|thursday", None, None),
+        ('ana|{"from":7}', None, None),
+        ('ana|{"from":"thu","until":"2027-03-01T17:00:00Z"}', None, 17),
+        ('ana|{"from":"2027-03-01T08:00:00Z","until":"17:00"}', 8, None),
+        ('ana|{"from":"2027-03-01T08:00:00Z","until":"2027-03-01T07:00:00Z"}', 8, None),
+    ],
+)
+def test_what_cannot_be_read_is_decided_for_the_owner_and_named(value, start, until):
+    [read] = read_reclaims({"5spot.finos.org/reclaim.x": value})
+    assert (read.start, read.until) == (at(start), at(until))
+    assert "5spot.finos.org/reclaim.x" in str(read)
+
+
+def test_of_several_in_force_the_longest_decides_at_the_pace_of_the_fastest():
+    annotations = stored(booking(None, 2, at_once=True), booking(1, 5, "bo", limited=True), booking(6, 9))
+    found = [reclaim_in_force(annotations, at(hour)) for hour in (0, 1, 2, 5, 6, 9)]
+    assert [each and (each.until, each.now, each.limited) for each in found] == [
+        (at(2), True, False),
+        (at(5), True, False),
+        (at(5), False, True),
+        None,
+        (at(9), False, False),
+        None,
+    ]
+
+
+def test_a_start_that_is_not_ahead_is_dropped_and_an_end_before_it_is_refused():
+    assert booking(-3, 4).start is None
+    for start, until in ((5, 5), (-3, -1)):
+        with pytest.raises(ConfigError, match="not after"):
+            booking(start, until)
+
+
+def test_a_seventeenth_is_refused_but_not_a_repeated_one_or_one_after_an_expiry():
+    annotations = stored(*(booking(hour, hour + 1) for hour in range(1, 17)))
+    with pytest.raises(ConfigError, match="at most 16"):
+        add_reclaim(annotations, booking(30, 31, "bo"), NOW)
+    assert add_reclaim(annotations, booking(1, 2), NOW) == stored(booking(1, 2))
+    assert add_reclaim(annotations, booking(30, 31), at(2)) == {booking(1, 2).key: None, **stored(booking(30, 31))}
+
+
+def test_an_owner_removes_only_their_own_named_reclaims_that_have_expired():
+    own, others, unnamed, later = booking(1, 2), booking(1, 2, "bo"), Reclaim("ana", at(2)), booking(3, 4)
+    annotations = stored(later, own, others, unnamed)
+    assert list_reclaims(annotations, at(2)) == [later]
+    assert drop_expired(annotations, at(2), by="ana") == {own.key: None}
+    assert drop_expired(annotations, at(2)).keys() == {own.key, others.key, unnamed.key}
+
+
+def test_reclaims_that_overlap_adjoin_or_leave_too_little_time_are_one_absence():
+    reclaims = [booking(5.1, 7), booking(None, 2), booking(1, 4), booking(4, 5), booking(9, None)]
+    assert reclaimed_until(reclaims, NOW) == at(5)
+    assert reclaimed_until(reclaims, NOW, 7 * MINUTE) == at(7)
+    assert reclaimed_until(reclaims, at(8)) == at(8)
+    assert reclaimed_until(reclaims, at(9)) is None
+
+
+@pytest.mark.parametrize(
+    ("close", "booked", "handback", "expected"),
+    [
+        (None, None, None, None),
+        (7, 9, None, Return(at(7) + 5 * MINUTE, at(7), None)),
+        (7, 7.25, None, Return(at(7.25) - 22 * MINUTE, at(7.25), at(7.25), booked=True)),
+        (7, None, Handback(15 * MINUTE), Return(at(7) - 7 * MINUTE, at(7), at(7.25))),
+        (7, 7, Handback(15 * MINUTE, 10 * MINUTE), Return(at(6.5), at(7), at(7), booked=True)),
+    ],
+)
+def test_the_next_return_is_whichever_drains_first(close, booked, handback, expected):
+    terms = {"handback": handback, "grace": 5 * MINUTE, "drain": 20 * MINUTE}
+    assert next_return(close=at(close), booked=at(booked), **terms) == expected
+
+
+def test_a_user_is_not_taken_for_a_group_of_the_same_name():
+    owners = owners_of({"owners": {"users": ["ana"], "groups": ["lab"]}})
+    asked = [("ana", []), ("bo", ["x", "lab"]), ("lab", ["ana"])]
+    assert [owners.include(*each) for each in asked] == [True, True, False]
+    assert not owners_of({"owners": ["ana"]})
