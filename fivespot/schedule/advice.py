@@ -10,16 +10,20 @@ from collections.abc import Container, Iterable, Iterator
 from datetime import date, timedelta
 from itertools import pairwise
 
-from .civil import Zone
+from .civil import Zone, day_of
 from .evaluate import Bounds, widening
 from .grammar import DAY, DAYS, HOUR, MINUTE, format_time
 from .intervals import Interval, merge
+from .pattern import NOON, Pattern
+from .public_holidays import PublicHolidays
 from .recurrence import Recurrence
 from .rules import DailyWindow, HourRule, RecurringWindow, SpanWindow, WeeklySchedule, window_length
 from .search import WEEK
 
 _SHORT_GAP = 5 * MINUTE
 """A gap in which hardly any machine is drained and up again."""
+_FAR_YEAR = 2050
+"""Holidays that are known until then need no warning."""
 
 
 def advice_on(schedule: WeeklySchedule) -> list[str]:
@@ -45,17 +49,58 @@ def advice_on(schedule: WeeklySchedule) -> list[str]:
             found.append("leadTime has no effect: nothing opens")
         if schedule.lag_time:
             found.append("lagTime has no effect: nothing opens")
+    if schedule.holidays is not None:
+        found += _holiday_advice(schedule, schedule.holidays)
     for index, exception in enumerate(schedule.exceptions):
         name = f'exceptions[{index}] ("{exception.date}")'
+        is_holiday = schedule.holidays is not None and schedule.holidays.name(day_of(exception.date))
         if why := unused_date(schedule, exception.date, ()):
             found.append(f"{name} has no effect: {why}")
-        elif not exception.windows and not _starts_on(rules, exception.date.weekday()):
+        elif not exception.windows and not _starts_on(rules, exception.date.weekday()) and not is_holiday:
             day = DAYS[exception.date.weekday()]
             found.append(f"{name} has no effect: it is a {day}, on which nothing starts, and it has no windows")
         else:
             pieces = [(start, start + window_length(start, end)) for start, end in exception.windows]
             found += day_gap_advice(name, pieces, bridged)
     return found
+
+
+def _holiday_advice(schedule: WeeklySchedule, holidays: PublicHolidays) -> Iterator[str]:
+    """Yield the advice on holidays that change nothing, that cost a night, or whose dates end soon."""
+    pattern, count_as = Pattern(schedule), DAYS[holidays.count_as]
+    if pattern.days_are_alike and not pattern.recurs:
+        yield f"holidays has no effect: a holiday has the hours of {count_as}, which are those of every day"
+    for weekday in range(7):
+        usual = _two_days(pattern, weekday, weekday)
+        night = _around_midnight(usual)
+        # What is open at noon as well is a working week, which a holiday is meant to interrupt.
+        if night is None or any(start <= NOON < end for start, end in usual):
+            continue
+        if _around_midnight(_two_days(pattern, weekday, holidays.count_as)) is None:
+            start, end = format_time(night[0]), format_time(min(night[1] - DAY, NOON))
+            yield (
+                f"holidays takes a night away: a holiday on a {DAYS[weekday]} has the hours of {count_as}, which do "
+                f'not run through the night; add the window {{days: [{count_as}], start: "{start}", '
+                f'end: "{end}"}}, or name another day in holidays.countAs'
+            )
+            break
+    if holidays.years[-1] < _FAR_YEAR:
+        yield (
+            f"holidays of {holidays.country} are known until the end of {holidays.years[-1]}: "
+            "for later years upgrade fivespot, or list them in exceptions"
+        )
+
+
+def _two_days(pattern: Pattern, weekday: int, counts_as: int) -> list[Interval]:
+    """Return the open times of a date that counts as some weekday, and of the ordinary date after it."""
+    following = (weekday + 1) % 7
+    first = (*pattern.windows_as(counts_as, (weekday - 1) % 7), *pattern.weekly_hours(counts_as))
+    second = (*pattern.windows_as(following, counts_as), *pattern.weekly_hours(following))
+    return merge((*first, *((start + DAY, end + DAY) for start, end in second)))
+
+
+def _around_midnight(times: list[Interval]) -> Interval | None:
+    return next(((start, end) for start, end in times if start < DAY < end), None)
 
 
 def _recurring_gaps(schedule: WeeklySchedule, bridged: int) -> Iterator[str]:

@@ -15,6 +15,7 @@ from .search import WEEK, Occurrence
 _BLOCK = 64
 """Dates for which recurrence rules are expanded at once."""
 _KEPT = 16
+NOON = 12 * HOUR
 
 
 class WeekPattern:
@@ -42,6 +43,9 @@ class Pattern(WeekPattern):
 
     Spans are split at midnight, so that an exception removes the part of its own date alone. The parts are adjacent,
     and adjacent windows stay adjacent in every zone.
+
+    A public holiday has the rules of another weekday. If a span ends by noon, its last part is the rest of a night, and
+    so it follows the day before.
     """
 
     def __init__(self, schedule: WeeklySchedule) -> None:
@@ -51,20 +55,24 @@ class Pattern(WeekPattern):
         self._blocks: dict[int, bytearray] = {}
         self._merged: dict[tuple[int, int], list[Interval]] = {}
         self._following: dict[int, tuple[int, int | None]] = {}
-        parts: list[list[Interval]] = [[] for _ in range(7)]
+        self._parts: list[list[Interval]] = [[] for _ in range(7)]
+        self._rest_of_night: list[list[Interval]] = [[] for _ in range(7)]
         for window in schedule.windows:
             if isinstance(window, SpanWindow):
                 start, end = window.from_time, window.from_time + window.length
                 self._spans[window.from_day].append((start, end))
                 for passed in range((end - 1) // DAY + 1):
                     part = max(start - passed * DAY, 0), min(end - passed * DAY, DAY)
-                    parts[(window.from_day + passed) % 7].append(part)
+                    if passed and part[1] <= NOON:
+                        self._rest_of_night[(window.from_day + passed - 1) % 7].append(part)
+                    else:
+                        self._parts[(window.from_day + passed) % 7].append(part)
             elif isinstance(window, DailyWindow) or window.recurrence.is_weekly:
                 for day in window.days:
                     self._daily[day].append((window.start, window.start + window.length))
             else:
                 self._recurring.append((window.recurrence, (window.start, window.start + window.length)))
-        self._weekly = [merge((*daily, *spans)) for daily, spans in zip(self._daily, parts, strict=True)]
+        self._weekly = [self.windows_as(day, (day - 1) % 7) for day in range(7)]
         self._hours: list[list[Interval]] = [[] for _ in range(7)]
         if schedule.hours:
             open_hours = merge((hour * HOUR, (hour + 1) * HOUR) for hour in schedule.hours.hours)
@@ -82,20 +90,41 @@ class Pattern(WeekPattern):
         self.has_windows = bool(ends)
         self.has_hours = any(self._hours)
         self.has_rule = self.has_hours or any(self._weekly)
-        # If the week is open throughout, recurring windows matter only next to an exception.
-        self.recurs = bool(self._recurring) and not self.covers_every_week
+        self._holidays = schedule.holidays if self._recurring or not self.days_are_alike else None
+        # If the week is open throughout, recurring windows matter only next to an exception or a holiday.
+        self.recurs = bool(self._recurring) and (self._holidays is not None or not self.covers_every_week)
         if self._recurring and not self.recurs:
             near = {day for each in self._exceptions for day in range(each - self.reach, each + 2)}
             self._exception_days = sorted({*self._exception_days, *filter(self._is_recurring, near)})
         ends_at = [each.until for each, _ in self._recurring] if self.recurs else []
         last = max([*self._exception_days, *(day_of(end) for end in ends_at if end is not None)], default=0)
+        if self._holidays is not None:
+            last = max(last, self._holidays.last_day)
         self.last_exception = None if any(end is None for end in ends_at) else last
+
+    @property
+    def days_are_alike(self) -> bool:
+        """Whether all days of the week have the same weekly rules."""
+        days = [(self._hours[day], self.windows_as(day, day), self._rest_of_night[day]) for day in range(7)]
+        return days.count(days[0]) == 7
+
+    def windows_as(self, weekday: int, before: int) -> list[Interval]:
+        """Return the weekly windows of a date that counts as one weekday, and follows a date that counts as another."""
+        return merge((*self._daily[weekday], *self._parts[weekday], *self._rest_of_night[before]))
+
+    def _counts_as(self, day: int) -> int:
+        if self._holidays is not None and day not in self._exceptions and self._holidays.name(day):
+            return self._holidays.count_as
+        return weekday_of(day)
 
     def next_exception(self, day: int) -> int | None:
         index = bisect_left(self._exception_days, day)
         found = self._exception_days[index : index + 1]
         if self.recurs:
             found += [each for number in range(len(self._recurring)) if (each := self._next(number, day)) is not None]
+        # The morning after a holiday may differ too.
+        if self._holidays is not None and (holiday := self._holidays.next(day - 1)) is not None:
+            found.append(max(holiday, day))
         return min(found, default=None)
 
     def _next(self, number: int, day: int) -> int | None:
@@ -123,14 +152,24 @@ class Pattern(WeekPattern):
     def _is_recurring(self, day: int) -> bool:
         return any(each.matches(day) for each, _ in self._recurring)
 
+    def _recurring_windows(self, day: int) -> list[Interval]:
+        """Return the recurring windows of a date; a holiday that counts as another weekday has none."""
+        if self._counts_as(day) != weekday_of(day):
+            return []
+        return [window for each, window in self._recurring if each.matches(day)]
+
     def hours(self, day: int) -> Sequence[Interval]:
-        return () if day in self._exceptions else self._hours[weekday_of(day)]
+        return () if day in self._exceptions else self._hours[self._counts_as(day)]
 
     def windows(self, day: int) -> Sequence[Interval]:
         found = self._exceptions.get(day)
         if found is not None:
             return found
         weekday = weekday_of(day)
+        if self._holidays is not None:
+            today, before = self._counts_as(day), self._counts_as(day - 1)
+            if (today, before) != (weekday, (weekday - 1) % 7):
+                return merge((*self.windows_as(today, before), *self._recurring_windows(day)))
         if not self._recurring or not (bits := self._recurring_on(day)):
             return self._weekly[weekday]
         found = self._merged.get((weekday, bits))
@@ -146,7 +185,7 @@ class Pattern(WeekPattern):
             written = self._written.get(day)
             windows: Iterable[Interval] = written or ()
             if written is None:
-                recurring = [window for each, window in self._recurring if each.matches(day)]
-                windows = (*self._daily[weekday_of(day)], *self._spans[weekday_of(day)], *recurring)
+                weekday = self._counts_as(day)
+                windows = (*self._daily[weekday], *self._spans[weekday], *self._recurring_windows(day))
             for start, end in windows:
                 yield Occurrence(day * DAY + start, day * DAY + end)

@@ -14,6 +14,7 @@ from .civil import Zone
 from .errors import GrammarError
 from .fields import within
 from .grammar import DAY, DAYS, format_time, parse_date, parse_days, parse_hours, parse_moment, parse_time
+from .public_holidays import PublicHolidays
 from .recurrence import Recurrence
 
 MAX_LEAD = timedelta(days=7)
@@ -175,9 +176,9 @@ class DateException:
 class WeeklySchedule:
     """A whole schedule: the union of the hour rule and the windows, in one zone.
 
-    Applied in this order: rules, ``exceptions``, merge, ``lead_time`` (by which each opening moves earlier, in
-    elapsed time) and ``lag_time`` (by which each closing moves later), merge, ``valid_from`` (inclusive) and
-    ``valid_until`` (exclusive), ``enabled``.
+    Applied in this order: rules, ``holidays``, ``exceptions``, merge, ``lead_time`` (by which each opening moves
+    earlier, in elapsed time) and ``lag_time`` (by which each closing moves later), merge, ``valid_from``
+    (inclusive) and ``valid_until`` (exclusive), ``enabled``.
     """
 
     zone: Zone
@@ -189,6 +190,7 @@ class WeeklySchedule:
     lead_time: timedelta = timedelta(0)
     lag_time: timedelta = timedelta(0)
     enabled: bool = True
+    holidays: PublicHolidays | None = None
 
     def __post_init__(self) -> None:
         check_bounds(self.valid_from, self.valid_until, self.lead_time, self.lag_time)

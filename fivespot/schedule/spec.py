@@ -7,7 +7,8 @@ from datetime import date, datetime, timedelta
 
 from .errors import GrammarError
 from .fields import date_text, entries, flag, local_date, start_and_end, text, text_of, texts, within, zone_of
-from .grammar import parse_duration, parse_instant
+from .grammar import DAYS, parse_duration, parse_instant
+from .public_holidays import SUNDAY, PublicHolidays
 from .rules import (
     MAX_LEAD,
     DailyWindow,
@@ -39,6 +40,7 @@ def read_schedule(spec: Mapping[str, object]) -> WeeklySchedule:
         lead_time=margin(spec, "leadTime"),
         lag_time=margin(spec, "lagTime"),
         enabled=flag(spec, "enabled"),
+        holidays=_holidays(spec.get("holidays")),
     )
 
 
@@ -70,6 +72,19 @@ def _recurrence(window: Mapping[str, object]) -> tuple[str, date | None]:
 def _exception(exception: Mapping[str, object]) -> DateException:
     windows = entries(exception, "windows", start_and_end)
     return DateException.parse(date_text(exception, "date"), windows)
+
+
+def _holidays(place: object) -> PublicHolidays | None:
+    if place is None:
+        return None
+    with within("holidays"):
+        if not isinstance(place, Mapping):
+            raise GrammarError("must be an object such as {country: DE, subdivision: BY}")
+        count_as = place.get("countAs") or DAYS[SUNDAY]
+        if count_as not in DAYS:
+            raise GrammarError(f"must be one of {', '.join(DAYS)}", field="countAs")
+        subdivision = None if place.get("subdivision") is None else text_of(place, "subdivision")
+        return PublicHolidays.parse(text_of(place, "country"), subdivision, DAYS.index(count_as))
 
 
 def margin(spec: Mapping[str, object], name: str) -> timedelta:

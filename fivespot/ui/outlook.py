@@ -166,11 +166,13 @@ def _special_days(spec: Mapping[str, Any], almanac: Almanac | None, zone_key: st
     labels = {
         entry["date"] if isinstance(entry, dict) else entry: label
         for field, label in _SPECIAL_DATES.items()
-        for entry in spec.get(field) or ()
+        # The holidays of a TimeBasedSpotSchedule are a place, not a list; its almanac names them.
+        if isinstance(entries := spec.get(field), list)
+        for entry in entries
     }
     for offset in range(-_DAYS, _DAYS + 1):
         day = today + timedelta(days=offset)
-        if label := almanac.remark(day) if almanac is not None else labels.get(day.isoformat()):
+        if label := (almanac.remark(day) if almanac is not None else "") or labels.get(day.isoformat()):
             zone, midnight = load_zone(zone_key), (day - date(1970, 1, 1)).days * _DAY
             yield Mark(zone.instant_of(midnight), zone.instant_of(midnight + _DAY), "day", _label(label))
 

@@ -2,16 +2,36 @@
 
 from __future__ import annotations
 
-from datetime import datetime
+from dataclasses import dataclass
+from datetime import date, datetime
 from typing import Final
 
 from fivespot.api.names import ProviderReason
 from fivespot.providers.calendar_notes import change_text, skipped_around
 from fivespot.providers.sdk import Column, Provider, SpecError, Verdict
-from fivespot.schedule import Cause, ScheduleError, Timeline, read_schedule
+from fivespot.schedule import Cause, ScheduleError, Timeline, WeeklySchedule, Zone, read_schedule
 from fivespot.schedule.advice import advice_on
+from fivespot.schedule.civil import day_of
 
 from .spec import KIND, PLURAL, TimeBasedSpotScheduleSpec, TimeBasedSpotScheduleStatus
+
+
+@dataclass(frozen=True)
+class HolidayNames:
+    """Names a schedule's holidays in timelines (:class:`~fivespot.providers.sdk.Almanac`)."""
+
+    schedule: WeeklySchedule
+    horizon: None = None
+
+    @property
+    def zone(self) -> Zone:
+        return self.schedule.zone
+
+    def remark(self, day: date, /) -> str:
+        holidays = self.schedule.holidays
+        name = holidays.name(day_of(day)) if holidays is not None else ""
+        outranked = name and any(exception.date == day for exception in self.schedule.exceptions)
+        return f"{name}, with an exception" if outranked else name
 
 
 def prepare(spec: TimeBasedSpotScheduleSpec) -> Timeline:
@@ -42,6 +62,7 @@ PROVIDER: Final = Provider(
     spec=TimeBasedSpotScheduleSpec,
     prepare=prepare,
     advise=lambda timeline: advice_on(timeline.schedule),
+    almanac=lambda timeline: HolidayNames(timeline.schedule) if timeline.schedule.holidays else None,
     decide=decide,
     reporter="",
     metrics="fivespot_time_based",

@@ -6,7 +6,7 @@ of the calendar, and reports problems with `Ready=False`.
 
 from __future__ import annotations
 
-from typing import Annotated, ClassVar, Final
+from typing import Annotated, ClassVar, Final, Literal
 
 from pydantic import Field
 
@@ -127,6 +127,19 @@ class DateExceptionSpec(ApiModel):
     """
 
 
+class HolidaysSpec(ApiModel):
+    """The place whose public holidays have the hours of another day of the week."""
+
+    EXAMPLE: ClassVar[str] = "{country: DE, subdivision: BY}"
+
+    country: Annotated[str, Field(min_length=1, max_length=64)]
+    """The two capital letters of the country in ISO 3166, such as DE."""
+    subdivision: Annotated[str, Field(max_length=64)] | None = None
+    """The code of a state or province, such as BY. Without it only the holidays of the whole country count."""
+    count_as: Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"] | None = None
+    """The day whose hours and windows a holiday has; by default sun."""
+
+
 class TimeBasedSpotScheduleSpec(ApiModel):
     """The times at which machines should exist: the union of weekly hours and windows, in one time zone."""
 
@@ -145,6 +158,9 @@ class TimeBasedSpotScheduleSpec(ApiModel):
     windows: Annotated[list[Window], Field(max_length=64), WINDOW_LIST] | None = None
     """Windows to the minute, of every week or of recurring dates, in addition to the weekly hours. Windows that touch
     or overlap are one."""
+    holidays: HolidaysSpec | None = None
+    """The place whose public holidays have the hours of a Sunday. The night before a holiday ends as written, and
+    exceptions outrank it."""
     exceptions: Annotated[list[DateExceptionSpec], Field(max_length=1000), list_map("date")] | None = None
     """Local dates with other windows, or none, in place of the weekly rules."""
     valid_from: Instant | None = None

@@ -30,6 +30,7 @@ NEVER = {
     "cel_expr_python": "for the embedded API server",
     "fivespot.controllers.workload": "only with --workload-namespaces",
     "fivespot.ui": "only with --ui",
+    "holidays": "for the public holidays of a TimeBasedSpotSchedule",
     "icalendar": "6 MiB; for iCalendar feeds",
     "kubernetes_asyncio": "38 MiB; for programs that use its models",
     "matplotlib": "for the timeline",

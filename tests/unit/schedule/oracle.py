@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from functools import lru_cache
 
+import holidays
 from whenever import Date, Instant, PlainDateTime, RepeatedTime, SkippedTime, ZonedDateTime
 
 NAMES = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
@@ -28,6 +29,8 @@ class Case:
     lead: int = 0
     """Minutes; the oracle looks for openings by the quarter of an hour."""
     lag: int = 0
+    holidays: tuple[str, int] | None = None
+    """A country, and the day that its holidays count as."""
 
     def spec(self) -> dict[str, object]:
         """The same as a custom resource's spec."""
@@ -48,6 +51,7 @@ class Case:
                 {"date": day, "windows": [{"start": hhmm(start), "end": hhmm(end)} for start, end in windows]}
                 for day, windows in self.exceptions
             ],
+            "holidays": self.holidays and {"country": self.holidays[0], "countAs": NAMES[self.holidays[1]]},
             "leadTime": f"{self.lead}m",
             "lagTime": f"{self.lag}m",
         }
@@ -88,6 +92,11 @@ def local_time(zone: str, at: int) -> ZonedDateTime:
     return Instant.from_timestamp(at).to_tz(zone)
 
 
+@lru_cache(maxsize=100)
+def holidays_of(country: str, year: int) -> frozenset[Date]:
+    return frozenset(Date(day.year, day.month, day.day) for day in holidays.country_holidays(country, years=year))
+
+
 @dataclass
 class Oracle:
     """Says whether a case is active at an instant."""
@@ -109,10 +118,14 @@ class Oracle:
         local = local_time(self.case.zone, at)
         day = local.date()
         return (
-            day not in self.exceptions
-            and local.hour in self.case.hours
-            and day.day_of_week().value - 1 in self.case.hour_days
+            day not in self.exceptions and local.hour in self.case.hours and self._weekday(day) in self.case.hour_days
         )
+
+    def _weekday(self, day: Date) -> int:
+        """The day of the week whose rules a date has."""
+        if self.case.holidays and day not in self.exceptions and day in holidays_of(self.case.holidays[0], day.year):
+            return self.case.holidays[1]
+        return day.day_of_week().value - 1
 
     def _windows(self, first: int, last: int) -> list[tuple[int, int]]:
         """All windows (possibly more) that touch the time from ``first`` to ``last``; none empty."""
@@ -120,15 +133,13 @@ class Oracle:
         day = local_time(zone, first).date().subtract(days=9)
         final = local_time(zone, last).date().add(days=2)
         while day <= final:
-            weekday = day.day_of_week().value - 1
+            weekday = self._weekday(day)
             today = self.exceptions.get(day)
             if today is None:
                 today = tuple((start, end) for days, start, end in self.case.daily if weekday in days)
             pieces = [(start, end if end > start else end + 1440) for start, end in today]
-            for start_day, start, end_day, end in self.case.spans:
-                if start_day == weekday:
-                    length = ((end_day * 1440 + end) - (start_day * 1440 + start)) % WEEK or WEEK
-                    pieces += self._uncut(day, start, start + length)
+            if day not in self.exceptions:
+                pieces += self._of_spans(day)
             for start, end in pieces:
                 opens, closes = fires(zone, day, start), fires(zone, day, end)
                 if opens < closes:
@@ -136,11 +147,14 @@ class Oracle:
             day = day.add(days=1)
         return found
 
-    def _uncut(self, day: Date, start: int, end: int) -> list[tuple[int, int]]:
-        """A span, midnight by midnight, without the dates that have an exception."""
+    def _of_spans(self, day: Date) -> list[tuple[int, int]]:
+        """The parts of spans on a date. A morning on which a span ends goes with the evening before."""
         pieces = []
-        for step in range(end // 1440 + 1):
-            low, high = max(start, step * 1440), min(end, (step + 1) * 1440)
-            if low < high and day.add(days=step) not in self.exceptions:
-                pieces.append((low, high))
+        for start_day, start, end_day, end in self.case.spans:
+            last = start + (((end_day * 1440 + end) - (start_day * 1440 + start)) % WEEK or WEEK)
+            for step in range(last // 1440 + 1):
+                low, high = max(start - step * 1440, 0), min(last - step * 1440, 1440)
+                weekday = self._weekday(day.subtract(days=1)) + 1 if step and high <= 720 else self._weekday(day)
+                if low < high and (start_day + step - weekday) % 7 == 0:
+                    pieces.append((low, high))
         return pieces

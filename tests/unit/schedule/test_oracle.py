@@ -131,6 +131,22 @@ def test_any_schedule_agrees_in_the_years_of_odd_offsets(drawn: tuple[Case, int]
     check(case, at, at + 3 * DAY, 1777)
 
 
+# Nepal has some thirty holidays, several of them in a row, so most periods meet one.
+places = st.tuples(st.sampled_from(["NP", "IR", "DE"]), st.integers(0, 6))
+
+
+@pytest.mark.contract("C18")
+@settings(QUICK, max_examples=60)
+@given(cases(year(2015), year(2032), True), places)
+def test_any_schedule_with_holidays_agrees(drawn: tuple[Case, int], place: tuple[str, int]) -> None:
+    case, at = drawn
+    schedule = read_schedule(replace(case, holidays=place).spec())
+    assert schedule.holidays is not None
+    holiday = schedule.holidays.next(at // DAY) * DAY
+    check(replace(case, holidays=place), holiday - DAY, holiday + 2 * DAY, 3600)
+    check_skipping_ahead(schedule.zone, Pattern(schedule), widening(schedule), at)
+
+
 DATE_LINE = [("Pacific/Apia", "2011-12-27"), ("Pacific/Kwajalein", "1969-09-28"), ("Pacific/Kwajalein", "1993-08-18")]
 
 

@@ -37,6 +37,12 @@ def test_an_exchange_has_its_zone_named_holidays_and_lead_time() -> None:
     assert (found.marks[0].start, found.marks[0].label.split()[0]) == (at(26, 5), "Thanksgiving")
 
 
+def test_public_holidays_are_named_beside_exceptions() -> None:
+    spec = {"timezone": "America/New_York", "holidays": {"country": "US"}, "exceptions": [{"date": "2026-11-27"}]}
+    labels = {mark.start: mark.label for mark in outlook_of(("TimeBasedSpotSchedule", spec)).marks}
+    assert (labels[at(26, 5)], labels[at(27, 5)]) == ("Thanksgiving Day", "Exception")
+
+
 def test_a_composite_ends_with_the_calendar_of_a_member() -> None:
     horizon = horizon_of("XNYS")
     composite = ("CompositeSchedule", {"not": [{"kind": MARKET.kind, "name": "s1"}]})

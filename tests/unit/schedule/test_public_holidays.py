@@ -1,0 +1,134 @@
+"""A public holiday has the hours of another day of the week."""
+
+from datetime import datetime, timedelta
+from zoneinfo import ZoneInfo
+
+import pytest
+
+from fivespot.schedule import ScheduleError, Timeline, read_schedule
+from fivespot.schedule.advice import advice_on
+
+pytestmark = pytest.mark.contract("C18")
+
+BERLIN = ZoneInfo("Europe/Berlin")
+BAVARIA = {"country": "DE", "subdivision": "BY"}
+EPIPHANY, ALL_SAINTS = "2027-01-06", "2027-11-01"  # a Wednesday and a Monday
+OFFICE = [{"days": ["mon-fri"], "start": "08:00", "end": "18:00"}]
+WEEKNIGHTS = [{"days": ["mon-fri"], "start": "19:00", "end": "07:00"}]
+BY_DAYS = [
+    {"days": ["mon-sun"], "start": "19:00", "end": "07:00"},
+    {"days": ["sat-sun"], "start": "07:00", "end": "19:00"},
+]
+BY_SPAN = [{"days": ["mon-thu"], "start": "19:00", "end": "07:00"}, {"from": "fri 19:00", "until": "mon 07:00"}]
+
+
+def schedule(windows, holidays=BAVARIA, **more):
+    return read_schedule({"timezone": "Europe/Berlin", "windows": windows, "holidays": holidays, **more})
+
+
+def changes(rules, day):
+    """The changes from noon before a date to noon after it."""
+    noon = datetime.fromisoformat(day).replace(hour=12, tzinfo=BERLIN)
+    found = Timeline(rules).transitions(noon - timedelta(days=1), noon + timedelta(days=1))
+    return [f"{'+' if active else '-'}{at.astimezone(BERLIN):%a %H:%M}" for at, active in found]
+
+
+def test_an_office_closes() -> None:
+    assert changes(schedule(OFFICE), EPIPHANY) == ["-Tue 18:00", "+Thu 08:00"]
+
+
+def test_a_holiday_of_one_state_is_a_working_day_in_the_rest_of_the_country() -> None:
+    assert "+Wed 08:00" in changes(schedule(OFFICE, {"country": "DE"}), EPIPHANY)
+
+
+@pytest.mark.parametrize("windows", [BY_DAYS, BY_SPAN], ids=["days", "span"])
+def test_nights_and_weekends_run_through_a_holiday(windows) -> None:
+    assert changes(schedule(windows), EPIPHANY) == ["+Tue 19:00", "-Thu 07:00"]
+    assert changes(schedule(windows), ALL_SAINTS) == ["-Tue 07:00"]
+    assert advice_on(schedule(windows)) == []
+
+
+@pytest.mark.parametrize("windows", [WEEKNIGHTS, [{"from": "tue 19:00", "until": "wed 07:00"}]], ids=["days", "span"])
+def test_the_night_before_ends_as_written(windows) -> None:
+    assert changes(schedule(windows), EPIPHANY) == ["+Tue 19:00", "-Wed 07:00"]
+
+
+def test_a_holiday_can_count_as_another_day() -> None:
+    windows = [*OFFICE, {"days": ["sat"], "start": "10:00", "end": "14:00"}]
+    assert changes(schedule(windows, BAVARIA | {"countAs": "sat"}), EPIPHANY)[1:3] == ["+Wed 10:00", "-Wed 14:00"]
+
+
+def test_an_exception_outranks_a_holiday() -> None:
+    exceptions = [{"date": EPIPHANY, "windows": [{"start": "09:00", "end": "11:00"}]}]
+    assert changes(schedule(OFFICE, exceptions=exceptions), EPIPHANY)[1:3] == ["+Wed 09:00", "-Wed 11:00"]
+
+
+def test_a_recurring_window_does_not_open_on_a_holiday() -> None:
+    windows = [{"recurrence": {"rule": "FREQ=MONTHLY;BYDAY=1WE"}, "start": "04:00", "end": "06:00"}]
+    found = Timeline(schedule(windows)).evaluate(datetime(2027, 1, 1, tzinfo=BERLIN))
+    assert found.until == datetime(2027, 2, 3, 4, tzinfo=BERLIN)
+
+
+@pytest.mark.parametrize("year", [1, 1990, 2027, 2101, 9998])
+def test_a_schedule_that_no_holiday_closes_has_no_next_change(year) -> None:
+    windows = [{"from": "mon 00:00", "until": "sun 24:00"}]
+    found = Timeline(schedule(windows, {"country": "IN"})).evaluate(datetime(year, 6, 1, tzinfo=BERLIN))
+    assert (found.active, found.until) == (True, None)
+
+
+@pytest.mark.parametrize(
+    "rules",
+    [
+        {"windows": WEEKNIGHTS},
+        {"windows": [*WEEKNIGHTS, {"days": ["sat-sun"], "start": "00:00", "end": "24:00"}]},
+        {"windows": [], "daysOfWeek": ["mon-fri"], "hoursOfDay": ["19-6"]},
+    ],
+)
+def test_a_night_that_a_holiday_takes_is_named_with_a_window_that_keeps_it(rules) -> None:
+    (advice,) = advice_on(schedule(**rules))
+    assert '{days: [sun], start: "19:00", end: "07:00"}' in advice
+    mended = schedule(**rules | {"windows": [*rules["windows"], {"days": ["sun"], "start": "19:00", "end": "07:00"}]})
+    assert advice_on(mended) == []
+    assert changes(mended, EPIPHANY)[-1] == "-Thu 07:00"
+
+
+@pytest.mark.parametrize("windows", [OFFICE, [{"from": "mon 06:00", "until": "fri 21:00"}]])
+def test_working_hours_that_a_holiday_closes_get_no_warning(windows) -> None:
+    assert advice_on(schedule(windows)) == []
+
+
+def test_holidays_that_change_nothing_get_a_warning() -> None:
+    (advice,) = advice_on(schedule(BY_DAYS[:1]))
+    assert advice.startswith("holidays has no effect")
+
+
+@pytest.mark.parametrize(
+    ("place", "field", "nearest"),
+    [
+        ({"country": "de"}, "country", "DE"),
+        ({"country": "Germany"}, "country", "DE"),
+        ({"country": "DEU"}, "country", "DE"),
+        ({"country": "UK"}, "country", "GB"),
+        ({"country": "Swizerland"}, "country", "CH"),
+        ({"country": "DE", "subdivision": "by"}, "subdivision", "BY"),
+        ({"country": "DE", "subdivision": "DE-BY"}, "subdivision", "BY"),
+        ({"country": "DE", "subdivision": "NRW"}, "subdivision", "NW"),
+        ({"country": "US", "subdivision": "Californa"}, "subdivision", "CA"),
+    ],
+)
+def test_a_wrong_code_is_named_with_the_nearest_right_one(place, field, nearest) -> None:
+    with pytest.raises(ScheduleError) as raised:
+        schedule(OFFICE, place)
+    assert (raised.value.field, raised.value.suggestion) == (f"holidays.{field}", f'"{nearest}"')
+
+
+@pytest.mark.parametrize("country", ["NYSE", "calendars", ""])
+def test_other_names_in_the_package_are_no_countries(country) -> None:
+    with pytest.raises(ScheduleError, match=r"holidays\.country"):
+        schedule(OFFICE, {"country": country})
+
+
+def test_a_name_that_is_like_none_gets_the_list_and_no_guess() -> None:
+    with pytest.raises(ScheduleError, match=r"BY \(Bayern\)") as raised:
+        schedule(OFFICE, {"country": "DE", "subdivision": "Bavaria"})
+    assert raised.value.suggestion is None
