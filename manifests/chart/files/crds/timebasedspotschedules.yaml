@@ -282,6 +282,34 @@ spec:
                   - message: 'start and end must differ: a window must have a length; the full day is 00:00 to 24:00'
                     rule: '!has(self.start) || !has(self.end) || self.start != self.end'
                 maxItems: 64
+              holidays:
+                description: The place whose public holidays have the hours of a Sunday. The night before a holiday
+                  ends as written, and exceptions outrank it.
+                type: object
+                properties:
+                  country:
+                    description: The two capital letters of the country in ISO 3166, such as DE.
+                    type: string
+                    maxLength: 64
+                    minLength: 1
+                  subdivision:
+                    description: The code of a state or province, such as BY. Without it only the holidays of the
+                      whole country count.
+                    type: string
+                    maxLength: 64
+                  countAs:
+                    description: The day whose hours and windows a holiday has; by default sun.
+                    type: string
+                    enum:
+                    - mon
+                    - tue
+                    - wed
+                    - thu
+                    - fri
+                    - sat
+                    - sun
+                required:
+                - country
               exceptions:
                 description: Local dates with other windows, or none, in place of the weekly rules.
                 type: array
