@@ -128,9 +128,15 @@ class ScheduledMachineStatus(ApiModel):
     handback_close: Timestamp | None = None
     """The close of the schedule, announced or past, from which spec.handback.deadline counts."""
     handback_start: Timestamp | None = None
-    """Time at which the drain for that close begins, or began. Absent while a hold without an end is in its way."""
+    """Time at which the drain for that close or a booking begins, or began. Absent under a hold without an end."""
     handback_deadline: Timestamp | None = None
     """Time by which the machine must be gone."""
+    booked_from: Timestamp | None = None
+    """Start of the server's first booking that is in force or still to come."""
+    booked_until: Timestamp | None = None
+    """End of that booking, if it has one."""
+    booked_on: str | None = None
+    """The ScheduledMachine that has that booking, if it is another name of the server."""
     spot_schedule: SpotScheduleStatus | None = None
     """The schedule's verdict."""
     blocks_server: bool | None = None

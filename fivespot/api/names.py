@@ -204,6 +204,8 @@ class Reason(StrEnum):
     WINDOW_SKIPPED = "WindowSkipped"
     WAITING_FOR_TURN = "WaitingForTurn"
     SERVER_TAKEN_BACK = "ServerTakenBack"
+    BOOKED = "Booked"
+    RECLAIM_MALFORMED = "ReclaimMalformed"
     HOSTS_SETTLED = "HostsSettled"
     HOSTS_CHANGING = "HostsChanging"
     HOSTS_IN_TROUBLE = "HostsInTrouble"

@@ -157,6 +157,11 @@ def read_reclaim(annotations: Mapping[str, str]) -> Reclaim | None:
     return emergency if emergency is not None and emergency.until is None else read_ordinary_reclaim(annotations)
 
 
+def may_have_reclaims(annotations: Mapping[str, str]) -> bool:
+    """Whether a key may be that of a reclaim of any kind. It spares most machines the search."""
+    return "reclaim" in "".join(annotations)
+
+
 def read_reclaims(annotations: Mapping[str, str]) -> list[Reclaim]:
     """Return every reclaim but the emergency, expired ones too: first those without a start, then by their starts."""
     found = [_named(key, text) for key, text in annotations.items() if key.startswith(RECLAIM_PREFIX)]
@@ -190,6 +195,8 @@ def read_emergency(annotations: Mapping[str, str]) -> Emergency | None:
 
 def reclaim_in_force(annotations: Mapping[str, str], now: datetime) -> Reclaim | None:
     """Return the reclaim that decides: the emergency, or else the longest, at the pace of the fastest."""
+    if not may_have_reclaims(annotations):
+        return None
     if (emergency := read_emergency(annotations)) is not None and emergency.in_force(now):
         return emergency
     holding = [each for each in read_reclaims(annotations) if each.in_force(now)]

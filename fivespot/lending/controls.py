@@ -23,6 +23,7 @@ class Want(StrEnum):
     KILLED = "KillSwitchActivated"
     RECLAIMED = "Reclaimed"
     TAKEN_BACK = "ServerTakenBack"
+    BOOKED = "Booked"
     CLUSTER_DELETING = "ClusterDeleting"
     DELETED = "Deleting"
     DISABLED = "ScheduleDisabled"
@@ -52,6 +53,7 @@ class Controls(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     """The state of every control. A kind that lacks one leaves it at its default.
 
     :param at_once: a reclaim, under whichever name, asks for no grace.
+    :param booked: a booking, under whichever name, leaves no more time.
     :param handing_back: a deadline leaves no more time, although the schedule is active.
     """
 
@@ -62,6 +64,7 @@ class Controls(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     reclaimed: bool = False
     taken_back: bool = False
     at_once: bool = False
+    booked: bool = False
     held: bool = False
     cluster_deleting: bool = False
     deleting: bool = False
@@ -167,6 +170,19 @@ ORDER: Final[tuple[Cause | Freeze, ...]] = (
         blocks_server=False,
         by_schedule=False,
         ends="It is ended on the ScheduledMachine that has it.",
+    ),
+    Cause(
+        name="a booking of the server leaves no more time",
+        applies=lambda now: now.booked,
+        want=Want.BOOKED,
+        says="{details}",
+        rests_in=Phase.INACTIVE,
+        rests="{details}",
+        grace=True,
+        drain=Drain.WHOLE,
+        blocks_server=False,
+        by_schedule=False,
+        ends="It becomes a reclaim at its start, unless `fivespot reclaim --end=NAME` cancels it.",
     ),
     HOLD,
     Cause(

@@ -753,8 +753,8 @@ spec:
                 format: date-time
                 maxLength: 64
               handbackStart:
-                description: Time at which the drain for that close begins, or began. Absent while a hold without
-                  an end is in its way.
+                description: Time at which the drain for that close or a booking begins, or began. Absent under
+                  a hold without an end.
                 type: string
                 format: date-time
                 maxLength: 64
@@ -763,6 +763,19 @@ spec:
                 type: string
                 format: date-time
                 maxLength: 64
+              bookedFrom:
+                description: Start of the server's first booking that is in force or still to come.
+                type: string
+                format: date-time
+                maxLength: 64
+              bookedUntil:
+                description: End of that booking, if it has one.
+                type: string
+                format: date-time
+                maxLength: 64
+              bookedOn:
+                description: The ScheduledMachine that has that booking, if it is another name of the server.
+                type: string
               spotSchedule:
                 description: The schedule's verdict.
                 type: object

@@ -102,6 +102,8 @@ reasons:
   ServerShared: The Machine of another ScheduledMachine runs on the same server.
   WaitingForRestore: The object was restored or moved a moment ago, and its Machine may still arrive.
   WindowSkipped: No machine is created, because the window is shorter than its hand-back.
+  Booked: A booking of the server is about to begin, so the machine is handed back, or not created.
+  ReclaimMalformed: The value of a named reclaim cannot be read, so it begins now or has no end. A Warning.
   ReclaimUnmet: A reclaim ended before the machine was gone, so its owner never had the server.
   ReclaimEnded: A reclaim has expired or was removed.
   Reclaimed: Somebody has taken the machine back for a time. The message says who, why and until when.

@@ -21,6 +21,7 @@ from .decide.plan import (
 from .evaluation import MachineEvaluation, evaluate
 from .limits.policy_check import BINDINGS, POLICIES, PolicyCheck, named_users, unbound_reason, unnamed_reason
 from .limits.restrictions import Restrictions
+from .observe.booking import reported_booking
 from .observe.child_kinds import KATA_PATHS
 from .observe.cluster_api import CLUSTER, MACHINE, Known, MachineView, read_machine
 from .observe.large_objects import abridged
@@ -106,6 +107,7 @@ __all__ = [
     "read_shortest_grace",
     "read_spec",
     "read_stored_status",
+    "reported_booking",
     "reported_others",
     "unbound_reason",
     "unnamed_reason",

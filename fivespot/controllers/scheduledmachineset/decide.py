@@ -150,13 +150,13 @@ def is_kept(snapshot: Snapshot, member: Member) -> bool:
     A stop that blocks the server under other names (D9) also outlasts the set.
     """
     if snapshot.deleting:
-        return member.taken_back(snapshot.now)
+        return member.claimed(snapshot.now)
     return not member.stops.issubset(member.applied.stops) or member.held_until(snapshot.now) is not None
 
 
 def is_pinned(snapshot: Snapshot, member: Member) -> bool:
     """D9: whether a listed member keeps its spec, because the host's would move its stop to another server."""
-    return _moves(snapshot.hosts[member.name], member) and member.taken_back(snapshot.now)
+    return _moves(snapshot.hosts[member.name], member) and member.claimed(snapshot.now)
 
 
 def is_over(snapshot: Snapshot, plan: Plan) -> bool:

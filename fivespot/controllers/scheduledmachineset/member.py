@@ -13,7 +13,7 @@ from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import clean
 from fivespot.contract.history import read_history
 from fivespot.contract.late import READY_TIMEOUT
-from fivespot.contract.reclaim import read_reclaim, reclaim_in_force
+from fivespot.contract.reclaim import Reclaim, read_emergency, read_reclaims
 from fivespot.controllers.scheduledmachine import read_pause
 from fivespot.lending.servers import Server, server_of
 from fivespot.lending.status import read_instant
@@ -118,17 +118,20 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
         """Whether somebody has changed its spec since the set wrote it; stops do not count."""
         return self.applied.spec not in ("", self.spec_hash)
 
-    def taken_back(self, now: datetime) -> bool:
-        """Whether it blocks its server: by a reclaim, an emergency, or a kill switch that is not the set's."""
+    def claimed(self, now: datetime) -> bool:
+        """Whether it blocks its server or will: by a reclaim of any kind, or a kill switch that is not the set's."""
         killed = "killSwitch" in self.stops and "killSwitch" not in self.applied.stops
-        return killed or reclaim_in_force(self.obj.head.annotations, now) is not None
+        return killed or bool(self._reclaims(now))
 
     def held_until(self, now: datetime) -> datetime | None:
-        """Return the end of a hold or reclaim that is in force; for one without an end, a day from now."""
-        annotations = self.obj.head.annotations
-        claims = (read_pause(annotations), read_reclaim(annotations))
+        """Return the end of its last hold, reclaim or booking; for one without an end, a day from now."""
+        claims = (read_pause(self.obj.head.annotations), *self._reclaims(now))
         ends = [claim.until or now + timedelta(days=1) for claim in claims if claim is not None]
         return max((end for end in ends if end > now), default=None)
+
+    def _reclaims(self, now: datetime) -> list[Reclaim]:
+        found = (read_emergency(self.obj.head.annotations), *read_reclaims(self.obj.head.annotations))
+        return [each for each in found if each is not None and not each.expired(now)]
 
 
 def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member:

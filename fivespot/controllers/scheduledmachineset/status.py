@@ -64,7 +64,7 @@ def build_status(snapshot: Snapshot, plan: Plan, stored: Mapping[str, Any], gene
         notes.setdefault(name, note)
     message = _message(counts, unwanted=sum(not (member.wanted or member.blocked) for _, member in listed))
     stalled = next((obstacle.note for _, obstacle in failed if obstacle.lasting), None)
-    awaits = any(not (member.down and member.taken_back(snapshot.now)) for member in snapshot.awaited.values())
+    awaits = any(not (member.down and member.claimed(snapshot.now)) for member in snapshot.awaited.values())
     settled = not plan.needed and len(kept) == len(unlisted) and not awaits
     settled = settled and all(member.settled for _, member in listed)
     judged = [member for _, member in listed] + [member for member in unlisted if not member.down]
@@ -110,8 +110,9 @@ def _outdated(host: Host, member: Member) -> bool:
 def _awaiting(snapshot: Snapshot, other: Member) -> Note:
     """D7: say why a host has no member yet."""
     theirs = f"{names.KIND} {other.name} of {names.SET_KIND} {other.obj.head.labels[names.LABEL_SET]}"
-    if other.taken_back(snapshot.now):
-        return Note(Reason.SERVER_TAKEN_BACK, f"{theirs} has a reclaim or kill switch; the host joins when that ends")
+    if other.claimed(snapshot.now):
+        message = f"{theirs} has a reclaim, booking or kill switch; the host joins when that ends"
+        return Note(Reason.SERVER_TAKEN_BACK, message)
     message = f"{theirs} has left that set; the host joins once it is down, and nobody disables or holds it"
     return Note(Reason.WAITING_FOR_SERVER, message)
 
@@ -119,7 +120,9 @@ def _awaiting(snapshot: Snapshot, other: Member) -> Note:
 def _remarks(snapshot: Snapshot, listed: list[tuple[Host, Member]], kept: list[Member]) -> Iterator[tuple[str, Note]]:
     for _, member in listed:
         if is_pinned(snapshot, member):
-            message = "its entry names another server; it keeps the old one until its reclaim or kill switch ends"
+            message = (
+                "its entry names another server; it keeps the old one until its reclaim, booking or kill switch ends"
+            )
             yield member.name, Note(Reason.MEMBER_KEPT, message)
         elif member.edited:
             message = (

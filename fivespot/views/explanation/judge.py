@@ -37,6 +37,7 @@ from fivespot.controllers.scheduledmachine import (
     read_shortest_grace,
     read_spec,
     read_stored_status,
+    reported_booking,
     reported_others,
     with_access,
 )
@@ -160,6 +161,7 @@ def _snapshot(
         timings=Timings(),
         shortest_grace=read_shortest_grace(stored.raw),
         others=reported_others(stored),
+        booking=reported_booking(head.annotations, stored.raw, clock.now()),
     )
     if stored.launch_check is not None and stored.raw.get("observedGeneration") == head.generation:
         # The controller's dry runs count, although it may see other details of the definitions than this user.

@@ -103,7 +103,7 @@ def test_the_machine_status_holds_the_memory_of_a_reconcile() -> None:
     members = status["properties"]
     assert set(members) == {
         *("phase", "message", "conditions", "inSchedule", "ready", "providerID", "nodeRef", "machineRef"),
-        *("blocksServer", "stoppedOn"),
+        *("blocksServer", "stoppedOn", "bookedFrom", "bookedUntil", "bookedOn"),
         *("launchCheckHash", "kataHash", "kubeconfig", "lastNode"),
         *("bootstrapRef", "infrastructureRef", "observedGeneration", "lastScheduledTime", "nextCleanup"),
         *("shutdownRequestedTime", "spotSchedule", "replacements", "shortestGraceSeconds"),

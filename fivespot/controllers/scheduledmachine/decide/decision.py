@@ -18,8 +18,11 @@ from fivespot.contract import (
     Unresolved,
     effective_verdict,
 )
+from fivespot.contract.reclaim import may_have_reclaims
+from fivespot.lending.bookings import MAX_RECLAIMS, list_reclaims
 from fivespot.lending.controls import PAUSE, STOP, Want
 from fivespot.runtime.objects import replace
+from fivespot.runtime.telemetry import EventNote
 
 from ..observe.cluster_api import Known
 from ..observe.instants import whole_second
@@ -38,6 +41,7 @@ def decide(snapshot: Snapshot) -> Plan:
     """Return the plan for one ScheduledMachine at the instant of its snapshot."""
     snapshot = _without_earlier_shutdown(_without_future_replacement(snapshot))
     verdict, want = wanted(snapshot)
+    annotations = snapshot.head.annotations
     plan = (decide_down if want.down else decide_up)(snapshot, verdict, want)
     plan = _wait_when_unreadable(snapshot, plan)
     plan = _respect_pause(snapshot, plan)
@@ -46,8 +50,8 @@ def decide(snapshot: Snapshot) -> Plan:
     plan = with_adoption(snapshot, plan)
     plan = _bridge_recreation(snapshot, plan)
     plan = _retry_preparation(snapshot, plan)
-    if (reclaim := snapshot.reclaim or snapshot.others.taken_back) is not None:
-        plan = waking(plan, reclaim.until)
+    if snapshot.booking or snapshot.others.taken_back or (annotations and may_have_reclaims(annotations)):
+        plan = _follow_reclaims(snapshot, plan)
     if snapshot.spec.handback is not None:
         plan = _await_hand_back(snapshot, plan)
     if plan.recheck or not isinstance(snapshot.world.resolution, Unresolved | Unreadable):
@@ -93,6 +97,26 @@ def _effective(snapshot: Snapshot) -> EffectiveVerdict:
 
 def _want(snapshot: Snapshot, verdict: EffectiveVerdict) -> Want:
     return snapshot.ruling(active=verdict.active, handing_back=verdict.active and goes_early(snapshot)).want
+
+
+def _follow_reclaims(snapshot: Snapshot, plan: Plan) -> Plan:
+    """B13.4, B13.5: wake when a reclaim or the hand-back for one begins or ends, and report a malformed one."""
+    own, booking, other = (
+        list_reclaims(snapshot.head.annotations, snapshot.now),
+        snapshot.booking,
+        snapshot.others.taken_back,
+    )
+    changes = [other and other.until, *(at for each in own for at in (each.start, each.until))]
+    if booking is not None:
+        changes += [snapshot.unwanted_for(booking), booking.start, booking.until]
+    plan = waking(plan, min((at for at in changes if at is not None and at > snapshot.now), default=None))
+    for each in [each for each in own if each.problem][:MAX_RECLAIMS]:
+        message = f"{each}; correct it, or remove it with fivespot reclaim --end={each.name}"
+        event = EventNote(
+            reason=Reason.RECLAIM_MALFORMED, message=message, warning=True, once=f"{each.key}/{each.problem}"
+        )
+        plan = replace(plan, events=(*plan.events, event))
+    return plan
 
 
 def _await_hand_back(snapshot: Snapshot, plan: Plan) -> Plan:

@@ -29,7 +29,7 @@ from .common_plans import (
     waking,
 )
 from .drain import drain_message, drain_patch
-from .handback import close_of, cut_off, early_message
+from .handback import close_of, cut_off, deadline_of, early_message
 from .plan import DeleteChildren, DeleteMachine, DropFinalizer, Plan
 from .release import name_bootstrap_data, releasing, with_release
 from .stalls import while_removing
@@ -111,7 +111,9 @@ def _grace(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: M
         events = (_unresolved_event(snapshot, machine, due),)
     grace, what = grace_period(snapshot)
     if due != begun + grace and not never_resolved:
-        what = "the manager's --shortest-grace" if due == begun + snapshot.shortest_grace else "spec.handback"
+        deadline = deadline_of(snapshot, verdict)
+        what = "for a booking" if deadline is not None and deadline.booked else "spec.handback"
+        what = "the manager's --shortest-grace" if due == begun + snapshot.shortest_grace else what
     return replace(
         _base(snapshot, verdict, want, machine),
         reason=Reason.GRACE_PERIOD_ACTIVE,
@@ -127,15 +129,16 @@ def grace_end(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, begun: 
     """Return when the Machine is to be deleted, for a shutdown that began at ``begun``."""
     if not snapshot.ruling().grace:
         return begun
-    handback, close, grace = snapshot.spec.handback, close_of(snapshot, verdict), grace_period(snapshot)[0]
-    usual = (max(begun, close) if want is Want.HANDING_BACK and close is not None else begun) + grace
+    close = close_of(snapshot, verdict) if want is Want.HANDING_BACK else None
+    usual = (begun if close is None else max(begun, close)) + grace_period(snapshot)[0]
     if want is Want.INACTIVE and not verdict.known:
         # B1.22: grace that began for another cause does not shorten the time since the reference was changed.
         usual = max(usual, (reference_changed(snapshot) or begun) + timedelta(seconds=snapshot.timings.reference_grace))
-    if handback is None or close is None:
+    if (deadline := deadline_of(snapshot, verdict)) is None:
         return usual
+    latest = deadline.terms.latest_start(deadline.close, snapshot.spec.drain_timeout)
     # B11.3: grace gives way first, but never the administrator's.
-    return max(min(usual, handback.latest_start(close, snapshot.spec.drain_timeout)), begun + snapshot.shortest_grace)
+    return max(min(usual, latest), begun + snapshot.shortest_grace)
 
 
 def grace_period(snapshot: Snapshot) -> tuple[timedelta, str]:
@@ -166,7 +169,9 @@ def is_limited(snapshot: Snapshot, want: Want) -> bool:
         or snapshot.world.cluster.deleting
     ):
         return False
-    return all(reclaim.limited for reclaim in (snapshot.reclaim, snapshot.others.taken_back) if reclaim is not None)
+    booking = snapshot.booking
+    due = booking if booking is not None and snapshot.unwanted_for(booking) <= snapshot.now else None
+    return all(each.limited for each in (snapshot.reclaim, snapshot.others.taken_back, due) if each is not None)
 
 
 def _rate_limited(
@@ -208,7 +213,7 @@ def _delete(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: 
 
     What could not be set before the deletion is set during it: Cluster API rereads it at each step of the drain.
     """
-    ends = cut_off(snapshot, verdict, machine) if snapshot.spec.handback is not None else None
+    ends = cut_off(snapshot, verdict, machine) if snapshot.spec.handback or snapshot.booking else None
     if snapshot.ruling().drain is Drain.BRIEF:
         # F13: a drain that was under way has had its time.
         limit = (read_instant(machine.head.deletion_timestamp) or snapshot.now) + EMERGENCY_DRAIN
@@ -275,9 +280,8 @@ def _settled(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
             return refused
     cause = CAUSES[want]
     # When a reclaim ends, a disabled machine stays down.
-    phase = (
-        Phase.DISABLED if want in (Want.RECLAIMED, Want.TAKEN_BACK) and not snapshot.spec.enabled else cause.rests_in
-    )
+    reclaimed = want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED)
+    phase = Phase.DISABLED if reclaimed and not snapshot.spec.enabled else cause.rests_in
     unknown = want is Want.INACTIVE and not verdict.known
     message = _without_verdict(snapshot) if unknown else in_words(cause.rests, snapshot, verdict, want)
     if snapshot.others.in_use and not snapshot.head.deleting and snapshot.stored.blocks_server(cause):
@@ -301,6 +305,8 @@ def in_words(text: str, snapshot: Snapshot, verdict: EffectiveVerdict, want: Wan
     """Fill in a text of the cause's row in the table of controls."""
     if want is Want.HANDING_BACK:
         details = early_message(snapshot, verdict)
+    elif want is Want.BOOKED:
+        details = str(snapshot.booking)
     else:
         details = str(snapshot.reclaim or (snapshot.others.taken_back and snapshot.others.taken_back.words))
     return text.format(schedule=snapshot.spec.schedule, cluster=snapshot.spec.cluster, details=details)

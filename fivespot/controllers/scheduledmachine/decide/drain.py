@@ -90,8 +90,9 @@ def drain_message(snapshot: Snapshot, want: Want, machine: MachineView, patch: t
         text = "the kill switch is on: the machine is deleted without drain"
     elif seconds == 0 if patch else EXCLUDE_DRAIN in machine.head.annotations:
         text = "the machine is deleted without drain" + ("" if snapshot.spec.drains else " (nodeDrainTimeout is 0s)")
-        if snapshot.spec.drains and (snapshot.emergency or snapshot.spec.handback is not None):
-            cause = "the emergency" if snapshot.emergency else "spec.handback"
+        if snapshot.spec.drains and (snapshot.emergency or snapshot.spec.handback is not None or snapshot.booking):
+            booked = want is Want.BOOKED or snapshot.spec.handback is None
+            cause = "the emergency" if snapshot.emergency else "the booking" if booked else "spec.handback"
             text = f"the machine is deleted; {cause} leaves no more time for draining"
     elif seconds:
         text = f"the machine is drained and deleted; draining may take {seconds} s"

@@ -1,16 +1,17 @@
-"""Decides which close of the schedule a deadline counts from, and what it takes from grace and drain (contract B11).
+"""Decides which close or booking a deadline counts from, and what it takes from grace and drain (contract B11, B13.5).
 
-Pure. Nothing here applies to a machine without ``spec.handback``.
+Pure. Nothing here applies to a machine that has neither ``spec.handback`` nor a booking.
 """
 
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from typing import Final
+from typing import Final, NamedTuple
 
 from fivespot.api import Reason
 from fivespot.contract import EffectiveVerdict, Resolved, Unreadable, Unresolved
-from fivespot.contract.handback import announced_close
+from fivespot.contract.handback import Handback, announced_close
+from fivespot.lending.bookings import booking_terms
 from fivespot.lending.controls import Want
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import rfc3339
@@ -22,6 +23,28 @@ from ..observe.snapshot import Snapshot
 SLACK: Final = timedelta(seconds=30)
 """A difference that is not worth a request: Cluster API looks at a drain only every 20 seconds."""
 _OUTRANKING: Final = frozenset(want for want in Want if not want.by_schedule)
+
+
+class Deadline(NamedTuple):
+    """The terms of a hand-back, and the instant that they count from: a close, or the start of a booking."""
+
+    terms: Handback
+    close: datetime
+    booked: bool = False
+
+    @property
+    def gone_by(self) -> datetime:
+        return self.terms.gone_by(self.close)
+
+
+def deadline_of(snapshot: Snapshot, verdict: EffectiveVerdict) -> Deadline | None:
+    """Return the earlier of the deadlines of the close and of the first booking."""
+    handback, booking, found = snapshot.spec.handback, snapshot.booking, None
+    if handback is not None and (close := close_of(snapshot, verdict)) is not None:
+        found = Deadline(handback, close)
+    if booking is not None and (found is None or booking.start < found.gone_by):
+        return Deadline(booking_terms(handback), booking.start, booked=True)
+    return found
 
 
 def close_of(snapshot: Snapshot, verdict: EffectiveVerdict) -> datetime | None:
@@ -87,10 +110,10 @@ def went_early(snapshot: Snapshot) -> bool:
 
 def cut_off(snapshot: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> datetime | None:
     """Return when the deadline ends the drain and the wait for volumes; None where they keep their whole time."""
-    if (handback := snapshot.spec.handback) is None or (close := close_of(snapshot, verdict)) is None:
+    if (deadline := deadline_of(snapshot, verdict)) is None:
         return None
     started = read_instant(machine.head.deletion_timestamp) or snapshot.now
-    return handback.cut_off(close, started, snapshot.spec.drain_timeout)
+    return deadline.terms.cut_off(deadline.close, started, snapshot.spec.drain_timeout)
 
 
 def early_message(snapshot: Snapshot, verdict: EffectiveVerdict) -> str:

@@ -9,7 +9,7 @@ import msgspec
 
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import Resolved, Unreadable, Unresolved, clean
-from fivespot.contract.handback import Handback
+from fivespot.contract.handback import Handback, announced_close
 from fivespot.contract.late import (
     HANDBACK_AT_RISK,
     HANDBACK_OVERDUE,
@@ -28,7 +28,7 @@ from ..observe.cluster_api import Known
 from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
 from .down import allowance, grace_end, grace_period
-from .handback import SLACK, close_of, no_verdict, went_early
+from .handback import SLACK, Deadline, close_of, deadline_of, no_verdict, went_early
 from .plan import DeleteMachine, Plan
 
 
@@ -38,8 +38,8 @@ class Timeliness(msgspec.Struct, frozen=True):
     :param condition: ``Late``; None while there is nothing to say.
     :param due: the instant at which the machine becomes late if nothing happens.
     :param start_requested: since when it has been wanted and not ready.
-    :param close: the close of the schedule that ``deadline`` counts from.
-    :param drain_start: when the Machine is, or was, deleted for that close.
+    :param close: the close of the schedule that ``deadline`` counts from, unless a booking comes first.
+    :param drain_start: when the Machine is, or was, deleted for that deadline.
     :param missed: an earlier deadline that passed while no manager ran.
     :param returned: the last hand-back had seemed complete, and its Node is back.
     """
@@ -63,21 +63,38 @@ def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
     found = _starting(snapshot, plan) if wanted else _ON_TIME
     left = wanted or _something_left(snapshot, plan)
     close = close_of(snapshot, plan.verdict) if handback is not None else None
-    if handback is not None:
-        found = replace(found, missed=_missed(snapshot, close))
-    if handback is not None and close is not None and (left or went_early(snapshot)):
-        start = _drain_start(snapshot, plan, handback, close)
-        found = replace(found, close=close, drain_start=start, deadline=handback.gone_by(close))
-        if wanted and no_verdict(snapshot) and _something_left(snapshot, plan):
-            found = _without_verdict(snapshot, handback, close, found)
+    if handback is not None or "bookedFrom" in snapshot.stored.raw:
+        found = replace(found, missed=_missed(snapshot, close) or _missed_booking(snapshot))
+    deadline = _shown_deadline(snapshot, plan, close) if left and (close or snapshot.booking) else None
+    if deadline is None and handback is not None and close is not None and went_early(snapshot):
+        deadline = Deadline(handback, close)
+    if deadline is not None:
+        start = _drain_start(snapshot, plan, deadline, close)
+        found = replace(found, close=close, drain_start=start, deadline=deadline.gone_by)
+        if wanted and not deadline.booked and no_verdict(snapshot) and _something_left(snapshot, plan):
+            found = _without_verdict(snapshot, deadline.terms, deadline.close, found)
         if found.condition is None and left:
-            found = replace(found, condition=_at_risk(snapshot, plan, handback, close, start))
+            found = replace(found, condition=_at_risk(snapshot, plan, deadline.terms, deadline.close, start))
     elif close is not None and plan.verdict.active and (no_verdict(snapshot) or not plan.want.by_schedule):
         # B11.7: the machine must not come back after this close, should the schedule fail in the meantime.
         found = replace(found, close=close)
     if not left and "lastNode" in snapshot.stored.raw and snapshot.spec.access:
         return _returned(snapshot, found)
     return _going(snapshot, plan, found) if left and not wanted else found
+
+
+def _shown_deadline(snapshot: Snapshot, plan: Plan, close: datetime | None) -> Deadline | None:
+    """Return the deadline of this lending. A booking is none if a close without a deadline ends the lending first."""
+    deadline = deadline_of(snapshot, plan.verdict)
+    if deadline is None or close is not None or (booking := snapshot.booking) is None:
+        return deadline
+    if plan.want is Want.ACTIVE:
+        begun = announced_close(snapshot.world.resolution, snapshot.now)
+    else:
+        begun = plan.shutdown_requested or _unwanted_since(snapshot)
+    unwanted = snapshot.unwanted_for(booking)
+    near = begun is None or unwanted <= max(snapshot.now, begun + grace_period(snapshot)[0])
+    return deadline if near else None
 
 
 def _returned(snapshot: Snapshot, found: Timeliness) -> Timeliness:
@@ -99,8 +116,23 @@ def _missed(snapshot: Snapshot, close: datetime | None) -> datetime | None:
         return None
     deadline = read_instant(snapshot.stored.raw.get("handbackDeadline"))
     reported = late_reason(snapshot.stored.raw) in (HANDBACK_OVERDUE, HELD_PAST_CLOSE)
+    if snapshot.stored.raw.get("handbackDeadline") == snapshot.stored.raw.get("bookedFrom") and (
+        deadline == snapshot.booked
+    ):
+        # That booking is still in force, so condition Late says it.
+        return None
     replaced = close is None or snapshot.stored.handback_close is None or close > snapshot.stored.handback_close
     return deadline if deadline is not None and deadline + SLACK < snapshot.now and replaced and not reported else None
+
+
+def _missed_booking(snapshot: Snapshot) -> datetime | None:
+    """B11.8: return the start of a booking that the Machine has outlasted unreported, and that is over by now."""
+    stored, machine = snapshot.stored, snapshot.machine
+    start = read_instant(stored.raw.get("bookedFrom"))
+    if start is None or start == snapshot.booked or machine is None or machine.head.uid != stored.machine_uid:
+        return None
+    reported = late_reason(stored.raw) in (HANDBACK_OVERDUE, HELD_PAST_CLOSE)
+    return start if start + SLACK < snapshot.now and not reported else None
 
 
 def _starting(snapshot: Snapshot, plan: Plan) -> Timeliness:
@@ -180,7 +212,7 @@ def _going(snapshot: Snapshot, plan: Plan, found: Timeliness) -> Timeliness:
         # After the drain only Cluster API's own pause holds anything up.
         frozen = snapshot.world.cluster.paused or machine.paused
     due = found.deadline
-    if due is None or not plan.want.by_schedule:
+    if due is None or found.close is None or not plan.want.by_schedule:
         begun = plan.shutdown_requested or _unwanted_since(snapshot)
         usual = grace_end(snapshot, plan.verdict, plan.want, begun)
         if not frozen or plan.machine is None or plan.machine.deleting:
@@ -204,10 +236,12 @@ def _unwanted_since(snapshot: Snapshot) -> datetime:
     return read_instant(snapshot.head.deletion_timestamp or since) or snapshot.now.replace(microsecond=0)
 
 
-def _drain_start(snapshot: Snapshot, plan: Plan, handback: Handback, close: datetime) -> datetime | None:
+def _drain_start(snapshot: Snapshot, plan: Plan, deadline: Deadline, close: datetime | None) -> datetime | None:
+    drain = snapshot.spec.drain_timeout
+    latest = deadline.terms.latest_start(deadline.close, drain)
     shown, machine = snapshot.stored.handback_start, snapshot.machine
     if plan.want is Want.ACTIVE:
-        start = handback.drain_start(close, grace_period(snapshot)[0], snapshot.spec.drain_timeout)
+        start = latest if close is None else min(close + grace_period(snapshot)[0], latest)
     elif machine is None:
         return shown
     elif machine.deleting or DeleteMachine in map(type, plan.steps):
@@ -218,7 +252,10 @@ def _drain_start(snapshot: Snapshot, plan: Plan, handback: Handback, close: date
         start = plan.next_cleanup or grace_end(snapshot, plan.verdict, plan.want, begun)
     if not (plan.paused or plan.stopped):
         return start
-    ends = snapshot.own_pause.until if snapshot.own_pause is not None and snapshot.ruling().freezes == (HOLD,) else None
+    if (hold := snapshot.own_pause) is None or snapshot.ruling().freezes != (HOLD,):
+        return None
+    # A booking outranks a hold.
+    ends = min(hold.until or latest, latest) if deadline.booked else hold.until
     return ends and max(start, ends)
 
 

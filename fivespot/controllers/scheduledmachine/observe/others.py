@@ -11,6 +11,7 @@ from fivespot.api import ConditionType, Reason
 from fivespot.lending.controls import Want
 from fivespot.runtime import find_condition
 
+from .booking import Booking
 from .stored_status import StoredStatus
 
 
@@ -39,6 +40,7 @@ class Others(msgspec.Struct, frozen=True):
     in_use: str = ""
     has_machine: bool = False
     running: str = ""
+    booking: Booking | None = None
 
 
 ALONE: Final = Others()
@@ -55,4 +57,5 @@ def reported_others(stored: StoredStatus) -> Others:
     at_once = stored.raw.get("nextCleanup") is None
     in_use = message_of(ConditionType.RECONCILING, Reason.WAITING_FOR_SERVER)
     running = message_of(ConditionType.LAUNCHABLE, Reason.SERVER_SHARED)
-    return Others(TakenBack(taken_back, at_once=at_once) if taken_back else None, in_use, bool(in_use), running)
+    stop = TakenBack(taken_back, at_once=at_once) if taken_back else None
+    return Others(stop, in_use, bool(in_use), running)

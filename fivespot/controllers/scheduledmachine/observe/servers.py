@@ -15,6 +15,7 @@ from fivespot.lending.servers import Server, read_server, server_at
 from fivespot.runtime import Change, ChangeType, Head, Informer, Key, Object
 from fivespot.runtime.errors import ProtocolError
 
+from .booking import earlier, read_booking
 from .others import ALONE, Others, TakenBack
 from .stored_status import stored_status_of
 
@@ -92,6 +93,8 @@ class ServerUsers:
             for other, owner, objects in self._users(key, server):
                 if found.taken_back is None and owner is not None:
                     found = msgspec.structs.replace(found, taken_back=_taken_back(owner, server, now))
+                if owner is not None and (booking := read_booking(owner.head.annotations, now, on=other.name)):
+                    found = msgspec.structs.replace(found, booking=earlier(found.booking, booking))
                 found = self._with_use(found, other, server, objects)
         return found
 
@@ -149,8 +152,8 @@ class ServerUsers:
         if self._scheduled_machines.get(other) is None:
             words = f"server {server} is in use by a machine that the deleted {names.KIND} {other.name} left behind"
         shared = f"{words} as well; both keep running until one is disabled, or each server has its own spec.hostID"
-        return Others(
-            found.taken_back,
+        return msgspec.structs.replace(
+            found,
             in_use=found.in_use or f"{words}; waiting until its machine is gone",
             has_machine=found.has_machine or creating or machine is not None,
             running=found.running or (shared if machine is not None and not machine.deleting else ""),

@@ -13,10 +13,12 @@ from fivespot.api import names
 from fivespot.contract import Resolution
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import Emergency, Reclaim, reclaim_in_force
+from fivespot.lending.bookings import booking_terms
 from fivespot.lending.controls import HOLD, Controls, Ruling, Want, rule
 from fivespot.runtime import GroupKind, Head, Resource
 
 from ..timings import Timings
+from .booking import Booking
 from .cluster_api import ClusterApi, ClusterView, Known, MachineView
 from .others import ALONE, Others
 from .ownership import machine_is_ours, machine_is_restored, machine_was_ours
@@ -203,6 +205,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     :param launch_check: the last dry runs of this process, which status may not show yet.
     :param due_wait: seconds for which a change that the schedule announced, and that is due, is still awaited.
     :param leading_for: seconds for which this process has been watching.
+    :param booking: the server's first booking that is in force or still to come, under whichever name.
     """
 
     now: datetime
@@ -231,6 +234,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     due_wait: float = 0.0
     others: Others = ALONE
     leading_for: float = math.inf
+    booking: Booking | None = None
 
     @property
     def machine(self) -> MachineView | None:
@@ -295,6 +299,16 @@ class Snapshot(msgspec.Struct, frozen=True):
         """Whether that reclaim is an emergency."""
         return bool(self.head.annotations) and isinstance(self.reclaim, Emergency)
 
+    @property
+    def booked(self) -> datetime | None:
+        """Return the start of the first booking."""
+        return None if self.booking is None else self.booking.start
+
+    def unwanted_for(self, booking: Booking) -> datetime:
+        """Return when the hand-back for a booking begins; no machine is created from then on."""
+        terms = booking_terms(self.spec.handback)
+        return terms.unwanted_from(booking.start, self.spec.drain_timeout, self.shortest_grace)
+
     def ruling(self, *, active: bool = True, handing_back: bool = False) -> Ruling:
         """Return what the controls decide. Freezes and pace are the same whatever the schedule says."""
         reclaim, hold = (self.reclaim, self._hold) if self.head.annotations else (None, None)
@@ -308,6 +322,7 @@ class Snapshot(msgspec.Struct, frozen=True):
             reclaimed=reclaim is not None,
             taken_back=taken_back is not None,
             at_once=(reclaim is not None and reclaim.now) or (taken_back is not None and taken_back.at_once),
+            booked=self.booking is not None and self.unwanted_for(self.booking) <= self.now,
             held=hold is not None,
             cluster_deleting=cluster.deleting,
             deleting=self.head.deleting,

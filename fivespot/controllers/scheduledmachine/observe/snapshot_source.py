@@ -13,6 +13,7 @@ from fivespot.runtime.objects import replace
 
 from ..settings import MachineSettings
 from ..timings import Timings
+from .booking import earlier, read_booking
 from .cluster_api import Known
 from .informers import MachineInformers
 from .large_objects import abridged
@@ -69,6 +70,10 @@ class SnapshotSource:
         running = monotonic - self.leading_since
         cancelled_uid, cancelled_at = record.cancelled or ("", 0.0)
         ending = isinstance(resolution, Resolved) and (not resolution.active or spec.handback is not None)
+        others, annotations = (
+            self._informers.servers.others(obj.key, spec.server, _made(world), now),
+            obj.head.annotations,
+        )
         return Snapshot(
             now=now,
             monotonic=monotonic,
@@ -91,7 +96,8 @@ class SnapshotSource:
             ),
             launch_check=record.launch_check,
             due_wait=0.0 if record.due_since is None else due_wait(resolution, now, waited=waited, running=running),
-            others=self._informers.servers.others(obj.key, spec.server, _made(world), now),
+            others=others,
+            booking=earlier(read_booking(annotations, now), others.booking) if annotations else others.booking,
             leading_for=running,
         )
 

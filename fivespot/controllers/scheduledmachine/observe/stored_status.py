@@ -114,7 +114,6 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
     status = _mapping(body.get("status"))
     if not status:
         return StoredStatus()
-    deadline = "handbackClose" in status
     return StoredStatus(
         raw=status,
         phase=_text(status.get("phase")),
@@ -127,8 +126,8 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
         replaced=_replaced(status.get("replacements")),
         history=status.get("history"),
         start_requested=read_instant(status["startRequestedTime"]) if "startRequestedTime" in status else None,
-        handback_close=read_instant(status["handbackClose"]) if deadline else None,
-        handback_start=read_instant(status.get("handbackStart")) if deadline else None,
+        handback_close=read_instant(status["handbackClose"]) if "handbackClose" in status else None,
+        handback_start=read_instant(status["handbackStart"]) if "handbackStart" in status else None,
     )
 
 

@@ -9,7 +9,6 @@ import msgspec
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract.late import HANDBACK_OVERDUE
-from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.lending.controls import Want
 from fivespot.runtime import Object, find_condition
 from fivespot.runtime.objects import field_writer, rfc3339
@@ -71,7 +70,8 @@ def _late_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list
 def _deadline_events(snapshot: Snapshot, plan: Plan) -> Iterator[EventNote]:
     """Yield the Warnings for what no condition shows: a missed deadline, a skipped window, an unmet reclaim."""
     before, machine = snapshot.stored.scheduled_reason, snapshot.machine
-    if snapshot.spec.handback is not None and (missed := timeliness(snapshot, plan).missed) is not None:
+    had_deadline = snapshot.spec.handback is not None or "bookedFrom" in snapshot.stored.raw
+    if had_deadline and (missed := timeliness(snapshot, plan).missed) is not None:
         message = f"the machine was to be gone by {rfc3339(missed)}, and stayed: no manager acted at that time"
         yield EventNote(reason=HANDBACK_OVERDUE, message=message, warning=True)
     if plan.want is Want.HANDING_BACK and plan.nothing_left and before == Want.INACTIVE:
@@ -101,10 +101,10 @@ def switch_events(snapshot: Snapshot, plan: Plan, written: Object) -> Iterator[E
     ):
         if (want is plan.want or (want == before and not is_set)) and (who := writer("spec", field)) is not None:
             yield EventNote(reason=Reason.SWITCHED, message=f"spec.{field} is {value}, {who}", warning=False)
-    if plan.want is Want.RECLAIMED and not snapshot.emergency:
-        who = writer("metadata", "annotations", ANNOTATION_RECLAIM)
-        yield EventNote(
-            reason=Reason.RECLAIMED, message=f"{snapshot.reclaim}" + (f" ({who})" if who else ""), warning=False
-        )
+    if plan.want is Want.BOOKED:
+        yield EventNote(reason=Reason.BOOKED, message=str(snapshot.booking), warning=False)
+    if plan.want is Want.RECLAIMED and not snapshot.emergency and (reclaim := snapshot.reclaim) is not None:
+        who = writer("metadata", "annotations", reclaim.key)
+        yield EventNote(reason=Reason.RECLAIMED, message=f"{reclaim}" + (f" ({who})" if who else ""), warning=False)
     elif before == Want.RECLAIMED and snapshot.reclaim is None:
         yield EventNote(reason=Reason.RECLAIM_ENDED, message="the reclaim has ended", warning=False)

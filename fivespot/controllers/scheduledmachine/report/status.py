@@ -56,6 +56,8 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
         status["lastNode"] = (machine is not None and machine.node) or snapshot.stored.raw.get("lastNode")
     if snapshot.stored.blocks_server(CAUSES[plan.want]):
         status |= {"blocksServer": True, "stoppedOn": _stopped_on(snapshot)}
+    if (booking := snapshot.booking) is not None:
+        status |= booking.to_status()
     if machine is not None:
         status["machineRef"] = {
             "apiVersion": machine.api_version,

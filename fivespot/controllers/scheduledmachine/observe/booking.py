@@ -1,0 +1,59 @@
+"""The first booking of a server, under whichever name, as an input of ``decide`` (contract B13.5)."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+
+import msgspec
+
+from fivespot.api import names
+from fivespot.contract import clean
+from fivespot.contract.reclaim import may_have_reclaims, read_reclaims
+from fivespot.lending.bookings import first_booking
+from fivespot.lending.status import read_instant
+from fivespot.runtime.objects import rfc3339
+
+
+class Booking(msgspec.Struct, frozen=True):
+    """A booking that is in force or still to come.
+
+    :param words: by whom, from when and why.
+    :param limited: the administrator's limit on deletions applies.
+    :param on: the ScheduledMachine that has it, if that is another name of the server.
+    """
+
+    start: datetime
+    until: datetime | None
+    words: str
+    limited: bool = False
+    on: str = ""
+
+    def __str__(self) -> str:
+        return f"the server is {self.words} (on {names.KIND} {self.on})" if self.on else self.words
+
+    def to_status(self) -> dict[str, str | None]:
+        until = self.until and rfc3339(self.until)
+        return {"bookedFrom": rfc3339(self.start), "bookedUntil": until, "bookedOn": self.on or None}
+
+
+def read_booking(annotations: Mapping[str, str], now: datetime, on: str = "") -> Booking | None:
+    """Return the first booking of one ScheduledMachine."""
+    found = first_booking(read_reclaims(annotations), now) if may_have_reclaims(annotations) else None
+    if found is None or found.start is None:
+        return None
+    return Booking(found.start, found.until, str(found), found.limited, on)
+
+
+def reported_booking(annotations: Mapping[str, str], status: Mapping[str, object], now: datetime) -> Booking | None:
+    """Return the first booking for a reader that sees one ScheduledMachine alone: its own, or another's by status."""
+    own, on = read_booking(annotations, now), status.get("bookedOn")
+    start, end = read_instant(status.get("bookedFrom")), read_instant(status.get("bookedUntil"))
+    if not isinstance(on, str) or start is None or (end is not None and end <= now):
+        return own
+    words = f"booked from {rfc3339(start)} until {rfc3339(end) if end else 'further notice'}"
+    return earlier(own, Booking(start, end, words, on=clean(on, 253)))
+
+
+def earlier(one: Booking | None, other: Booking | None) -> Booking | None:
+    return other if one is None or (other is not None and other.start < one.start) else one

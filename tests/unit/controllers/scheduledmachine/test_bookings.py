@@ -1,0 +1,179 @@
+"""A booked server is back at the start of its booking. Times are minutes after the machine has come up."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import asynccontextmanager
+from datetime import timedelta
+
+import pytest
+
+from fivespot.lending.bookings import new_reclaim
+from fivespot.runtime import Key, merge_patch
+from fivespot.runtime.objects import rfc3339
+from fivespot.testing.clusterapi.core import MACHINES
+from fivespot.testing.clusterapi.workload import PODS
+from simulation.fleet import add_machine
+from unit.controllers.one_machine import SCHEDULED_MACHINES, one_machine
+
+pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("B13.5")]
+
+
+class Diary:
+    def __init__(self, one):
+        self.one, self._zero = one, one.cluster.clock.now().replace(microsecond=0)
+
+    def at(self, minutes):
+        return self._zero + timedelta(minutes=minutes)
+
+    async def until(self, minutes):
+        await asyncio.sleep((self.at(minutes) - self.one.cluster.clock.now()).total_seconds())
+
+    async def annotate(self, annotations, name="web"):
+        patch = merge_patch({"metadata": {"annotations": annotations}})
+        await self.one.cluster.client.patch(SCHEDULED_MACHINES, Key("default", name), patch)
+
+    async def book(self, start, end, name="web", user="ana"):
+        booking = new_reclaim(user, self.one.cluster.clock.now(), start=self.at(start), until=self.at(end))
+        await self.annotate({booking.key: booking.encode()}, name)
+        await asyncio.sleep(1)
+        return booking
+
+    async def up(self, *minutes):
+        found = []
+        for each in minutes:
+            await self.until(each)
+            found.append(await self.one.is_up())
+        return found
+
+    async def start_endless_job(self):
+        spec = {"nodeName": (await self.one.status())["nodeRef"]["name"], "containers": [{"name": "a", "image": "a"}]}
+        metadata = {"name": "job", "namespace": "default", "labels": {"cluster.x-k8s.io/drain": "wait-completed"}}
+        body = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
+        await self.one.cluster.client.create(PODS, body)
+
+    async def handbacks(self):
+        """Return the number of all hand-backs, and of the late ones."""
+        return tuple(map(int, (await self.one.status())["history"]["months"].split()[4:6]))
+
+
+@asynccontextmanager
+async def lent(cluster, **options):
+    async with one_machine(cluster, **({"nodeDrainTimeout": "10m"} | options)) as (one, _):
+        yield one, Diary(one)
+
+
+@pytest.mark.parametrize(
+    ("options", "drain_start"),
+    [
+        ({}, 48),
+        ({"handback": {"deadline": "30m", "reserve": "5m"}}, 45),
+        ({"settings": {"shortest_grace": timedelta(minutes=20)}}, 48),
+    ],
+    ids=["default reserve", "own reserve", "shortest grace"],
+)
+async def test_a_busy_server_is_back_at_the_start_and_lent_again_at_the_end(fivespot_cluster, options, drain_start):
+    async with lent(fivespot_cluster, **options) as (one, diary):
+        await diary.start_endless_job()
+        await diary.book(60, 90)
+        status = await one.status()
+        shown = [status[field] for field in ("handbackStart", "handbackDeadline", "bookedFrom", "bookedUntil")]
+        assert shown == [rfc3339(diary.at(each)) for each in (drain_start, 60, 60, 90)]
+        assert await diary.up(drain_start - 0.1, drain_start + 0.1) == [True, False]
+        await diary.until(drain_start + 9.5)
+        assert (await one.machine() is not None, (await one.condition("Scheduled"))["reason"]) == (True, "Booked")
+        await diary.until(60.1)
+        assert (await one.machine(), (await one.condition("Scheduled"))["reason"]) == (None, "Reclaimed")
+        assert (await diary.handbacks(), await one.events("HandbackAtRisk")) == ((1, 0), [])
+        assert await diary.up(89.9, 90.1) == [False, True]
+        assert not {"bookedFrom", "handbackDeadline"} & (await one.status()).keys()
+
+
+async def test_a_booking_at_short_notice_takes_the_grace_and_cuts_the_drain(fivespot_cluster):
+    async with lent(fivespot_cluster) as (one, diary):
+        await diary.start_endless_job()
+        await diary.book(6, 30)
+        assert not await one.is_up()
+        await diary.until(3.8)
+        assert await one.machine() is not None
+        await diary.until(6)
+        assert (await one.machine(), await diary.handbacks()) == (None, (1, 0))
+
+
+async def test_a_booking_cuts_the_grace_and_drain_of_a_close_without_a_deadline(fivespot_cluster):
+    async with lent(fivespot_cluster, gracefulShutdownTimeout="1h") as (one, diary):
+        await diary.book(30, 40)
+        await one.turn(on=False)
+        assert await diary.up(17.9, 18.1) == [True, False]
+
+
+async def test_a_distant_booking_does_not_excuse_a_late_close(fivespot_cluster):
+    async with lent(fivespot_cluster) as (one, diary):
+        await diary.book(6000, 6100)
+        await diary.annotate({"cluster.x-k8s.io/paused": ""})
+        await one.turn(on=False)
+        await diary.until(6)
+        assert (await one.condition("Late"))["reason"] == "HeldPastClose"
+        assert "handbackDeadline" not in await one.status()
+
+
+@pytest.mark.contract("B13.4")
+async def test_no_machine_is_started_between_reclaims_that_overlap_adjoin_or_leave_too_little_time(fivespot_cluster):
+    async with lent(fivespot_cluster) as (one, diary):
+        for number, times in enumerate([(20, 40), (30, 50), (50, 60), (71, 80), (100, 110)]):
+            await diary.book(*times, user=f"user-{number}")
+        created = one.watch("create", "machines")
+        await diary.until(79.9)
+        assert not created.sent
+        assert await diary.up(80.1, 87.9, 88.1, 110.1) == [True, True, False, True]
+
+
+async def test_a_booking_outranks_a_hold_and_its_cancellation_lends_the_server_again(fivespot_cluster):
+    async with lent(fivespot_cluster) as (one, diary):
+        await diary.annotate({"cluster.x-k8s.io/paused": ""})
+        booking = await diary.book(30, 60)
+        assert await one.condition("Late") == {}
+        assert await diary.up(17.9, 25) == [True, False]
+        await diary.annotate({booking.key: None, "cluster.x-k8s.io/paused": None})
+        assert await diary.up(25.1, 45) == [True, True]
+
+
+async def test_a_pause_that_keeps_a_booked_server_is_announced_and_counted_once(fivespot_cluster):
+    async with lent(fivespot_cluster) as (one, diary):
+        await one.pause_cluster(on=True)
+        await diary.book(30, 40)
+        assert (await one.condition("Late"))["reason"] == "HandbackAtRisk"
+        await diary.until(30.1)
+        assert (await one.condition("Late"))["reason"] == "HeldPastClose"
+        await diary.until(41)
+        assert (await diary.handbacks(), len(await one.events("ReclaimUnmet"))) == ((1, 1), 1)
+
+
+@pytest.mark.parametrize("back_at", [35, 50])
+async def test_a_start_that_passes_while_no_manager_runs_is_one_late_hand_back(fivespot_cluster, back_at):
+    async with one_machine(fivespot_cluster) as (one, manager):
+        diary = Diary(one)
+        await diary.book(30, 40)
+        await manager.kill()
+        await diary.until(back_at)
+        async with one.manager():
+            await diary.until(back_at + 4)
+            assert (await diary.handbacks(), len(await one.events("HandbackOverdue"))) == ((1, 1), 1)
+
+
+async def test_a_booking_holds_under_another_name_with_that_names_drain(fivespot_cluster):
+    async with lent(fivespot_cluster, hostID="sn-4") as (one, diary):
+        await add_machine(one.system, "old", "web", kind="ManualSchedule", hostID="sn-4", enabled=False)
+        await diary.book(30, 60, "old")
+        assert (await one.status())["bookedOn"] == "old"
+        assert await diary.up(17.9, 18.1, 59.9, 60.1) == [True, False, False, True]
+        assert await one.find(MACHINES, Key("default", "old")) is None
+
+
+@pytest.mark.contract("B13.4")
+async def test_a_value_that_cannot_be_read_takes_the_server_back_with_one_warning(fivespot_cluster):
+    async with lent(fivespot_cluster) as (one, diary):
+        await diary.annotate({"5spot.finos.org/reclaim.thursday": 'ana|{"from": thursday}'})
+        assert await diary.up(4.9, 5.1, 600) == [True, False, False]
+        [warning] = await one.events("ReclaimMalformed")
+        assert "reclaim.thursday" in warning["note"]
