@@ -13,15 +13,15 @@ from fivespot.runtime import Key, merge_patch
 from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.clusterapi.workload import PODS
-from simulation.fleet import add_machine
-from unit.controllers.one_machine import SCHEDULED_MACHINES, one_machine
+from simulation.fleet import SCHEDULED_MACHINES, add_machine
+from support.rig import one_machine
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("B13.5")]
 
 
 class Diary:
-    def __init__(self, one):
-        self.one, self._zero = one, one.cluster.clock.now().replace(microsecond=0)
+    def __init__(self, rig):
+        self.one, self._zero = rig, rig.cluster.clock.now().replace(microsecond=0)
 
     def at(self, minutes):
         return self._zero + timedelta(minutes=minutes)
@@ -59,8 +59,8 @@ class Diary:
 
 @asynccontextmanager
 async def lent(cluster, **options):
-    async with one_machine(cluster, **({"nodeDrainTimeout": "10m"} | options)) as (one, _):
-        yield one, Diary(one)
+    async with one_machine(cluster, **({"nodeDrainTimeout": "10m"} | options)) as rig:
+        yield rig, Diary(rig)
 
 
 @pytest.mark.parametrize(
@@ -73,107 +73,107 @@ async def lent(cluster, **options):
     ids=["default reserve", "own reserve", "shortest grace"],
 )
 async def test_a_busy_server_is_back_at_the_start_and_lent_again_at_the_end(fivespot_cluster, options, drain_start):
-    async with lent(fivespot_cluster, **options) as (one, diary):
+    async with lent(fivespot_cluster, **options) as (rig, diary):
         await diary.start_endless_job()
         await diary.book(60, 90)
-        status = await one.status()
+        status = rig.status
         shown = [status[field] for field in ("handbackStart", "handbackDeadline", "bookedFrom", "bookedUntil")]
         assert shown == [rfc3339(diary.at(each)) for each in (drain_start, 60, 60, 90)]
         assert await diary.up(drain_start - 0.1, drain_start + 0.1) == [True, False]
         await diary.until(drain_start + 9.5)
-        assert (await one.machine() is not None, (await one.condition("Scheduled"))["reason"]) == (True, "Booked")
+        assert (rig.find_machine() is not None, rig.condition("Scheduled")["reason"]) == (True, "Booked")
         await diary.until(60.1)
-        assert (await one.machine(), (await one.condition("Scheduled"))["reason"]) == (None, "Reclaimed")
-        assert (await diary.handbacks(), await one.events("HandbackAtRisk")) == ((1, 0), [])
+        assert (rig.find_machine(), rig.condition("Scheduled")["reason"]) == (None, "Reclaimed")
+        assert (await diary.handbacks(), rig.events("HandbackAtRisk")) == ((1, 0), [])
         assert await diary.up(89.9, 90.1) == [False, True]
-        assert not {"bookedFrom", "handbackDeadline"} & (await one.status()).keys()
+        assert not {"bookedFrom", "handbackDeadline"} & rig.status.keys()
 
 
 async def test_a_booking_at_short_notice_takes_the_grace_and_cuts_the_drain(fivespot_cluster):
-    async with lent(fivespot_cluster) as (one, diary):
+    async with lent(fivespot_cluster) as (rig, diary):
         await diary.start_endless_job()
         await diary.book(6, 30)
-        assert not await one.is_up()
+        assert not rig.is_up
         await diary.until(3.8)
-        assert await one.machine() is not None
+        assert rig.find_machine() is not None
         await diary.until(6)
-        assert (await one.machine(), await diary.handbacks()) == (None, (1, 0))
+        assert (rig.find_machine(), await diary.handbacks()) == (None, (1, 0))
 
 
 async def test_a_booking_cuts_the_grace_and_drain_of_a_close_without_a_deadline(fivespot_cluster):
-    async with lent(fivespot_cluster, gracefulShutdownTimeout="1h") as (one, diary):
+    async with lent(fivespot_cluster, gracefulShutdownTimeout="1h") as (rig, diary):
         await diary.book(30, 40)
-        await one.turn(on=False)
+        rig.active(False)
         assert await diary.up(17.9, 18.1) == [True, False]
 
 
 async def test_a_distant_booking_does_not_excuse_a_late_close(fivespot_cluster):
-    async with lent(fivespot_cluster) as (one, diary):
+    async with lent(fivespot_cluster) as (rig, diary):
         await diary.book(6000, 6100)
         await diary.annotate({"cluster.x-k8s.io/paused": ""})
-        await one.turn(on=False)
+        rig.active(False)
         await diary.until(6)
-        assert (await one.condition("Late"))["reason"] == "HeldPastClose"
-        assert "handbackDeadline" not in await one.status()
+        assert rig.condition("Late")["reason"] == "HeldPastClose"
+        assert "handbackDeadline" not in rig.status
 
 
 @pytest.mark.contract("B13.4")
 async def test_no_machine_is_started_between_reclaims_that_overlap_adjoin_or_leave_too_little_time(fivespot_cluster):
-    async with lent(fivespot_cluster) as (one, diary):
+    async with lent(fivespot_cluster) as (rig, diary):
         for number, times in enumerate([(20, 40), (30, 50), (50, 60), (71, 80), (100, 110)]):
             await diary.book(*times, user=f"user-{number}")
-        created = one.watch("create", "machines")
+        created = rig.watch("create", "machines")
         await diary.until(79.9)
         assert not created.sent
         assert await diary.up(80.1, 87.9, 88.1, 110.1) == [True, True, False, True]
 
 
 async def test_a_booking_outranks_a_hold_and_its_cancellation_lends_the_server_again(fivespot_cluster):
-    async with lent(fivespot_cluster) as (one, diary):
+    async with lent(fivespot_cluster) as (rig, diary):
         await diary.annotate({"cluster.x-k8s.io/paused": ""})
         booking = await diary.book(30, 60)
-        assert await one.condition("Late") == {}
+        assert rig.condition("Late") == {}
         assert await diary.up(17.9, 25) == [True, False]
         await diary.annotate({booking.key: None, "cluster.x-k8s.io/paused": None})
         assert await diary.up(25.1, 45) == [True, True]
 
 
 async def test_a_pause_that_keeps_a_booked_server_is_announced_and_counted_once(fivespot_cluster):
-    async with lent(fivespot_cluster) as (one, diary):
-        await one.pause_cluster(on=True)
+    async with lent(fivespot_cluster) as (rig, diary):
+        rig.pause_cluster(on=True)
         await diary.book(30, 40)
-        assert (await one.condition("Late"))["reason"] == "HandbackAtRisk"
+        assert rig.condition("Late")["reason"] == "HandbackAtRisk"
         await diary.until(30.1)
-        assert (await one.condition("Late"))["reason"] == "HeldPastClose"
+        assert rig.condition("Late")["reason"] == "HeldPastClose"
         await diary.until(41)
-        assert (await diary.handbacks(), len(await one.events("ReclaimUnmet"))) == ((1, 1), 1)
+        assert (await diary.handbacks(), len(rig.events("ReclaimUnmet"))) == ((1, 1), 1)
 
 
 @pytest.mark.parametrize("back_at", [35, 50])
 async def test_a_start_that_passes_while_no_manager_runs_is_one_late_hand_back(fivespot_cluster, back_at):
-    async with one_machine(fivespot_cluster) as (one, manager):
-        diary = Diary(one)
+    async with one_machine(fivespot_cluster) as rig:
+        diary = Diary(rig)
         await diary.book(30, 40)
-        await manager.kill()
+        await rig.running.kill()
         await diary.until(back_at)
-        async with one.manager():
+        async with rig.manager():
             await diary.until(back_at + 4)
-            assert (await diary.handbacks(), len(await one.events("HandbackOverdue"))) == ((1, 1), 1)
+            assert (await diary.handbacks(), len(rig.events("HandbackOverdue"))) == ((1, 1), 1)
 
 
 async def test_a_booking_holds_under_another_name_with_that_names_drain(fivespot_cluster):
-    async with lent(fivespot_cluster, hostID="sn-4") as (one, diary):
-        await add_machine(one.system, "old", "web", kind="ManualSchedule", hostID="sn-4", enabled=False)
+    async with lent(fivespot_cluster, hostID="sn-4") as (rig, diary):
+        await add_machine(rig.system, "old", "web", kind="ManualSchedule", hostID="sn-4", enabled=False)
         await diary.book(30, 60, "old")
-        assert (await one.status())["bookedOn"] == "old"
+        assert rig.status["bookedOn"] == "old"
         assert await diary.up(17.9, 18.1, 59.9, 60.1) == [True, False, False, True]
-        assert await one.find(MACHINES, Key("default", "old")) is None
+        assert rig.of(MACHINES, "old").find() is None
 
 
 @pytest.mark.contract("B13.4")
 async def test_a_value_that_cannot_be_read_takes_the_server_back_with_one_warning(fivespot_cluster):
-    async with lent(fivespot_cluster) as (one, diary):
+    async with lent(fivespot_cluster) as (rig, diary):
         await diary.annotate({"5spot.finos.org/reclaim.thursday": 'ana|{"from": thursday}'})
         assert await diary.up(4.9, 5.1, 600) == [True, False, False]
-        [warning] = await one.events("ReclaimMalformed")
+        [warning] = rig.events("ReclaimMalformed")
         assert "reclaim.thursday" in warning["note"]
