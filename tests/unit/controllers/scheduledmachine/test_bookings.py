@@ -21,20 +21,20 @@ pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("B13.5")]
 
 class Diary:
     def __init__(self, rig):
-        self.one, self._zero = rig, rig.cluster.clock.now().replace(microsecond=0)
+        self.rig, self._zero = rig, rig.cluster.clock.now().replace(microsecond=0)
 
     def at(self, minutes):
         return self._zero + timedelta(minutes=minutes)
 
     async def until(self, minutes):
-        await asyncio.sleep((self.at(minutes) - self.one.cluster.clock.now()).total_seconds())
+        await asyncio.sleep((self.at(minutes) - self.rig.cluster.clock.now()).total_seconds())
 
     async def annotate(self, annotations, name="web"):
         patch = merge_patch({"metadata": {"annotations": annotations}})
-        await self.one.cluster.client.patch(SCHEDULED_MACHINES, Key("default", name), patch)
+        await self.rig.client.patch(SCHEDULED_MACHINES, Key("default", name), patch)
 
     async def book(self, start, end, name="web", user="ana"):
-        booking = new_reclaim(user, self.one.cluster.clock.now(), start=self.at(start), until=self.at(end))
+        booking = new_reclaim(user, self.rig.cluster.clock.now(), start=self.at(start), until=self.at(end))
         await self.annotate({booking.key: booking.encode()}, name)
         await asyncio.sleep(1)
         return booking
@@ -43,18 +43,18 @@ class Diary:
         found = []
         for each in minutes:
             await self.until(each)
-            found.append(await self.one.is_up())
+            found.append(self.rig.is_up)
         return found
 
     async def start_endless_job(self):
-        spec = {"nodeName": (await self.one.status())["nodeRef"]["name"], "containers": [{"name": "a", "image": "a"}]}
+        spec = {"nodeName": self.rig.status["nodeRef"]["name"], "containers": [{"name": "a", "image": "a"}]}
         metadata = {"name": "job", "namespace": "default", "labels": {"cluster.x-k8s.io/drain": "wait-completed"}}
         body = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
-        await self.one.cluster.client.create(PODS, body)
+        await self.rig.client.create(PODS, body)
 
     async def handbacks(self):
         """Return the number of all hand-backs, and of the late ones."""
-        return tuple(map(int, (await self.one.status())["history"]["months"].split()[4:6]))
+        return tuple(map(int, self.rig.status["history"]["months"].split()[4:6]))
 
 
 @asynccontextmanager
