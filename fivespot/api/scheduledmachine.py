@@ -218,6 +218,10 @@ class HandbackSpec(ApiModel):
     """What happens to an announced close while the schedule gives no verdict. Keep, the default: the machine stays, and
     is reported as at risk and then as late. HandBack: the drain begins at the planned time all the same, and the
     machine stays down until there is a verdict."""
+    announce: bool | None = None
+    """True labels the Machine, and through Cluster API its Node, with the time until the drain begins:
+    5spot.node.cluster.x-k8s.io/minutes-left, and 5spot.node.cluster.x-k8s.io/until in Unix seconds. A Job asks for
+    the time that it needs in a node affinity. The labels are absent while no drain is announced."""
 
 
 class EmergencyReclaimSpec(ApiModel):

@@ -24,6 +24,8 @@ class Handback:
     min_drain: timedelta = timedelta(minutes=1)
     despite_failure: bool = False
     """``onScheduleFailure: HandBack``: an announced close is acted on while the schedule gives no verdict."""
+    announce: bool = False
+    """The Machine's labels say when its drain begins."""
 
     def gone_by(self, close: datetime) -> datetime:
         """Return the instant by which nothing of the machine may be left."""

@@ -1,4 +1,4 @@
-"""Jobs that ask to be waited for, on real nodes that have to be back when their schedule closes."""
+"""Jobs that ask to be waited for, or for time to finish, on real nodes that have to be back at their close."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -6,8 +6,11 @@ import pytest
 
 from controlplane import select
 from e2e.real_hosts import SWITCH, history, logs_kept, processes, until
+from fivespot.api.names import API_VERSION, KIND, LABEL_MINUTES_LEFT, LABEL_UNTIL
 from fivespot.runtime.objects import parse_rfc3339, rfc3339
 from harness import MANAGER_USER
+from harness.manager import REPOSITORY
+from support.doc_pages import manifests_of
 from support.rig import Rig
 from testhosts import NAMESPACE, HostCluster
 
@@ -70,6 +73,69 @@ def test_a_job_that_ends_in_time_finishes_another_is_cut_off_and_both_hosts_are_
         cut_off = received(select(audit, verbs="delete", resource="sshmachines", name=second.name))
         assert cut_off - sent > timedelta(seconds=20), "the job had the time that the deadline left"
         assert [each.events("HandbackOverdue") for each in lent] == [[], []]
+
+
+@pytest.mark.contract("B17.1", "B17.4")
+def test_a_job_that_fits_runs_and_one_that_does_not_waits_for_the_next_opening():
+    with HostCluster() as cluster, cluster.manager() as manager, logs_kept(cluster, manager):
+        api, [host] = cluster.plane.api, cluster.hosts
+        lent = Rig(api, NAMESPACE, host.name)
+        start = api.request("GET", "/api/v1/nodes")["metadata"]["resourceVersion"]
+
+        def open_for(minutes):
+            close = datetime.now(UTC).replace(microsecond=0) + timedelta(minutes=minutes)
+            overrides = [{"name": "window", "active": True, "until": rfc3339(close)}] if minutes else []
+            api.patch(*SWITCH.values(), "switch", NAMESPACE, {"spec": {"overrides": overrides}})
+
+        def wait_for(**expected):
+            until(lambda: phases(api.list("v1", "Pod", NAMESPACE)) == expected, what=f"the Pods are {expected}")
+
+        def shown():
+            labels = api.get("v1", "Node", host.name)["metadata"]["labels"]
+            return labels.get(LABEL_MINUTES_LEFT), labels.get(LABEL_UNTIL)
+
+        # Both wait before the node joins, so a Node without its labels would get them.
+        api.create(job_of_the_guide("long"))
+        api.create(job_of_the_guide("short", minutes=60))
+        api.create({**SWITCH, "metadata": {"name": "switch", "namespace": NAMESPACE}, "spec": {"enabled": False}})
+        open_for(178)
+        handback = {"deadline": "0s", "announce": True}
+        api.create(cluster.scheduled_machine(host, {**SWITCH, "name": "switch"}, handback=handback))
+        wait_for(short="Succeeded", long="Pending")
+        assert shown() == ("150", str(int(parse_rfc3339(lent.status["handbackStart"]).timestamp())))
+        until(lambda: "match Pod's node affinity" in str(api.list("v1", "Pod", NAMESPACE)), what="it is told why")
+        open_for(148)
+        until(lambda: shown()[0] == "120", what="the Node follows the earlier close")
+
+        open_for(0)
+        lent.wait_phase("Inactive", timeout=120)
+        waited = [pod for pod in history(api, "pods", start) if pod["metadata"]["labels"]["job-name"] == "long"]
+        assert {pod["spec"].get("nodeName") for pod in waited} == {None}
+
+        open_for(238)
+        until(lambda: phases(api.list("v1", "Pod", NAMESPACE))["long"] == "Succeeded", what="the long job has ended")
+        assert shown()[0] == "210"
+
+        # Without the option it is an ordinary node, which the second term admits.
+        api.create(job_of_the_guide("longer", minutes=600))
+        api.patch(API_VERSION, KIND, host.name, NAMESPACE, {"spec": {"handback": {"announce": False}}})
+        until(lambda: phases(api.list("v1", "Pod", NAMESPACE)).get("longer") == "Succeeded", what="any job runs")
+        assert shown() == (None, None)
+        audit = cluster.plane.audit()
+        assert select(audit, user=MANAGER_USER, code=403) == select(audit, user=MANAGER_USER, resource="nodes") == []
+
+
+def job_of_the_guide(name, minutes=None):
+    """The guide's Job with a program that ends at once; it asks for three hours unless ``minutes`` are given."""
+    [found] = manifests_of(REPOSITORY / "docs" / "guides" / "jobs-that-fit.md")
+    found["metadata"] = {"name": name, "namespace": NAMESPACE}
+    pod = found["spec"]["template"]["spec"]
+    program = {"image": "localhost/busybox:test", "imagePullPolicy": "Never", "command": ["sh", "-c", "true"]}
+    pod["containers"][0] |= program
+    if minutes is not None:
+        required = pod["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+        required["nodeSelectorTerms"][0]["matchExpressions"][0]["values"] = [str(minutes - 1)]
+    return found
 
 
 def job(name, host, script, **spec):

@@ -260,6 +260,28 @@ def patch_refusal(api, kind, name, namespace, change, **options):
     return ""
 
 
+def test_the_two_labels_that_announce_a_drain_can_be_written_and_no_other_that_reaches_the_node(
+    thief, admin, namespace
+):
+    def label(name, labels):
+        return patch_refusal(thief, CAPI_MACHINE, name, namespace, {"metadata": {"labels": labels}})
+
+    left, until = "5spot.node.cluster.x-k8s.io/minutes-left", "5spot.node.cluster.x-k8s.io/until"
+    admin.create(child(CAPI_MACHINE, "ours", namespace, label="ours", uid="u"))
+    admin.create(child(CAPI_MACHINE, "theirs", namespace))
+    for labels in ({left: "180", until: "1767588000"}, {left: "150"}, {left: None, until: None}):
+        assert label("ours", labels) == ""
+    for other in (
+        "5spot.node.cluster.x-k8s.io/other",
+        f"{left}2",
+        "node.cluster.x-k8s.io/minutes-left",
+        "node-role.kubernetes.io/control-plane",
+        "node-restriction.kubernetes.io/tenant",
+    ):
+        assert "nothing of an existing object but" in label("ours", {left: "180", other: "1"})
+    assert "only objects with a mark" in label("theirs", {left: "180"})
+
+
 def test_a_restored_machine_is_adopted_and_no_other(thief, admin, namespace):
     uid = admin.create(machine("ours", namespace))["metadata"]["uid"]
     keeper = admin.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": namespace}})

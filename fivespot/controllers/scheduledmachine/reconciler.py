@@ -22,6 +22,7 @@ from fivespot.runtime.errors import StaleReadError
 from fivespot.runtime.objects import replace
 
 from .act.actor import Actor
+from .act.announcer import ANNOUNCING, Announcer
 from .act.housekeeper import HOUSEKEEPING, Housekeeper
 from .act.launch_checks import LANES, LaunchChecks
 from .decide.decision import decide
@@ -70,13 +71,16 @@ class MachineReconciler:
         self._reporter = Reporter(context, informers.scheduled_machines, self.records, timings)
         self._actor = Actor(context, informers, self._snapshots, self._lookup, self._limits, self._reporter)
         self._launch_checks = LaunchChecks(context, informers, self.records, enqueue)
+        self._announcer = Announcer(context, informers, timings, enqueue)
         self._housekeeper = Housekeeper(context, informers, timings, restrictions)
 
     async def reconcile(self, key: Key) -> Result:
         if key == HOUSEKEEPING:
             return await self._housekeeper.run()
         if key in LANES:
-            return await self._launch_checks.run(key)
+            return await self._launch_checks.lanes.run(key)
+        if key in ANNOUNCING:
+            return await self._announcer.lanes.run(key)
         obj = await self._read(key)
         if obj is None:
             # It may have gone before it had a record, as the last of its namespace.
@@ -94,7 +98,16 @@ class MachineReconciler:
         except Exception as error:
             # Every error has to be reported, and the key retried.
             run = replace(run, error=error)
+        next_step, seen = None, run.snapshot
+        if seen is not None and (
+            (seen.spec.handback is not None and seen.spec.handback.announce)
+            or (seen.world.machine is not None and names.LABEL_UNTIL in seen.world.machine.head.labels)
+        ):
+            # Ahead of the report, which raises the error of a run: the countdown goes on although runs fail.
+            next_step = self._announcer.schedule(run)
         result = await self._reporter.report(run, begun)
+        if next_step is not None:
+            result = sooner(result, next_step)
         return sooner(result, self._launch_checks.schedule(run)) if run.ending is Ending.CONCLUDED else result
 
     def begin_term(self) -> None:
@@ -102,6 +115,7 @@ class MachineReconciler:
         self._snapshots.leading_since = self._context.clock.monotonic()
         self._limits.begin_term()
         self._launch_checks.begin_term()
+        self._announcer.begin_term()
         self._housekeeper.begin_term()
         self._enqueue(HOUSEKEEPING, 0.0)
 
@@ -112,7 +126,8 @@ class MachineReconciler:
 
     def _dropped(self, key: Key, record: Record) -> None:
         self._limits.release(key)
-        self._launch_checks.withdraw(key)
+        self._launch_checks.lanes.withdraw(key)
+        self._announcer.forget(key)
         self._reporter.dropped(key, record)
 
     async def _read(self, key: Key) -> Object | None:

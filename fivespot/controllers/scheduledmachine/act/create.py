@@ -89,6 +89,7 @@ class Creation:
             kubernetes=snapshot.kubernetes_version,
         )
         wanted = self._marked(wanted)
+        wanted["metadata"]["labels"] |= step.labels
         if step.rehearse:
             answer = await self._create(self._machines, wanted, dry_run=True)
             if taints_differ(wanted, answer.decode()):

@@ -1,8 +1,4 @@
-"""Runs the strict dry runs behind condition Launchable (contract B10).
-
-They run under a few keys of their own in the controller's queue: a slow webhook then delays neither the machine that is
-checked nor more than these few workers.
-"""
+"""Runs the strict dry runs behind condition Launchable (contract B10), in lanes of their own."""
 
 from __future__ import annotations
 
@@ -13,7 +9,6 @@ from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, Reason
 from fivespot.runtime import (
-    DONE,
     AlreadyExistsError,
     ApiError,
     Condition,
@@ -22,7 +17,6 @@ from fivespot.runtime import (
     ManagerContext,
     Records,
     Resource,
-    Result,
 )
 from fivespot.runtime.errors import BadRequestError
 
@@ -38,6 +32,7 @@ from ..observe.spec import SpecView
 from ..observe.stored_status import LaunchCheck
 from ..observe.world import machine_resource, template_resources
 from .create import together
+from .lanes import Lanes
 
 LANES: Final = (Key("", "launch-check-1"), Key("", "launch-check-2"))
 """The keys under which checks run, one at a time each."""
@@ -62,6 +57,7 @@ class LaunchChecks:
     """The checks that wait, by namespace. Their results go into the records.
 
     :param enqueue: enqueues a lane, or a machine whose check has ended.
+    :ivar lanes: for the reconciler to run.
     """
 
     def __init__(
@@ -75,29 +71,27 @@ class LaunchChecks:
         self._clock = context.clock
         self._dry_run = context.settings.dry_run
         self._informers = informers
-        self._enqueue = enqueue
-        self._waiting: dict[str, dict[Key, _Request]] = {}
-        self._running: set[Key] = set()
+        self.lanes = Lanes(LANES, self._run, enqueue)
         self._records = records
         self._leading_since = self._clock.monotonic()
 
     def begin_term(self) -> None:
         """Go by status again: another leader may have checked since."""
-        self._waiting.clear()
+        self.lanes.clear()
         self._leading_since = self._clock.monotonic()
 
     def schedule(self, run: Run) -> float | None:
         """Queue the machine's check if it is due; otherwise return the seconds until it is, if ever."""
         key, (snapshot, plan) = run.obj.key, run.decided
-        if self._dry_run or key in self._running:
+        if self._dry_run or key in self.lanes.running:
             return None
         last = self._leading_since if run.record.launch_checked is None else run.record.launch_checked
         due = check_due(snapshot, plan, snapshot.now - timedelta(seconds=snapshot.monotonic - last))
         if due is None or due > snapshot.now:
-            self.withdraw(key)
+            self.lanes.withdraw(key)
             return None if due is None else (due - snapshot.now).total_seconds() + 0.001
         occupied = plan.machine is not None or bool(snapshot.ours)
-        self._waiting.setdefault(key.namespace, {})[key] = _Request(
+        request = _Request(
             snapshot.head.uid,
             snapshot.head.generation,
             snapshot.spec,
@@ -106,40 +100,19 @@ class LaunchChecks:
             snapshot.kubernetes_version,
             occupied,
         )
-        for lane in LANES:
-            self._enqueue(lane, 0.0)
+        self.lanes.put(key, request)
         return None
 
-    async def run(self, lane: Key) -> Result:
-        """Run one check, of the namespace whose turn it is."""
-        if not self._waiting:
-            return DONE
-        namespace = next(iter(self._waiting))
-        requests = self._waiting[namespace] = self._waiting.pop(namespace)
-        key, request = next(iter(requests.items()))
-        self.withdraw(key)
-        self._running.add(key)
+    async def _run(self, key: Key, request: _Request) -> None:
         try:
             async with asyncio.timeout(_SECONDS):
                 condition = await self._check(key, request)
         except (FivespotError, TimeoutError) as error:
             condition = _failed(str(error) or f"a dry run was not answered within {_SECONDS:g} s")
-        finally:
-            self._running.discard(key)
         obj = self._informers.scheduled_machines.get(key)
         if condition is not None and obj is not None and obj.head.uid == request.uid:
             record = self._records.of(obj)
             record.launch_check, record.launch_checked = LaunchCheck(request.inputs, condition), self._clock.monotonic()
-        self._enqueue(key, 0.0)
-        if self._waiting:
-            self._enqueue(lane, 0.0)
-        return DONE
-
-    def withdraw(self, key: Key) -> None:
-        """Take the check of a machine out of the queue."""
-        requests = self._waiting.get(key.namespace)
-        if requests is not None and requests.pop(key, None) is not None and not requests:
-            del self._waiting[key.namespace]
 
     async def _check(self, key: Key, request: _Request) -> Condition | None:
         """Return the result; None if the spec or the kinds have changed since the request."""

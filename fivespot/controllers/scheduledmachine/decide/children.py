@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, TypedDict
+from typing import Any, Final, TypedDict
 
 import msgspec
 
@@ -14,6 +14,9 @@ from fivespot.runtime.objects import group_of
 from ..observe.child_kinds import REGISTER_TAINTS, add_kata_file
 from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
 from ..observe.spec import SCHEDULED_MACHINES, template_hash
+
+_UNINITIALIZED: Final = {"key": "node.cluster.x-k8s.io/uninitialized", "effect": "NoSchedule"}
+"""The taint that Cluster API removes with the patch that gives a Node the labels of its Machine."""
 
 
 class _Embedded(TypedDict, total=False):
@@ -31,6 +34,7 @@ class _Spec(TypedDict, total=False):
     machineTemplate: Any
     nodeTaints: Any
     nodeDrainTimeout: Any
+    handback: Any
 
 
 class _Source(TypedDict):
@@ -71,6 +75,10 @@ def build_embedded(body: Mapping[str, Any], field: str, *, known_hash: str = "",
         built["spec"] = msgspec.json.decode(msgspec.json.encode(embedded["spec"]))
         register(built["spec"], taints)
         built["metadata"]["annotations"][names.ANNOTATION_TAINTS] = ""
+    if register is not None and "handback" in body["spec"] and _announces(body["spec"]["handback"]):
+        # B17.4: until it has its labels, the Node would pass for an ordinary one with every job that waits.
+        built["spec"] = msgspec.json.decode(msgspec.json.encode(built["spec"]))
+        register(built["spec"], [_UNINITIALIZED])
     if kata and field == "bootstrapSpec":
         built["spec"] = msgspec.json.decode(msgspec.json.encode(built["spec"]))
         add_kata_file(embedded["kind"], built["spec"], body["metadata"]["name"])
@@ -133,6 +141,10 @@ def _machine(
             "infrastructureRef": _reference(body, infrastructure, version),
         },
     }
+
+
+def _announces(handback: object) -> bool:
+    return isinstance(handback, Mapping) and handback.get("announce") is True
 
 
 def _taints(body: Mapping[str, Any]) -> list[dict[str, str]]:

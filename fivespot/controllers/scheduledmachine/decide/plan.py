@@ -24,11 +24,13 @@ class CreateChildren(msgspec.Struct, frozen=True):
     :param roles: the children to create; the others exist and are reused.
     :param rehearse: send the Machine with ``dryRun=All`` before anything else (it has taints).
     :param machine: the Machine, if an earlier attempt got that far.
+    :param labels: of the Machine, beside those of its template.
     """
 
     roles: tuple[ChildRole, ...]
     rehearse: bool
     machine: MachineView | None = None
+    labels: tuple[tuple[str, str], ...] = ()
 
 
 class CreateReleasingMachine(msgspec.Struct, frozen=True):

@@ -14,6 +14,7 @@ from ..observe.instants import whole_second
 from ..observe.snapshot import Child, ChildRole, CreationDelay, Question, Snapshot
 from ..observe.stored_status import ReplacementCount
 from .adoption import left_alone
+from .announce import first_labels
 from .common_plans import ask, child_in, error, invalid, known_refusal, search_needed, unprepared, unreadable, waiting
 from .drain import DRAIN_AGAIN
 from .launchable import cluster_missing, foreign_objects, kata_missing, version_problem
@@ -291,12 +292,14 @@ def _create(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, replaced:
     if snapshot.creation_delay is not None:
         return _delayed(snapshot.creation_delay, base)
     missing = tuple(role for role in ChildRole if role not in {child.role for child in ready})
+    handback = snapshot.spec.handback
+    labels = first_labels(snapshot, verdict) if handback is not None and handback.announce else ()
     return replace(
         base,
         phase=Phase.ACTIVE,
         reason=Reason.MACHINE_CREATED,
         message=_WAITING_FOR_NODE,
-        steps=(CreateChildren(missing, rehearse=snapshot.spec.taints_on_machine),),
+        steps=(CreateChildren(missing, rehearse=snapshot.spec.taints_on_machine, labels=labels),),
         shutdown_requested=None,
     )
 

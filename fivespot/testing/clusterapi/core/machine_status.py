@@ -57,6 +57,7 @@ class NodeState:
     volumes: tuple[str, ...] = ()
     unschedulable: bool = False
     annotations: Mapping[str, str] = field(default_factory=dict)
+    labels: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +122,7 @@ def read_node(body: Mapping[str, Any]) -> NodeState:
         volumes=tuple(str(volume.get("name")) for volume in volumes),
         unschedulable=_mapping(body.get("spec")).get("unschedulable") is True,
         annotations=_mapping(metadata.get("annotations")),
+        labels=_mapping(metadata.get("labels")),
     )
 
 

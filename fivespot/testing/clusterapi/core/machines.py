@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final, cast
@@ -49,6 +50,10 @@ _BY_PROVIDER_ID: Final = "core: providerID"
 _BY_CLUSTER: Final = "core: cluster"
 _BY_NODE: Final = "core: node"
 _DRAIN: Final = "drain"
+_FOR_THE_NODE: Final = re.compile(
+    r"(node-role\.kubernetes\.io|([^/]+\.)?(node-restriction\.kubernetes\.io|node\.cluster\.x-k8s\.io))(/|$)"
+)
+_COPIED_LABELS: Final = f"{CORE_GROUP}/labels-from-machine"
 _LOOK_AGAIN: Final = 30.0
 """Seconds after which Cluster API looks for a missing object again, unless the Machine changes before."""
 
@@ -139,7 +144,7 @@ class MachineCore:
             machine = self._snapshot(obj.head, obj.decode(), cluster, *externals)
         await self._write_status(obj, machine, machine_status(machine, now=self._clock.now()))
         if machine.node is not None:
-            await self._annotate_node(obj, machine)
+            await self._mark_node(obj, machine)
         return _look_again(bootstrap, infrastructure)
 
     async def _label(self, obj: Object, name: str, cluster: Mapping[str, Any] | None) -> Object:
@@ -166,16 +171,22 @@ class MachineCore:
             return obj
         return await self._client.patch(MACHINES, obj.key, merge_patch({"spec": spec}, obj.head))
 
-    async def _annotate_node(self, obj: Object, machine: MachineSnapshot) -> None:
+    async def _mark_node(self, obj: Object, machine: MachineSnapshot) -> None:
+        """Name the Machine on its Node, and copy the labels that are meant for the Node."""
         assert machine.node is not None
         wanted = {
             f"{CORE_GROUP}/cluster-name": str(machine.spec["clusterName"]),
             f"{CORE_GROUP}/cluster-namespace": obj.key.namespace,
             f"{CORE_GROUP}/machine": obj.key.name,
         }
-        if wanted.items() <= machine.node.annotations.items():
+        labels = {key: value for key, value in obj.head.labels.items() if _FOR_THE_NODE.match(key)}
+        copied = machine.node.annotations.get(_COPIED_LABELS, "")
+        if labels or copied:
+            wanted[_COPIED_LABELS] = ",".join(sorted(labels))
+        if wanted.items() <= machine.node.annotations.items() and labels.items() <= machine.node.labels.items():
             return
-        patch = merge_patch({"metadata": {"annotations": wanted}})
+        change = {**dict.fromkeys(filter(None, copied.split(","))), **labels}
+        patch = merge_patch({"metadata": {"annotations": wanted, "labels": change}})
         try:
             await self._client.patch(NODES, Key("", machine.node.name), patch)
         except NotFoundError:
@@ -195,6 +206,8 @@ class MachineCore:
             await self._tracker.adopt(found, owner_reference(MACHINES, obj), body["spec"]["clusterName"])
         externals = _external(bootstrap, read_bootstrap), _external(infrastructure, read_infrastructure)
         machine = self._snapshot(obj.head, body, cluster, *externals)
+        if machine.node is not None:
+            await self._mark_node(obj, machine)
         step = next_deletion_step(machine, drained=False, now=self._clock.now())
         if (step.slow or in_slow_step(machine)) and (
             left := self._waits.due(obj, _DRAIN, self._settings.drain_interval)

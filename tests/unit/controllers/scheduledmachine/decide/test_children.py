@@ -253,3 +253,20 @@ def test_the_hash_of_a_known_spec_never_changes() -> None:
 )
 def test_the_hash_covers_what_children_are_made_from_and_nothing_else(change: dict[str, Any], counts: bool) -> None:
     assert (template_hash(stored(**change)["spec"]) != template_hash(stored()["spec"])) is counts
+
+
+@pytest.mark.contract("B17.4")
+@pytest.mark.parametrize("announce", [True, False])
+def test_a_node_that_announces_its_drain_registers_with_the_taint_that_lasts_until_it_has_its_labels(announce):
+    def built(kind):
+        terms = {"handback": {"deadline": "0s", "announce": announce}, "nodeTaints": [taint("lent")]}
+        return build_embedded(stored(bootstrapSpec=bootstrap(kind=kind), **terms), "bootstrapSpec")["spec"]
+
+    key = "node.cluster.x-k8s.io/uninitialized"
+    assert built("K0sWorkerConfig")["args"] == [
+        "--taints=lent=:NoSchedule",
+        *[f"--taints={key}=:NoSchedule"] * announce,
+    ]
+    registered = built("KubeadmConfig")["joinConfiguration"]["nodeRegistration"]["taints"]
+    assert registered == [taint("lent"), *[taint(key)] * announce]
+    assert built("StandInBootstrap") == {}

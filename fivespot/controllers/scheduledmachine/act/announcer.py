@@ -1,0 +1,135 @@
+"""Writes the labels that announce a drain (contract B17), in lanes of their own so that no flip waits for them."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping
+from typing import Final, NamedTuple
+
+from fivespot.api import Reason
+from fivespot.runtime import (
+    FivespotError,
+    ForbiddenError,
+    Head,
+    Key,
+    ManagerContext,
+    NotFoundError,
+    ObjectRef,
+    merge_patch,
+)
+from fivespot.runtime.backoff import backoff_ceiling
+from fivespot.runtime.telemetry import EventNote
+
+from ..decide.announce import announcement
+from ..decide.run import Run
+from ..decide.step_errors import REFUSALS
+from ..observe.informers import MachineInformers
+from ..observe.spec import SCHEDULED_MACHINES
+from ..observe.world import machine_resource
+from ..timings import RETRIES, Timings
+from .lanes import Lanes
+
+ANNOUNCING: Final = tuple(Key("", f"announce-{number}") for number in range(1, 7))
+"""The keys under which labels are written. One namespace may occupy half of them."""
+
+_SECONDS: Final = 15.0
+"""The limit on a write: longer than a webhook takes by default, and short enough for another try to be in time."""
+_PATIENCE: Final = 5
+"""The number of failures in a row, other than refusals, at which they are reported."""
+
+
+class _Request(NamedTuple):
+    owner: Head
+    machine: Head
+    capi_version: str
+    change: Mapping[str, str | None]
+
+
+class _Failures(NamedTuple):
+    in_a_row: int = 0
+    retry_at: float = 0.0
+
+
+class Announcer:
+    """The label writes that wait or have failed. It remembers nothing else: the Machine shows what was announced.
+
+    :param enqueue: enqueues a lane, or a machine whose write has ended.
+    :ivar lanes: for the reconciler to run.
+    """
+
+    def __init__(
+        self,
+        context: ManagerContext,
+        informers: MachineInformers,
+        timings: Timings,
+        enqueue: Callable[[Key, float], None],
+    ) -> None:
+        self.lanes = Lanes(ANNOUNCING, self._write, enqueue, per_namespace=len(ANNOUNCING) // 2)
+        self._context = context
+        self._informers = informers
+        self._timings = timings
+        self._failures: dict[Key, _Failures] = {}
+
+    def begin_term(self) -> None:
+        """Go by the Machines again: another leader may have written since."""
+        self.lanes.clear()
+        self._failures.clear()
+
+    def forget(self, key: Key) -> None:
+        """Drop the waiting write and the failures of a machine."""
+        self.lanes.withdraw(key)
+        self._failures.pop(key, None)
+
+    def schedule(self, run: Run) -> float | None:
+        """Queue the write that the machine's labels need; return the seconds until they need another, if ever."""
+        key, (snapshot, plan) = run.obj.key, run.decided
+        machine = run.results.machine or snapshot.machine
+        if machine is None or self._context.settings.dry_run:
+            self.forget(key)
+            return None
+        change, wake = announcement(snapshot, plan, machine)
+        clock = self._context.clock
+        if not change:
+            self.forget(key)
+        elif (wait := self._failures.get(key, _Failures()).retry_at - clock.monotonic()) > 0:
+            return wait
+        elif key not in self.lanes.running:
+            self.lanes.put(key, _Request(snapshot.head, machine.head, snapshot.world.capi.version, change))
+        return None if wake is None else max((wake - clock.now()).total_seconds() + 0.001, 0.0)
+
+    async def _write(self, key: Key, request: _Request) -> None:
+        machines, cache = machine_resource(self._informers, request.capi_version), self._informers.machines
+        cached = cache.get(key) if cache is not None else None
+        if machines is None or cached is None:
+            self._failed(key, request, None)
+            return
+        if cached.head.version != request.machine.version:
+            # The run that follows decides on the Machine as it is now.
+            return
+        patch = merge_patch({"metadata": {"labels": request.change}}, request.machine)
+        try:
+            async with asyncio.timeout(_SECONDS):
+                await self._context.client.patch(machines, key, patch)
+        except NotFoundError:
+            self._failed(key, request, None)
+        except (FivespotError, TimeoutError) as error:
+            self._failed(key, request, error)
+        else:
+            self._failures.pop(key, None)
+
+    def _failed(self, key: Key, request: _Request, error: Exception | None) -> None:
+        """Put the next try off, and report an error that does not pass by itself."""
+        count = self._failures.get(key, _Failures()).in_a_row + 1
+        refused = isinstance(error, REFUSALS)
+        wait = self._timings.refusal_delay(count) if refused else backoff_ceiling(count, base=1.0, cap=RETRIES.cap)
+        jitter = self._context.rng.uniform(-self._timings.refusal_jitter, self._timings.refusal_jitter)
+        self._failures[key] = _Failures(count, self._context.clock.monotonic() + wait * (1 + jitter))
+        if error is None or not (refused or count >= _PATIENCE):
+            return
+        cause = str(error) or f"the patch was not answered within {_SECONDS:g} s"
+        if isinstance(error, ForbiddenError):
+            cause += "; apply the admission policies of this release, and allow the labels in your own"
+        message = f"the labels of spec.handback.announce are outdated, so jobs may be cut off; will be retried: {cause}"
+        token = f"{request.machine.uid}/labels"
+        note = EventNote(reason=Reason.ANNOUNCEMENT_FAILED, message=message, warning=True, once=token)
+        self._context.events.note(ObjectRef.of(SCHEDULED_MACHINES, request.owner), note)

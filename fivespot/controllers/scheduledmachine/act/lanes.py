@@ -1,0 +1,75 @@
+"""Requests for machines that run beside their flips, under a few keys of their own in the controller's queue.
+
+A slow webhook then delays neither the machine that a request is for nor more workers than there are lanes.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Awaitable, Callable
+from typing import Generic, TypeVar
+
+from fivespot.runtime import DONE, Key, Result
+
+R = TypeVar("R")
+
+
+class Lanes(Generic[R]):
+    """At most one waiting request for each machine. Namespaces take turns, and a machine runs again after its request.
+
+    :param keys: the lanes, each of which carries out one request at a time.
+    :param enqueue: enqueues a lane or a machine.
+    :param per_namespace: the number of lanes that one namespace may occupy.
+    :ivar running: the machines whose request is under way.
+    """
+
+    def __init__(
+        self,
+        keys: tuple[Key, ...],
+        work: Callable[[Key, R], Awaitable[None]],
+        enqueue: Callable[[Key, float], None],
+        per_namespace: float = math.inf,
+    ) -> None:
+        self.running: set[Key] = set()
+        self._keys = keys
+        self._work = work
+        self._enqueue = enqueue
+        self._per_namespace = per_namespace
+        self._waiting: dict[str, dict[Key, R]] = {}
+
+    def put(self, key: Key, request: R) -> None:
+        """Queue a request; it takes the place of an earlier one of the machine."""
+        self._waiting.setdefault(key.namespace, {})[key] = request
+        for lane in self._keys:
+            self._enqueue(lane, 0.0)
+
+    def withdraw(self, key: Key) -> None:
+        """Take the request of a machine out of the queue."""
+        requests = self._waiting.get(key.namespace)
+        if requests is not None and requests.pop(key, None) is not None and not requests:
+            del self._waiting[key.namespace]
+
+    def clear(self) -> None:
+        """Withdraw all requests."""
+        self._waiting.clear()
+
+    async def run(self, lane: Key) -> Result:
+        """Carry out one request, of the namespace whose turn it is."""
+        namespace = next(filter(self._has_room, self._waiting), None)
+        if namespace is None:
+            return DONE
+        requests = self._waiting[namespace] = self._waiting.pop(namespace)
+        key, request = next(iter(requests.items()))
+        self.withdraw(key)
+        self.running.add(key)
+        try:
+            await self._work(key, request)
+        finally:
+            self.running.discard(key)
+        self._enqueue(key, 0.0)
+        if self._waiting:
+            self._enqueue(lane, 0.0)
+        return DONE
+
+    def _has_room(self, namespace: str) -> bool:
+        return sum(key.namespace == namespace for key in self.running) < self._per_namespace

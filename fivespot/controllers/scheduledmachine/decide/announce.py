@@ -1,0 +1,111 @@
+"""Decides the labels by which a Machine announces its drain to the scheduler (contract B17). Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from typing import Final, NamedTuple
+
+from fivespot.api import names
+from fivespot.contract import EffectiveVerdict
+from fivespot.contract.countdown import countdown
+from fivespot.lending.bookings import next_return
+from fivespot.lending.controls import HOLD
+from fivespot.lending.status import read_instant
+
+from ..observe.cluster_api import Known, MachineView
+from ..observe.instants import whole_second
+from ..observe.snapshot import Snapshot
+from .down import grace_end, grace_period
+from .handback import SLACK, close_of
+from .plan import DeleteMachine, Plan, Want
+
+_LABELS: Final = (names.LABEL_MINUTES_LEFT, names.LABEL_UNTIL)
+_LAST_SECOND: Final = datetime(9000, 1, 1, tzinfo=UTC).timestamp()
+
+
+class Announcement(NamedTuple):
+    """What a Machine's labels lack.
+
+    :param change: the labels to set; a value of None removes one.
+    :param wake: when the number takes its next step.
+    """
+
+    change: Mapping[str, str | None] = {}
+    wake: datetime | None = None
+
+
+def first_labels(snapshot: Snapshot, verdict: EffectiveVerdict) -> tuple[tuple[str, str], ...]:
+    """Return the labels of a Machine that is created now."""
+    drain = _planned_drain(snapshot, verdict)
+    return () if drain is None else tuple(_labels(snapshot, drain)[0].items())
+
+
+def announcement(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Announcement:
+    """Return what has to change on our Machine once the plan is carried out."""
+    cluster, shown = snapshot.world.cluster, machine.head.labels
+    if cluster.paused or machine.paused or cluster.exists is Known.UNKNOWN:
+        # B6.2. Cluster API would not pass it on either.
+        return Announcement()
+    if machine.deleting or DeleteMachine in map(type, plan.steps):
+        if shown.get(names.LABEL_MINUTES_LEFT, "0") == "0":
+            return Announcement()
+        # A node that is not drained, or waits for a hook, is not cordoned.
+        drain: datetime | None = read_instant(machine.head.deletion_timestamp) or whole_second(snapshot.now)
+    elif snapshot.spec.handback is None or not snapshot.spec.handback.announce:
+        drain = None
+    else:
+        drain = _steady(snapshot, plan, _shown_drain(shown))
+    wanted, wake = ({}, None) if drain is None else _labels(snapshot, drain)
+    return Announcement({key: wanted.get(key) for key in _LABELS if wanted.get(key) != shown.get(key)}, wake)
+
+
+def _labels(snapshot: Snapshot, drain: datetime) -> tuple[dict[str, str], datetime | None]:
+    minutes, next_step = countdown(drain, snapshot.now, snapshot.head.uid)
+    return {names.LABEL_MINUTES_LEFT: str(minutes), names.LABEL_UNTIL: str(int(drain.timestamp()))}, next_step
+
+
+def _steady(snapshot: Snapshot, plan: Plan, shown: datetime | None) -> datetime | None:
+    """Return the drain to announce: the one that is shown, unless there is a reason to write another."""
+    drain = _next_drain(snapshot, plan)
+    if shown is None or (drain is not None and drain < shown):
+        return drain
+    if plan.quiet or (plan.want.down and plan.shutdown_requested is None):
+        # Too little is known to promise more, as in the first moments of a manager.
+        return shown
+    # Grace counts from the moment at which the close was noticed.
+    return shown if drain is not None and drain - shown <= SLACK else drain
+
+
+def _next_drain(snapshot: Snapshot, plan: Plan) -> datetime | None:
+    """Return the earliest instant at which the Machine is deleted, unless somebody changes something.
+
+    The administrator's stop and limits, and a hold without an end, may give way at any moment and so add nothing.
+    """
+    if plan.want is Want.ACTIVE:
+        drain = _planned_drain(snapshot, plan.verdict)
+    else:
+        drain = grace_end(snapshot, plan.verdict, plan.want, plan.shutdown_requested or whole_second(snapshot.now))
+    hold, booking = snapshot.own_pause, snapshot.booking
+    if drain is None or hold is None or hold.until is None or HOLD not in snapshot.ruling().freezes:
+        return drain
+    # A booking outranks a hold.
+    ends = hold.until if booking is None else min(hold.until, snapshot.unwanted_for(booking))
+    return max(drain, ends) if ends.timestamp() < _LAST_SECOND else drain
+
+
+def _planned_drain(snapshot: Snapshot, verdict: EffectiveVerdict) -> datetime | None:
+    """Return when a machine that is wanted now is deleted for a close or a booking; None if neither is known."""
+    found = next_return(
+        close=close_of(snapshot, verdict),
+        booked=snapshot.booked,
+        handback=snapshot.spec.handback,
+        grace=grace_period(snapshot)[0],
+        drain=snapshot.spec.drain_timeout,
+    )
+    return None if found is None else found.drain_start
+
+
+def _shown_drain(labels: Mapping[str, str]) -> datetime | None:
+    text = labels.get(names.LABEL_UNTIL, "")
+    return datetime.fromtimestamp(int(text), UTC) if text.isdecimal() and int(text) < _LAST_SECOND else None
