@@ -426,6 +426,12 @@ spec:
                     enum:
                     - Keep
                     - HandBack
+                  announce:
+                    description: 'True labels the Machine, and through Cluster API its Node, with the time until
+                      the drain begins: 5spot.node.cluster.x-k8s.io/minutes-left, and 5spot.node.cluster.x-k8s.io/until
+                      in Unix seconds. A Job asks for the time that it needs in a node affinity. The labels are
+                      absent while no drain is announced.'
+                    type: boolean
                 required:
                 - deadline
               readyTimeout:
@@ -954,7 +960,6 @@ spec:
     - name: ScheduleName
       type: string
       jsonPath: .spec.schedule.name
-      priority: 1
     - name: AsWanted
       type: string
       jsonPath: .status.conditions[?(@.type=="Ready")].status

@@ -937,7 +937,6 @@ spec:
     - name: ScheduleName
       type: string
       jsonPath: .spec.template.spec.schedule.name
-      priority: 1
     - name: Message
       type: string
       jsonPath: .status.message
