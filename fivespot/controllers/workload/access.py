@@ -16,16 +16,9 @@ from urllib.parse import urlsplit
 import msgspec
 
 from fivespot.api import Reason, names
-from fivespot.controllers.scheduledmachine import (
-    CLUSTER_KIND,
-    MACHINE,
-    MACHINE_KIND,
-    SCHEDULED_MACHINES,
-    MachineView,
-    machine_is_ours,
-    machine_version,
-    read_machine,
-)
+from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE, MACHINE_KIND, MachineView, machine_version, read_machine
+from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.ownership import machine_is_ours
 from fivespot.runtime import (
     DONE,
     Change,
@@ -335,7 +328,7 @@ def _endpoint(endpoint: _Endpoint) -> tuple[str, ...]:
         # For EKS, Cluster API's AWS provider writes a URL in place of the host.
         bare = f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host
         given = endpoint.host if "://" in endpoint.host else f"https://{bare}"
-        # A path would choose a part of the server.
+        # An endpoint with a path is not accepted: it would let its author choose what is requested from that server.
         if not urlsplit(server := server_url(given)).path:
             return (server if urlsplit(given).port else server_url(f"{given.rstrip('/')}:{endpoint.port}"),)
     return ()

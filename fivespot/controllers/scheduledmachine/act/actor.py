@@ -8,6 +8,7 @@ from datetime import timedelta
 from typing import Final
 
 from fivespot.lending.controls import Want
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import (
     ApiError,
     FivespotError,
@@ -29,7 +30,6 @@ from ..observe.informers import MachineInformers
 from ..observe.live_lookup import LiveLookup
 from ..observe.snapshot import Snapshot
 from ..observe.snapshot_source import SnapshotSource
-from ..observe.spec import SCHEDULED_MACHINES
 from ..observe.stored_status import stored_status_of
 from ..observe.world import machine_resource, template_resources
 from ..report.reporter import Reporter
@@ -108,7 +108,8 @@ class Actor:
         try:
             written = await self._reporter.announce(run)
         except (ForbiddenError, InvalidError):
-            # The write may fail for long; the deletion has a precondition of its own.
+            # This refusal may last, and must not keep the machine. The deletion is safe without the write, because it
+            # has its own precondition.
             return run
         except NotFoundError:
             return replace(run, gone=True)

@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
 from fivespot.api import Reason
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import (
     FivespotError,
     ForbiddenError,
@@ -24,7 +25,6 @@ from ..decide.announce import announcement
 from ..decide.run import Run
 from ..decide.step_errors import REFUSALS
 from ..observe.informers import MachineInformers
-from ..observe.spec import SCHEDULED_MACHINES
 from ..observe.world import machine_resource
 from ..timings import RETRIES, Timings
 from .lanes import Lanes

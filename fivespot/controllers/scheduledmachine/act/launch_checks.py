@@ -8,6 +8,7 @@ from datetime import timedelta
 from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, Reason
+from fivespot.controllers.redact import conceal
 from fivespot.runtime import (
     AlreadyExistsError,
     ApiError,
@@ -26,7 +27,6 @@ from ..decide.run import Run
 from ..decide.step_errors import REFUSALS, RefusedStep, is_over_quota, refusal, taints_differ, taints_refused
 from ..observe.informers import MachineInformers
 from ..observe.record import Record
-from ..observe.redact import conceal
 from ..observe.snapshot import ChildRole
 from ..observe.spec import SpecView
 from ..observe.stored_status import LaunchCheck
@@ -132,7 +132,7 @@ class LaunchChecks:
         }
         runs = [(role.field, templates[role], built) for role, built in embedded.items()]
         found = await together(self._try(*run, request) for run in (*runs, ("", machines, machine)))
-        # A refusal says more than an outage.
+        # If one dry run is refused and another cannot be sent, the refusal is reported.
         passed = LaunchCheck(request.inputs, _PASSED)
         return min(filter(None, found), key=lambda check: check.condition.status != "False", default=passed)
 

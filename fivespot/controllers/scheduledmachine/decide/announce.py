@@ -10,10 +10,10 @@ from fivespot.api import names
 from fivespot.contract import EffectiveVerdict
 from fivespot.contract.countdown import countdown
 from fivespot.lending.bookings import next_return
+from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import HOLD
 from fivespot.lending.status import read_instant
 
-from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
 from .down import grace_end, grace_period

@@ -8,12 +8,13 @@ from typing import Any, Final, TypedDict
 import msgspec
 
 from fivespot.api import duration_seconds, names
+from fivespot.lending.child_kinds import REGISTER_TAINTS, add_kata_file
+from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Head, Object, Resource, owner_reference
 from fivespot.runtime.objects import group_of
 
-from ..observe.child_kinds import REGISTER_TAINTS, add_kata_file
-from ..observe.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
-from ..observe.spec import SCHEDULED_MACHINES, template_hash
+from ..observe.spec import template_hash
 
 _UNINITIALIZED: Final = {"key": "node.cluster.x-k8s.io/uninitialized", "effect": "NoSchedule"}
 """The taint that Cluster API removes with the patch that gives a Node the labels of its Machine."""
@@ -100,7 +101,8 @@ def build_machine(
     if spec["bootstrapSpec"]["kind"] not in REGISTER_TAINTS:
         fields["taints"] = [{**taint, "propagation": "Always"} for taint in _taints(body)]
     elif taints := _taints(body):
-        # F6: the spec may be edited before there is a Node, and these are ours all the same.
+        # F6: the taints are recorded, so that they are still known as ours if the spec is edited before the Node
+        # exists.
         registered = [{"key": taint["key"], "effect": taint["effect"]} for taint in taints]
         machine["metadata"]["annotations"][names.ANNOTATION_TAINTS] = msgspec.json.encode(registered).decode()
     annotations, timeouts = drain_settings(duration_seconds(spec.get("nodeDrainTimeout") or "5m"), version)

@@ -20,11 +20,11 @@ from fivespot.contract import (
 )
 from fivespot.contract.reclaim import may_have_reclaims
 from fivespot.lending.bookings import MAX_RECLAIMS, list_reclaims
+from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import PAUSE, STOP, Want
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry import EventNote
 
-from ..observe.cluster_api import Known
 from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
 from .adoption import with_adoption
