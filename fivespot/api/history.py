@@ -22,10 +22,28 @@ class CurrentPeriod(ApiModel):
     """Beginning of the time ready that the months do not include yet."""
     teardown: Timestamp | None = None
     """Time from which its removal has not been waiting for a drain."""
+    ready_until: Timestamp | None = None
+    """Time at which it last ceased to be ready."""
+    due: Timestamp | None = None
+    """Time from which its hand-back is late."""
+
+
+class HistoryDetail(ApiModel):
+    """How late hand-backs were, and the periods that a report needs for longer."""
+
+    since: Timestamp | None = None
+    """Time from which periods is complete."""
+    periods: str | None = None
+    """Periods that were late or near the turn of a month, one a line: the time wanted in Unix seconds; the seconds from
+    then until ready, until no longer ready, and until back (if late: due), or a dash for never; s for a late start;
+    h and the seconds late, if known, for a late hand-back."""
+    months: str | None = None
+    """Up to 13 months in UTC, one a line: the month, the seconds late of the latest hand-back and of all together, and
+    the number of these hand-backs."""
 
 
 class StatusHistory(ApiModel):
-    """The last periods and monthly totals, in at most 2 kB."""
+    """The last periods and monthly totals, in at most 4 kB."""
 
     since: Timestamp | None = None
     """Time from which the totals count. A move or a restore that loses status starts them again."""
@@ -39,3 +57,5 @@ class StatusHistory(ApiModel):
     months: str | None = None
     """Up to 13 months in UTC, one a line: the month, seconds ready, activations, late starts, hand-backs, late
     hand-backs, and the seconds of the longest start and of the longest teardown."""
+    detail: HistoryDetail | None = None
+    """How late hand-backs were, and the periods that a report needs for longer."""

@@ -133,7 +133,8 @@ class HostTotals(ApiModel):
     since: Timestamp | None = None
     """Time from which they count."""
     months: str | None = None
-    """Up to 13 months, in the format of a ScheduledMachine's status.history.months."""
+    """Up to 13 months, in the format of a ScheduledMachine's status.history.months, followed by the
+    numbers of status.history.detail.months."""
     name: str | None = None
     """Name of the ScheduledMachine, if they are of one."""
 

@@ -19,12 +19,13 @@ from typing import Annotated, Any, Final, NamedTuple, TypeAlias
 
 import msgspec
 
+from .history_detail import Lent, read_detail, with_period
 from .late import HANDBACK_OVERDUE, HELD_PAST_CLOSE, NOT_READY_IN_TIME
 
 MONTHS: Final = 13
 PERIODS: Final = 14
 _PERIODS_BYTES: Final = 720
-"""What is left of 2 kB when every other field is at its longest."""
+"""What is left of 2 kB when ``months`` and the instants are at its longest."""
 _LATE_HANDBACK: Final = (HANDBACK_OVERDUE, HELD_PAST_CLOSE)
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _SECOND: Final = timedelta(seconds=1)
@@ -71,11 +72,12 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
 
 
 class Totals(NamedTuple):
-    """The totals of a month, in the order of its line. Times are in seconds.
+    """The totals of a month, in the order of its line, and then of its line in the detail. Times are in seconds.
 
     :param handbacks: those that have ended or are late.
     :param longest_start: from wanted to ready, without holds and late starts.
     :param longest_teardown: from the end of the drain to gone, without stalled ones and those that no manager saw.
+    :param measured_late: the late hand-backs that ``longest_late`` and ``late_seconds`` include.
     """
 
     ready_seconds: int = 0
@@ -85,10 +87,13 @@ class Totals(NamedTuple):
     late_handbacks: int = 0
     longest_start: int = 0
     longest_teardown: int = 0
+    longest_late: int = 0
+    late_seconds: int = 0
+    measured_late: int = 0
 
     def plus(self, other: Totals) -> Totals:
         """Return the totals of both."""
-        return Totals(*map(add, self[:5], other[:5]), *map(max, self[5:], other[5:]))
+        return Totals(*map(add, self[:5], other[:5]), *map(max, self[5:8], other[5:8]), *map(add, self[8:], other[8:]))
 
 
 class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
@@ -98,6 +103,8 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
     :param gone: None in a past period whose machine stayed until it was wanted again.
     :param ready_since: the beginning of the time ready that no total includes yet.
     :param teardown: since when its removal has not been waiting for workloads.
+    :param ready_until: when it last ceased to be ready.
+    :param due: the instant that its hand-back has missed.
     """
 
     wanted: _Instant
@@ -108,6 +115,21 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
     late_handback: bool = False
     ready_since: _Instant | None = None
     teardown: _Instant | None = None
+    ready_until: _Instant | None = None
+    due: _Instant | None = None
+
+    def lent(self, end: datetime, *, back: datetime | None) -> Lent:
+        """Describe it up to ``end``. :param back: when its hand-back ended, if it had one."""
+        until = self.ready and (end if self.ready_since else self.ready_until or self.unwanted or end)
+        if not self.late_handback:
+            return Lent(self.wanted, self.ready, until, back, self.late_start)
+        late = self.due and max(end - self.due, timedelta()) // _SECOND
+        return Lent(self.wanted, self.ready, until, self.due or self.gone or self.unwanted, self.late_start, True, late)
+
+    @property
+    def existed(self) -> bool:
+        """Of a past period, whether there was anything to hand back."""
+        return self.ready is not None or self.unwanted != self.gone
 
 
 class History(msgspec.Struct, gc=False, omit_defaults=True):
@@ -115,6 +137,7 @@ class History(msgspec.Struct, gc=False, omit_defaults=True):
 
     :param since: from when the totals count.
     :param updated: the latest instant in it. Nothing is recorded before that, whatever a clock says.
+    :param detail: as stored, so that damage to it affects nothing else.
     """
 
     since: _Instant
@@ -122,6 +145,7 @@ class History(msgspec.Struct, gc=False, omit_defaults=True):
     current: Period | None = None
     periods: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_PERIOD}){{0,{PERIODS}}}\Z", max_length=_PERIODS_BYTES)] = ""
     months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{MONTHS}}}\Z")] = ""
+    detail: Any = None
 
     def past(self) -> list[Period]:
         """Return the periods that have ended, oldest first."""
@@ -135,11 +159,20 @@ class History(msgspec.Struct, gc=False, omit_defaults=True):
         return found
 
     def totals(self, now: datetime) -> dict[str, Totals]:
-        """Return the totals by month in UTC, such as ``2027-01``, with the time ready up to ``now``."""
+        """Return the totals by month in UTC, such as ``2027-01``, with the time ready and late up to ``now``."""
         found = {line[:7]: _totals(line) for line in self.months.splitlines()}
         if self.current is not None and self.current.ready_since is not None:
             for month, seconds in _by_month(self.current.ready_since, now.astimezone(UTC)):
                 found[month] = found.get(month, Totals()).plus(Totals(seconds))
+        late = list(detail.lateness().items()) if (detail := read_detail(self.detail)) else []
+        if self.current is not None and (due := self.current.due) is not None:
+            seconds = max(now - due, timedelta()) // _SECOND
+            late.append((f"{due:%Y-%m}", (seconds, seconds, 1)))
+        for month, (longest, seconds, number) in late:
+            # Not for a month that is no longer kept.
+            if found and month >= min(found):
+                more = Totals(longest_late=longest, late_seconds=seconds, measured_late=number)
+                found[month] = found.get(month, Totals()).plus(more)
         return found
 
 
@@ -152,6 +185,7 @@ def read_history(stored: object) -> History | None:
     instants: list[datetime | None] = [history.since, history.updated]
     if (period := history.current) is not None:
         instants += period.wanted, period.ready, period.unwanted, period.ready_since, period.teardown
+        instants += period.ready_until, period.due
         if period.gone is not None:
             return None
     for instant in instants:
@@ -170,7 +204,8 @@ def advance(stored: object, facts: Facts) -> dict[str, Any]:
     wanted = facts.wanted and facts.late not in _LATE_HANDBACK
     if (period := history.current) is not None:
         if facts.missed and not period.late_handback:
-            period.unwanted, period.late_handback = period.unwanted or at, True
+            period.unwanted = period.unwanted or at
+            _overdue(period, facts, at)
             _count(history, at, Totals(handbacks=1, late_handbacks=1))
         _end_if_over(history, period, facts, at, wanted=wanted)
     if facts.returned:
@@ -222,12 +257,21 @@ def _end_if_over(history: History, period: Period, facts: Facts, at: datetime, *
         teardown = (at - (period.teardown or at)) // _SECOND
         teardown = teardown if teardown <= facts.watched_for else 0
         _count(history, at, Totals(handbacks=int(due), late_handbacks=int(late), longest_teardown=teardown))
-        period.late_handback |= late
+        if late:
+            _overdue(period, facts, at)
     elif stayed and not period.late_handback:
         # The next period sees the removal end, and does not count it.
         _count(history, at, Totals(handbacks=1))
     period.unwanted = period.unwanted or at
+    lent = period.lent(at, back=at if existed else None)
+    history.detail = with_period(history.detail, lent, at, period.wanted if history.periods else history.since)
     history.periods, history.current, history.updated = _with(history.periods, period), None, at
+
+
+def _overdue(period: Period, facts: Facts, at: datetime) -> None:
+    """Mark a hand-back as late: since its deadline, or without one since now."""
+    due = min(facts.deadline or at, at).astimezone(UTC).replace(microsecond=0)
+    period.late_handback, period.due = True, max(due, period.wanted)
 
 
 def _with(periods: str, period: Period) -> str:
@@ -244,10 +288,11 @@ def _with(periods: str, period: Period) -> str:
 def _late_after_all(history: History, at: datetime) -> None:
     """Count the last hand-back as late, once and in its own month. A period in which nothing existed had none."""
     past = history.past()
-    last = next((each for each in reversed(past) if each.ready or each.unwanted != each.gone), None)
+    last = next((each for each in reversed(past) if each.existed), None)
     if last is not None and last.gone is not None and not last.late_handback:
         last.late_handback = True
         history.periods = reduce(_with, past, "")
+        history.detail = with_period(history.detail, last.lent(last.gone, back=last.gone), at, at)
         _add(history, f"{last.gone:%Y-%m}", Totals(late_handbacks=1), at)
 
 
@@ -276,7 +321,7 @@ def _follow(history: History, period: Period, facts: Facts, at: datetime, *, wan
         period.late_start = True
         _count(history, at, Totals(late_starts=1))
     elif facts.late in _LATE_HANDBACK and not period.late_handback:
-        period.late_handback = True
+        _overdue(period, facts, at)
         _count(history, at, Totals(handbacks=1, late_handbacks=1))
 
 
@@ -284,7 +329,7 @@ def _stop_ready(history: History, period: Period, at: datetime) -> None:
     if period.ready_since is not None:
         for month, seconds in _by_month(period.ready_since, at):
             _add(history, month, Totals(seconds), at)
-        period.ready_since = None
+        period.ready_since, period.ready_until = None, at
 
 
 def _count(history: History, at: datetime, more: Totals) -> None:
