@@ -123,7 +123,7 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
         until = self.ready and (end if self.ready_since else self.ready_until or self.unwanted or end)
         if not self.late_handback:
             return Lent(self.wanted, self.ready, until, back, self.late_start)
-        late = self.due and max(end - self.due, timedelta()) // _SECOND
+        late = None if self.due is None else max(end - self.due, timedelta()) // _SECOND
         return Lent(self.wanted, self.ready, until, self.due or self.gone or self.unwanted, self.late_start, True, late)
 
     @property

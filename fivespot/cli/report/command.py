@@ -9,7 +9,10 @@ import click
 from fivespot.cli.cluster.flags import FLEET_LIMIT, ClusterFlags
 from fivespot.cli.cluster.selection import parse_selector
 from fivespot.cli.cluster.session import Session
+from fivespot.cli.cluster.zones import zone_for_output
 from fivespot.cli.console import echo_json, progress, write_file
+from fivespot.cli.zones import local
+from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import Selector
 
@@ -38,14 +41,18 @@ def report(
 
     async def read(session: Session) -> Report:
         now = await session.now()
-        chosen = None if month == "all" else month or f"{now:%Y-%m}"
-        if chosen is not None and chosen > f"{now:%Y-%m}":
-            raise ConfigError(f"--month {month} has not begun; fivespot timeline shows what is planned")
         if names:
             records = await read_named(session, names, labels)
         else:
             records = await read_records(session, None if all_namespaces else session.namespace, labels)
-        return build_report(records, chosen, by, now)
+        # Programs that read the data have always got the months of UTC.
+        followed = (ScheduleId(each.namespace, *each.schedule.split("/", 1)) for each in records if output == "text")
+        zone = await zone_for_output(session, followed)
+        running = f"{local(zone, now):%Y-%m}"
+        chosen = None if month == "all" else month or running
+        if chosen is not None and chosen > running:
+            raise ConfigError(f"--month {month} has not begun; fivespot timeline shows what is planned")
+        return build_report(records, chosen, by, now, zone)
 
     with progress() as show:
         show("listing machines")

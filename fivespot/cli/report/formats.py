@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import csv
 import io
+import math
 import re
+from collections.abc import Iterator
 from datetime import timedelta
 from typing import Final
 
 from fivespot.cli.console import table
 from fivespot.cli.timeline.formats import share
+from fivespot.cli.zones import local
 from fivespot.runtime.objects import rfc3339
+from fivespot.schedule import Zone
 from fivespot.views.wording import count
 
 from .rows import Report, Row
@@ -20,8 +24,10 @@ _HEADINGS: Final = (
     "REPLICA HOURS",
     "ACTIVATIONS",
     "LATE STARTS",
+    "UP ON TIME",
     "LATE BACK",
-    "ON TIME",
+    "MINUTES LATE",
+    "BACK ON TIME",
     "LEAD TIME",
     "RESERVE",
 )
@@ -47,47 +53,83 @@ def as_text(report: Report, *, all_namespaces: bool) -> str:
         return [*[namespace] * (all_namespaces or by_namespace), *[name] * (not by_namespace), *cells]
 
     lines = [line("NAMESPACE", report.by.upper(), [*_HEADINGS, "SINCE"])]
-    lines += [line(row.namespace, row.name, _cells(row)) for row in report.rows]
+    lines += [line(row.namespace, row.name, _cells(row, report.zone)) for row in report.rows]
     if len(report.rows) > 1:
-        lines.append(["TOTAL", *line("", "", _cells(total))[1:]])
-    notes = []
-    if total.lead_time or total.reserve:
-        notes.append("LEAD TIME and RESERVE are the leadTime and handback.reserve that would have been enough.")
-    if total.unrecorded:
-        notes.append(f"No record of this time for {count(total.unrecorded, 'machine')}; it begins with a status write.")
-    return "\n".join([f"Hours ready and hand-backs in {report.title}\n", table(lines), *notes]).rstrip() + "\n"
+        lines.append(["TOTAL", *line("", "", _cells(total, report.zone))[1:]])
+    return "\n".join([f"Hours ready and hand-backs in {report.title}\n", table(lines), *_notes(report)]).rstrip() + "\n"
 
 
 def as_json(report: Report) -> dict[str, object]:
     rows = [{"namespace": row.namespace, "name": row.name, **_values(row)} for row in report.rows]
-    return {"month": report.month, "by": report.by, "rows": rows, "total": _values(report.total)}
+    month = report.month.name if report.month else None
+    return {"month": month, "timezone": report.zone.name, "by": report.by, "rows": rows, "total": _values(report.total)}
 
 
 def as_csv(report: Report) -> str:
     """Return the rows without their total, as RFC 4180 has them."""
     text = io.StringIO()
     writer = csv.writer(text)
-    writer.writerow(["namespace", "name", *_values(report.total)])
+    writer.writerow(["namespace", "name", *_values(report.total), "timezone"])
     for row in report.rows:
         names = (f"'{name}" if _NOT_TEXT.match(name) else name for name in (row.namespace, row.name))
-        writer.writerow([*names, *_values(row).values()])
+        writer.writerow([*names, *_values(row).values(), report.zone.name])
     return text.getvalue()
 
 
-def on_time(row: Row) -> str:
-    """Format the share of hand-backs that were on time."""
-    whole, late = row.totals.handbacks, row.totals.late_handbacks
+def up_on_time(row: Row) -> str:
+    return _share_without(row.totals.late_starts, row.starts)
+
+
+def back_on_time(row: Row) -> str:
+    return _share_without(row.totals.late_handbacks, row.returns)
+
+
+def lateness(row: Row) -> str:
+    """Say in a few words how late a row was; "" if it never was."""
+    totals, parts = row.totals, []
+    if totals.late_handbacks:
+        parts.append(f"{totals.late_handbacks} late back" + f" ({_minutes_late(row)} min)" * bool(totals.measured_late))
+    if totals.late_starts:
+        parts.append("never came up" if row.never_up else count(totals.late_starts, "late start"))
+    return ", ".join(parts)
+
+
+def _share_without(late: int, whole: int) -> str:
     return share(timedelta(seconds=max(whole - late, 0)), timedelta(seconds=whole)) if whole else "-"
 
 
-def _cells(row: Row) -> list[str]:
+def _minutes_late(row: Row) -> str:
+    if row.unmeasured and not row.totals.measured_late:
+        return "?"
+    return f"{math.ceil(row.totals.late_seconds / 60)}{'+' * bool(row.unmeasured)}"
+
+
+def _notes(report: Report) -> Iterator[str]:
+    total = report.total
+    if len(report.rows) > 1 and any(total.trouble):
+        worst = max(report.rows, key=lambda row: row.trouble)
+        yield f"The worst is {'/'.join(filter(None, (worst.namespace, worst.name)))}: {lateness(worst)}."
+    if total.lead_time or total.reserve:
+        yield "LEAD TIME and RESERVE are the leadTime and handback.reserve that would have been enough."
+    if total.unmeasured:
+        yield f"MINUTES LATE lacks {count(total.unmeasured, 'late hand-back')} whose length is not recorded."
+    if sum(row.objects for row in report.rows) > total.objects:
+        yield "A machine with several owners counts for each of them, and once in the total."
+    if partly := sum(row.partly_utc for row in report.rows):
+        yield f"Some figures of {count(partly, 'row')} are those of the month in UTC; see partlyUtc in -o json."
+    if total.unrecorded:
+        yield f"No record of this time for {count(total.unrecorded, 'machine')}; it begins with a status write."
+
+
+def _cells(row: Row, zone: Zone) -> list[str]:
     if row.since is None:
         return [*"-" * len(_HEADINGS), "no record"]
     totals = row.totals
-    counts = map(str, (totals.activations, totals.late_starts, totals.late_handbacks))
-    enough = (f"{each // timedelta(minutes=1)}m" if each else "-" for each in (row.lead_time, row.reserve))
     hours = (f"{seconds / 3600:.1f}" for seconds in (totals.ready_seconds, row.replica_seconds))
-    return [*hours, *counts, on_time(row), *enough, f"{row.since:%Y-%m-%d}"]
+    starts = str(totals.activations), str(totals.late_starts), up_on_time(row)
+    returns = str(totals.late_handbacks), _minutes_late(row), back_on_time(row)
+    enough = (f"{each // timedelta(minutes=1)}m" if each else "-" for each in (row.lead_time, row.reserve))
+    return [*hours, *starts, *returns, *enough, f"{local(zone, row.since):%Y-%m-%d}"]
 
 
 def _values(row: Row) -> dict[str, object]:
@@ -105,4 +147,10 @@ def _values(row: Row) -> dict[str, object]:
         "enoughLeadTimeSeconds": row.lead_time and int(row.lead_time.total_seconds()),
         "enoughReserveSeconds": row.reserve and int(row.reserve.total_seconds()),
         "replicaHours": round(row.replica_seconds / 3600, 4),
+        "upOnTime": row.up_on_time and round(row.up_on_time, 6),
+        "backOnTime": row.back_on_time and round(row.back_on_time, 6),
+        "minutesLate": round(totals.late_seconds / 60, 2),
+        "worstMinutesLate": round(totals.longest_late / 60, 2),
+        "lateWithoutMinutes": row.unmeasured,
+        "partlyUtc": row.partly_utc,
     }

@@ -1,56 +1,116 @@
-"""A report as a picture: a bar of hours for each row, and its lateness beside it."""
+"""A report as a picture: its rows by nights, the worst first, with the hours and lateness of each beside it."""
 
 from __future__ import annotations
 
+import math
+from collections.abc import Sequence
+from datetime import date
 from typing import Final
 
 from matplotlib.axes import Axes
+from matplotlib.collections import PatchCollection
+from matplotlib.patches import Patch, Rectangle
 
-from fivespot.cli.picture import ACTIVE, FAINT, INK, WARNING, label, picture
-from fivespot.runtime import ConfigError
+from fivespot.cli.picture import FAINT, INK, label, picture
+from fivespot.cli.zones import local
 from fivespot.views.wording import count
 
-from .formats import on_time
+from .formats import back_on_time, lateness, up_on_time
+from .nights import Night, Outcome, dates, nights
 from .rows import Report, Row
 
-_MOST_ROWS: Final = 200
-_MARGINS: Final = (3.0, 3.2, 1.3, 0.3)
+_MOST_ROWS: Final = 60
+_MARGINS: Final = (1.9, 2.9, 1.4, 0.85)
+_ROW_INCHES: Final = 0.21
+_LATE: Final = (
+    (5, "#f4a9a0", "back up to 5 min late"),
+    (30, "#d93a2b", "up to 30 min"),
+    (math.inf, "#6e0f12", "later"),
+)
+"""Minutes up to which a late hand-back has a colour."""
+_OTHERS: Final = {
+    Outcome.LENT: ("#bfe0d2", "lent, on time"),
+    Outcome.LATE_START: ("#f3cf6b", "up late"),
+    Outcome.NEVER_UP: ("#5d5fa8", "never came up"),
+    Outcome.NOT_KEPT: ("#edf0f1", "ordinary nights no longer kept"),
+}
 
 
 def draw(report: Report) -> bytes:
-    """Draw the picture as PNG. :raises ConfigError: there are too many rows."""
-    rows, total = report.rows, report.total
-    if len(rows) > _MOST_ROWS:
-        raise ConfigError(f"--png: {len(rows)} rows are too many for one picture, at most {_MOST_ROWS}: use --by or -l")
+    """Draw the picture as PNG."""
+    total, days = report.total, dates(report)
+    rows = sorted(report.rows, key=lambda row: row.trouble, reverse=True)[:_MOST_ROWS]
 
     def paint(axes: Axes) -> None:
-        hours = [row.totals.ready_seconds / 3600 for row in rows]
-        bars = axes.barh(range(len(rows)), hours, height=0.8, color=ACTIVE)
-        axes.bar_label(bars, [f"{each:,.1f} h" if each else "" for each in hours], padding=4, fontsize=8.5, color=INK)
-        axes.set_xlim(0, max([*hours, 1.0]) * 1.18)
-        axes.set_ylim(max(len(rows), 1) - 0.5, -0.5)
-        axes.set_xticks([])
-        several = len({row.namespace for row in rows}) > 1
-        names = (f"{row.namespace}/{row.name}" if several and row.name else row.name or row.namespace for row in rows)
-        axes.set_yticks(range(len(rows)), [label(name, 42) for name in names])
-        axes.tick_params(length=0, labelsize=8.5, colors=INK, pad=6)
-        for number, row in enumerate(rows):
-            colour = WARNING if row.totals.late_handbacks or row.totals.late_starts else FAINT
-            place = axes.get_yaxis_transform()
-            axes.text(1.02, number, _lateness(row), transform=place, fontsize=8.5, va="center", color=colour)
-        for spine in axes.spines.values():
-            spine.set_visible(False)
+        _frame(axes, report, rows, days)
+        cells = [
+            _cell(axes, days.index(day), number, night)
+            for number, row in enumerate(rows)
+            for day, night in nights(report, row).items()
+        ]
+        axes.add_collection(PatchCollection(cells, match_original=True))
+        _legend(axes, {cell.get_facecolor() for cell in cells}, len(report.rows) - len(rows))
 
-    parts = [f"{total.totals.ready_seconds / 3600:,.1f} h", count(total.totals.activations, "activation")]
-    parts += [f"{on_time(total)} back on time"] * bool(total.totals.handbacks)
-    parts += [f"partly counted since {total.since:%Y-%m-%d}"] if total.since and total.since > report.start else []
-    height = _MARGINS[2] + _MARGINS[3] + max(len(rows), 1) * 0.3
-    return picture(f"Hours ready in {report.title}", "   ·   ".join(parts), height, _MARGINS, paint)
+    parts = [f"{total.totals.ready_seconds / 3600:,.1f} h lent"]
+    parts += [f"{back_on_time(total)} back on time"] * bool(total.returns)
+    parts += [f"{up_on_time(total)} up on time"] * bool(total.starts)
+    if total.since and total.since > report.start:
+        parts.append(f"partly counted since {local(report.zone, total.since):%Y-%m-%d}")
+    height = _MARGINS[2] + _MARGINS[3] + max(len(rows), 1) * _ROW_INCHES
+    return picture(f"Nights lent in {report.title}", "   ·   ".join(parts), height, _MARGINS, paint)
 
 
-def _lateness(row: Row) -> str:
-    if row.since is None:
-        return "no record"
-    totals = row.totals
-    parts = [f"{totals.handbacks - totals.late_handbacks} of {totals.handbacks} back on time"] * bool(totals.handbacks)
-    return ", ".join(parts + [count(totals.late_starts, "late start")] * bool(totals.late_starts))
+def _frame(axes: Axes, report: Report, rows: Sequence[Row], days: Sequence[date]) -> None:
+    axes.set_xlim(-0.5, len(days) - 0.5)
+    axes.set_ylim(max(len(rows), 1) - 0.5, -0.5)
+    axes.xaxis.tick_top()
+    axes.set_xticks(range(len(days)), [f"{'MTWTFSS'[day.weekday()]}\n{day.day}" for day in days], fontsize=7)
+    several = len({row.namespace for row in report.rows}) > 1
+    names = (f"{row.namespace}/{row.name}" if several and row.name else row.name or row.namespace for row in rows)
+    axes.set_yticks(range(len(rows)), [label(name, 26) for name in names], fontsize=8)
+    axes.tick_params(length=0, colors=INK, pad=4)
+    for spine in axes.spines.values():
+        spine.set_visible(False)
+    place = axes.get_yaxis_transform()
+    for number, (row, name) in enumerate(zip(rows, axes.get_yticklabels(), strict=True)):
+        hours = f"{row.totals.ready_seconds / 3600:,.0f} h" if row.since else "-"
+        axes.text(1.1, number, hours, transform=place, fontsize=8, va="center", ha="right", color=INK)
+        words = lateness(row) if row.since else "no record"
+        worst = not number and any(row.trouble)
+        name.set_fontweight("bold" if worst else "normal")
+        colour = _LATE[-1][1] if row.totals.late_handbacks else INK if any(row.trouble) else FAINT
+        axes.text(1.12, number, words, transform=place, fontsize=7.5, va="center", color=colour)
+
+
+def _cell(axes: Axes, column: int, row: int, night: Night) -> Rectangle:
+    if night.outcome is not Outcome.LATE_BACK:
+        colour = _OTHERS[night.outcome][0]
+    else:
+        minutes = math.ceil(night.late_seconds / 60)
+        colour = next(colour for most, colour, _ in _LATE if minutes <= most)
+        text = f"{minutes // 1440}d" if minutes >= 2880 else f"{minutes // 60}h" if minutes > 99 else minutes or "?"
+        ink = INK if colour == _LATE[0][1] else "white"
+        axes.text(column, row, str(text), fontsize=6, ha="center", va="center_baseline", color=ink)
+    return Rectangle((column - 0.45, row - 0.44), 0.9, 0.88, facecolor=colour, linewidth=0)
+
+
+def _legend(axes: Axes, used: set[object], left_out: int) -> None:
+    entries = [*((colour, words) for _, colour, words in _LATE), *_OTHERS.values()]
+    handles = [Patch(facecolor=colour, label=words) for colour, words in entries]
+    # The scale of lateness is shown whole.
+    handles = handles[: len(_LATE)] + [each for each in handles[len(_LATE) :] if each.get_facecolor() in used]
+    axes.legend(
+        handles=handles,
+        loc="upper left",
+        bbox_to_anchor=(0, 0),
+        ncols=len(handles),
+        frameon=False,
+        fontsize=7.5,
+        handlelength=1.1,
+        columnspacing=1.2,
+        borderpad=0,
+        borderaxespad=0.9,
+    )
+    note = "A night has the date on which it begins; a number is the minutes late."
+    note += f" Left out: {count(left_out, 'row')} that are no worse." * bool(left_out)
+    axes.annotate(note, (0, 0), (6, -32), "axes fraction", "offset points", fontsize=7.5, color=FAINT)

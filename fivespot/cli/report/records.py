@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Sequence
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import OPTIONAL_KINDS
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.console import warn
+from fivespot.contract import clean
 from fivespot.contract.history import History, read_history
 from fivespot.contract.replica_time import ReplicaTime, read_replica_time
 from fivespot.lending.kinds import MACHINES, OPTIONAL, Children, LendableKind
 from fivespot.lending.ledger import Account, read_ledger
+from fivespot.lending.owners import Owners, owners_of
 from fivespot.lending.status import Status, value_at
 from fivespot.runtime import ForbiddenError, Object, Resource
 from fivespot.runtime.errors import NotServedError
@@ -26,6 +29,7 @@ class Record:
 
     :param schedule: ``KIND/NAME`` of the schedule that it follows now.
     :param history: of a set, the totals of its former hosts.
+    :param owners: as ``User/NAME`` and ``Group/NAME``.
     """
 
     kind: LendableKind
@@ -35,6 +39,7 @@ class Record:
     history: History | Account | None
     set_name: str = ""
     replicas: ReplicaTime | None = None
+    owners: Sequence[str] = ()
 
     @property
     def known_as(self) -> set[str]:
@@ -88,7 +93,7 @@ def _own(kind: LendableKind, obj: Object, selector: Selector) -> Record | None:
     body = obj.decode(truncate=True)
     stored, schedule = Status(body.get("status")).raw.get("history"), kind.schedule_of(obj.key.namespace, body).label
     set_name = obj.head.labels.get(names.LABEL_SET, "")
-    return Record(kind, *obj.key, schedule, read_history(stored), set_name, read_replica_time(stored))
+    return Record(kind, *obj.key, schedule, read_history(stored), set_name, read_replica_time(stored), _owners(body))
 
 
 def _former_hosts(kind: LendableKind, obj: Object, existing: Container[str], selector: Selector) -> Record | None:
@@ -98,3 +103,9 @@ def _former_hosts(kind: LendableKind, obj: Object, existing: Container[str], sel
     if account is None or not selector.matches(labels):
         return None
     return Record(kind, namespace, name, kind.schedule_of(namespace, body).label, account, name)
+
+
+def _owners(body: Mapping[str, Any]) -> list[str]:
+    owners = owners_of(section) if isinstance(section := body.get("spec"), dict) else Owners()
+    named = [*(f"User/{name}" for name in owners.users), *(f"Group/{name}" for name in owners.groups)]
+    return list(dict.fromkeys(clean(name, 320) for name in named))

@@ -6,25 +6,41 @@ import math
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from functools import reduce
 from typing import Final
 
-from fivespot.contract.history import Totals
+from fivespot.contract.history import History, Totals
 from fivespot.lending.kinds import Children
+from fivespot.schedule import Zone, load_zone
 from fivespot.views.wording import natural
 
+from .months import Month, Periods, in_month
 from .records import Record
 
 _ROW_NAMES: Final = {Children.MACHINE: "{0.name}", Children.MEMBERS: "former hosts of {0.name}"}
+_NONE: Final = "(none)"
 
-GROUPS: Final[Mapping[str, Callable[[Record], str]]] = {
-    "machine": lambda record: _ROW_NAMES.get(record.kind.children, "{0.kind.resource.kind}/{0.name}").format(record),
-    "set": lambda record: record.set_name or "(none)",
-    "schedule": lambda record: record.schedule,
-    "namespace": lambda record: "",
+
+def _own_name(record: Record) -> list[str]:
+    return [_ROW_NAMES.get(record.kind.children, "{0.kind.resource.kind}/{0.name}").format(record)]
+
+
+def _owner_names(record: Record) -> list[str]:
+    if record.kind.children is Children.MEMBERS:
+        # A set does not keep who owned them.
+        return _own_name(record)
+    return list(record.owners) or [_NONE]
+
+
+GROUPS: Final[Mapping[str, Callable[[Record], list[str]]]] = {
+    "machine": _own_name,
+    "owner": _owner_names,
+    "set": lambda record: [record.set_name or _NONE],
+    "schedule": lambda record: [record.schedule],
+    "namespace": lambda record: [""],
 }
-"""The values of ``--by``, each with the name of an object's row within its namespace."""
+"""The values of ``--by``, each with the names of the rows that an object counts in, within its namespace."""
 
 _CLUSTER_API_PAUSE: Final = 20
 """Seconds that pass before Cluster API notices that the time for a drain is over."""
@@ -37,6 +53,9 @@ class Row:
     :param since: from when all of them that have a history are counted; None if none is in the report's time.
     :param unrecorded: those of the objects that have no history.
     :param replica_seconds: the time ready of each machine, and of each replica of a capacity.
+    :param starts: the activations that count for :attr:`up_on_time`, as ``returns`` do for :attr:`back_on_time`. Of an
+        object that was never ready these are the late ones only: it did nothing on time.
+    :param partly_utc: whether some of it could only be counted by the month in UTC.
     """
 
     namespace: str
@@ -46,11 +65,37 @@ class Row:
     since: datetime | None
     totals: Totals
     replica_seconds: int = 0
+    starts: int = 0
+    returns: int = 0
+    partly_utc: bool = False
+    periods: Sequence[Periods] = ()
 
     @property
     def on_time(self) -> float | None:
-        """The share of hand-backs that were not late; None without any."""
-        return max(1 - self.totals.late_handbacks / self.totals.handbacks, 0.0) if self.totals.handbacks else None
+        """The share of all hand-backs that were not late, also of machines that never came up; None without any."""
+        return _share_without(self.totals.late_handbacks, self.totals.handbacks)
+
+    @property
+    def up_on_time(self) -> float | None:
+        return _share_without(self.totals.late_starts, self.starts)
+
+    @property
+    def back_on_time(self) -> float | None:
+        return _share_without(self.totals.late_handbacks, self.returns)
+
+    @property
+    def unmeasured(self) -> int:
+        """The late hand-backs of which it is not known how late they were."""
+        return max(self.totals.late_handbacks - self.totals.measured_late, 0)
+
+    @property
+    def never_up(self) -> bool:
+        return bool(self.totals.late_starts) and not self.replica_seconds and not self.totals.ready_seconds
+
+    @property
+    def trouble(self) -> tuple[bool, int, int, int]:
+        """The greater, the worse."""
+        return self.never_up, self.totals.late_seconds, self.totals.late_handbacks, self.totals.late_starts
 
     @property
     def lead_time(self) -> timedelta | None:
@@ -68,42 +113,75 @@ class Report:
     """The rows of a month, or (None) of all months that are kept.
 
     :param start: the beginning of that time.
+    :param total: counts each object once, also one that has several owners.
     """
 
-    month: str | None
+    month: Month | None
+    zone: Zone
     by: str
     start: datetime
+    now: datetime
     rows: Sequence[Row]
     total: Row
 
     @property
     def title(self) -> str:
-        return f"{self.month} (UTC)" if self.month else "all recorded months"
+        return f"{self.month.name} ({self.zone.name})" if self.month else "all recorded months"
 
 
-def build_report(records: Sequence[Record], month: str | None, by: str, now: datetime) -> Report:
-    """Add up a month such as ``2027-01``, or (None) all months, as far as they have passed at ``now``."""
+def build_report(
+    records: Sequence[Record], month: str | None, by: str, now: datetime, zone: Zone | None = None
+) -> Report:
+    """Add up a month such as ``2027-01``, or (None) all months, as far as they have passed at ``now``.
+
+    :param zone: in which the month begins and ends; by default UTC.
+    """
+    zone = zone or load_zone("UTC")
+    chosen = Month.of(month, zone) if month else None
     first = min((record.history.since for record in records if record.history is not None), default=now)
-    start = datetime(int(month[:4]), int(month[5:]), 1, tzinfo=UTC) if month else first
+    start = chosen.start if chosen else first
     groups: dict[tuple[str, str], list[Row]] = defaultdict(list)
+    counted = []
     for record in records:
-        if (row := _row(record, month, start, now)).objects or any(row.totals):
-            groups[record.namespace, GROUPS[by](record)].append(row)
+        if (row := _row(record, chosen, start, now)).objects or any(row.totals):
+            counted.append(row)
+            for name in GROUPS[by](record):
+                groups[record.namespace, name].append(row)
     rows = [_sum(*key, groups[key]) for key in sorted(groups, key=natural)]
-    return Report(month, by, start, rows, _sum("", "", rows))
+    return Report(chosen, zone, by, start, now, rows, _sum("", "", counted))
 
 
-def _row(record: Record, month: str | None, start: datetime, now: datetime) -> Row:
+def _row(record: Record, month: Month | None, start: datetime, now: datetime) -> Row:
     history, objects = record.history, int(record.kind.children is not Children.MEMBERS)
-    if history is None or (month is not None and f"{history.since:%Y-%m}" > month):
+    if history is None:
         return Row(record.namespace, record.name, objects, objects, None, Totals())
-    chosen = (totals for name, totals in history.totals(now).items() if month in (None, name))
-    total = reduce(Totals.plus, chosen, Totals())
+    periods = [Periods.of(history, now)] if isinstance(history, History) else []
+    by_month, exact = history.totals(now), month is None or month == month.in_utc
+    total = reduce(Totals.plus, by_month.values(), Totals()) if month is None else by_month.get(month.name, Totals())
+    if month is not None and periods and not exact:
+        total, exact = in_month(total, periods[0], month)
+    if month is not None and history.since >= month.end and not any(total):
+        return Row(record.namespace, record.name, objects, objects, None, Totals())
     replicas = total.ready_seconds
     if record.kind.children is Children.TARGET:
         months = record.replicas.seconds(now) if record.replicas else {}
-        replicas = sum(seconds for name, seconds in months.items() if month in (None, name))
-    return Row(record.namespace, record.name, objects, 0, max(history.since, start), total, replicas)
+        replicas = sum(months.values()) if month is None else months.get(month.name, 0)
+        exact = month is None or month == month.in_utc
+    starts = total.activations if total.ready_seconds else 0
+    returns = total.handbacks if total.ready_seconds or replicas else 0
+    return Row(
+        record.namespace,
+        record.name,
+        objects,
+        0,
+        min(max(history.since, start), now),
+        total,
+        replicas,
+        max(starts, total.late_starts),
+        max(returns, total.late_handbacks),
+        not exact,
+        periods,
+    )
 
 
 def _sum(namespace: str, name: str, rows: Sequence[Row]) -> Row:
@@ -115,7 +193,15 @@ def _sum(namespace: str, name: str, rows: Sequence[Row]) -> Row:
         max((row.since for row in rows if row.since is not None), default=None),
         reduce(Totals.plus, (row.totals for row in rows), Totals()),
         sum(row.replica_seconds for row in rows),
+        sum(row.starts for row in rows),
+        sum(row.returns for row in rows),
+        any(row.partly_utc for row in rows),
+        [each for row in rows for each in row.periods],
     )
+
+
+def _share_without(late: int, whole: int) -> float | None:
+    return max(1 - late / whole, 0.0) if whole else None
 
 
 def _minutes(seconds: int) -> timedelta | None:

@@ -6,6 +6,7 @@ import json
 import random
 from collections import Counter
 from datetime import UTC, datetime, timedelta
+from functools import reduce
 
 import pytest
 
@@ -53,6 +54,7 @@ def test_a_night_is_one_period_whose_hours_are_divided_between_the_months() -> N
         "updated": "2027-02-01T07:09:00Z",
         "periods": "2027-01-31T22:00:00Z 240 32400 32940\n",
         "months": "2027-01 6960 1 0 0 0 240 0\n2027-02 25500 0 0 1 0 0 60\n",
+        "detail": {"since": "2027-01-31T21:00:00Z", "periods": f"{START.timestamp():.0f} 240 32700 32940\n"},
     }
     assert read_history(stored).past() == [Period(at(0), at(4), at(540), at(549))]
 
@@ -109,7 +111,9 @@ def test_a_hand_back_is_late_once(late, deadline, expected) -> None:
 def test_a_machine_that_is_held_past_two_closes_is_late_twice() -> None:
     held = {"late": "HeldPastClose"}
     stored = lived(facts(0, "up"), facts(10, "grace", **held), facts(20, "up"), facts(30, "grace", **held))
-    assert totals(stored, 40) == {"2027-01": Totals(2400, 2, 0, 2, 2)}
+    assert totals(stored, 40) == {
+        "2027-01": Totals(2400, 2, 0, 2, 2, longest_late=600, late_seconds=1200, measured_late=2)
+    }
     assert read_history(stored).past()[0].gone is None
 
 
@@ -153,7 +157,7 @@ def test_a_damaged_history_begins_again(stored) -> None:
 
 
 @pytest.mark.contract("B14.2")
-def test_the_fullest_history_is_within_2_kb_and_says_since_when_it_counts() -> None:
+def test_the_fullest_history_is_within_4_kb_and_says_since_when_it_counts() -> None:
     months = "".join(f"2026-{month:02} 9999999{' 999999' * 4} 9999999 9999999\n" for month in range(1, 13))
     stored = {"since": "2020-01-01T00:00:00Z", "updated": "2026-12-31T00:00:00Z", "months": months}
     for step in range(0, 40 * 10**6, 10**6):
@@ -163,7 +167,8 @@ def test_the_fullest_history_is_within_2_kb_and_says_since_when_it_counts() -> N
             facts(step + 600_000, "leaving", ready=True, late="HandbackOverdue"),
             stored=stored,
         )
-        assert len(json.dumps(stored)) <= 2000
+        assert len(json.dumps(stored | {"detail": None})) <= 2100
+        assert len(json.dumps(stored)) <= 4000
         stored = lived(facts(step + 700_000, "down"), stored=stored)
     kept = list(totals(stored))
     assert (len(kept), stored["since"]) == (MONTHS, f"{kept[0]}-01T00:00:00Z")
@@ -196,3 +201,41 @@ def test_what_returns_makes_the_last_hand_back_late_in_its_own_month() -> None:
     assert ([each.late_handback for each in history.past()], history.current) == ([True, False], None)
     counted = {month: (each.handbacks, each.late_handbacks) for month, each in totals(stored).items()}
     assert counted == {"2027-01": (0, 0), "2027-02": (1, 1)}
+
+
+@pytest.mark.contract("B14.6")
+@pytest.mark.parametrize(
+    ("steps", "minutes"),
+    [
+        ([facts(557, "down", deadline=at(550))], 7),
+        ([facts(553, "leaving", late="HandbackOverdue", deadline=at(550)), facts(567, "down")], 17),
+        ([facts(553, "leaving", late="HandbackOverdue"), facts(567, "down")], 14),
+        ([facts(553, "leaving", late="HandbackOverdue", deadline=at(590)), facts(567, "down")], 14),
+        ([facts(1500, "up", missed=True, deadline=at(550))], 950),
+        ([facts(550, "leaving", late="HandbackOverdue", deadline=at(550))], 2000 - 550),
+    ],
+    ids=["unannounced", "announced", "no deadline", "before the deadline", "outage", "still late"],
+)
+def test_a_hand_back_is_late_from_when_it_was_due_until_it_ends(steps, minutes) -> None:
+    month = totals(reduce(advance, steps, lived(*NIGHT)), 2000)["2027-02"]
+    assert (month.late_seconds, month.longest_late, month.measured_late) == (minutes * 60, minutes * 60, 1)
+
+
+@pytest.mark.contract("B14.6")
+@pytest.mark.parametrize("detail", ["text", {}, {"since": "2027-01-01T00:00:00Z", "periods": "1 2\n"}])
+def test_a_damaged_detail_costs_no_totals(detail) -> None:
+    night = facts(1440, "up"), facts(1500, "grace"), facts(1509, "down", deadline=at(1506))
+    before = lived(*NIGHT, facts(549, "down"))
+    assert totals(lived(*night, stored=before | {"detail": detail})) == totals(lived(*night, stored=before))
+
+
+@pytest.mark.contract("B14.6")
+def test_the_detail_keeps_no_ordinary_night_and_every_minute_late() -> None:
+    def month(late):
+        nights = range(2 * 1440, 26 * 1440, 1440 // 4)
+        steps = ((facts(n, "up"), facts(n + 60, "down", deadline=at(n + 60 - late))) for n in nights)
+        return lived(*(step for night in steps for step in night))
+
+    assert list(month(0)["detail"]) == ["since"]
+    assert totals(month(2))["2027-02"].late_seconds == 96 * 120
+    assert len(json.dumps(month(2))) <= 4000

@@ -478,6 +478,16 @@ spec:
                         type: string
                         format: date-time
                         maxLength: 64
+                      readyUntil:
+                        description: Time at which it last ceased to be ready.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      due:
+                        description: Time from which its hand-back is late.
+                        type: string
+                        format: date-time
+                        maxLength: 64
                   periods:
                     description: 'Up to 14 past periods, one a line: the time wanted; the seconds from then until
                       ready, unwanted and gone, or a dash for never; late-start and late-handback where they apply.'
@@ -487,6 +497,25 @@ spec:
                       starts, hand-backs, late hand-backs, and the seconds of the longest start and of the longest
                       teardown.'
                     type: string
+                  detail:
+                    description: How late hand-backs were, and the periods that a report needs for longer.
+                    type: object
+                    properties:
+                      since:
+                        description: Time from which periods is complete.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      periods:
+                        description: 'Periods that were late or near the turn of a month, one a line: the time wanted
+                          in Unix seconds; the seconds from then until ready, until no longer ready, and until back
+                          (if late: due), or a dash for never; s for a late start; h and the seconds late, if known,
+                          for a late hand-back.'
+                        type: string
+                      months:
+                        description: 'Up to 13 months in UTC, one a line: the month, the seconds late of the latest
+                          hand-back and of all together, and the number of these hand-backs.'
+                        type: string
                   replicas:
                     description: The time for which replicas were ready while the capacity was lent.
                     type: object

@@ -868,7 +868,8 @@ spec:
                         format: date-time
                         maxLength: 64
                       months:
-                        description: Up to 13 months, in the format of a ScheduledMachine's status.history.months.
+                        description: Up to 13 months, in the format of a ScheduledMachine's status.history.months,
+                          followed by the numbers of status.history.detail.months.
                         type: string
                       name:
                         description: Name of the ScheduledMachine, if they are of one.
@@ -887,7 +888,8 @@ spec:
                           format: date-time
                           maxLength: 64
                         months:
-                          description: Up to 13 months, in the format of a ScheduledMachine's status.history.months.
+                          description: Up to 13 months, in the format of a ScheduledMachine's status.history.months,
+                            followed by the numbers of status.history.detail.months.
                           type: string
                         name:
                           description: Name of the ScheduledMachine, if they are of one.

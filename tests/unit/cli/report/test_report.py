@@ -15,6 +15,7 @@ from fivespot.cli.report.rows import build_report
 from fivespot.contract.history import read_history
 from fivespot.contract.replica_time import advance_replica_time, read_replica_time
 from fivespot.lending.kinds import CAPACITIES, MACHINES
+from fivespot.providers.registry import shipped_resource
 from simulation.fleet import SWITCHES
 
 NOW = datetime(2027, 2, 1, 3, tzinfo=UTC)
@@ -50,6 +51,12 @@ def test_a_month_is_added_up_with_the_margins_that_would_have_been_enough() -> N
         "enoughLeadTimeSeconds": 300,
         "enoughReserveSeconds": 180,
         "replicaHours": 212,
+        "upOnTime": round(20 / 21, 6),
+        "backOnTime": 0.95,
+        "minutesLate": 0,
+        "worstMinutesLate": 0,
+        "lateWithoutMinutes": 1,
+        "partlyUtc": False,
     }
     assert (days["withoutRecord"], days["since"], days["onTime"]) == (1, None, None)
 
@@ -77,10 +84,10 @@ def test_the_replicas_of_a_capacity_count_in_the_month_in_which_they_were_ready(
 def test_the_table_has_a_row_for_each_machine_and_the_total() -> None:
     lines = as_text(build_report(FLEET, "2027-01", "machine", NOW), all_namespaces=True).splitlines()
     assert [" ".join(line.split()) for line in lines[3:7]] == [
-        "a m9 10.0 1 0 0 100 % 1m 2m 2027-01-20",
-        "a m10 202.0 20 1 1 95 % 5m 3m 2027-01-01",
-        "b new - - - - - - - no record",
-        "TOTAL 212.0 21 1 1 95 % 5m 3m 2027-01-20",
+        "a m9 10.0 1 0 100 % 0 0 100 % 1m 2m 2027-01-20",
+        "a m10 202.0 20 1 95 % 1 ? 95 % 5m 3m 2027-01-01",
+        "b new - - - - - - - - - no record",
+        "TOTAL 212.0 21 1 95 % 1 ? 95 % 5m 3m 2027-01-20",
     ]
 
 
@@ -121,3 +128,31 @@ def test_the_report_shows_what_the_controller_recorded(rig, tmp_path) -> None:
 @pytest.mark.parametrize("month", ["2027-13", "january", "2027-1", "2999-01"])
 def test_a_month_that_cannot_be_reported_is_refused(rig, month) -> None:
     assert "--month" in rig.refusal(f"report --month {month}")
+
+
+def test_a_host_that_never_came_up_did_nothing_on_time() -> None:
+    fleet = [record("dead", "2027-01 0 18 18 18 0 0 60\n"), record("fine", "2027-01 7200 2 0 2 1 60 60\n")]
+    report = as_json(build_report(fleet, "2027-01", "machine", NOW))
+    shares = [(row["upOnTime"], row["backOnTime"], row["onTime"]) for row in (*report["rows"], report["total"])]
+    assert shares == [(0, None, 1), (1, 0.5, 0.5), (0.1, 0.5, 0.95)]
+
+
+def test_each_owner_has_the_hours_of_their_machines_and_the_total_has_them_once(rig) -> None:
+    rig.edit(owners={"users": ["ada"], "groups": ["physics"]})
+    rig.named("second").create(owners={"users": ["ada"]})
+    rig.named("third").create()
+    rig.wait(3600)
+    report = rig.json("report --month all --by owner")
+    hours = {row["name"]: round(row["hoursReady"]) for row in report["rows"]}
+    assert (hours, round(report["total"]["hoursReady"])) == ({"(none)": 1, "Group/physics": 1, "User/ada": 2}, 3)
+
+
+def test_the_table_has_the_months_of_the_schedule_and_data_those_of_utc_unless_asked(rig) -> None:
+    hours = shipped_resource("TimeBasedSpotSchedule")
+    spec = {"timezone": "America/Lima", "daysOfWeek": ["mon"], "hoursOfDay": ["3"]}
+    rig.of(hours, "lima").add(spec)
+    rig.named("far").create(schedule={"apiVersion": hours.api_version, "kind": hours.kind, "name": "lima"})
+    assert "(America/Lima)" in rig.run("report far").stdout
+    assert rig.json("report far")["timezone"] == "UTC"
+    [row] = csv.DictReader(rig.run("report far -o csv --timezone Asia/Tokyo").stdout.splitlines())
+    assert row["timezone"] == "Asia/Tokyo"

@@ -94,7 +94,8 @@ async def test_a_slow_provider_makes_a_late_start_and_a_late_hand_back(fivespot_
         await cycle(rig)
         totals = recorded(rig)
         assert totals[1:5] == counted(rig.running)[1:5] == (1, 1, 1, 1)
-        assert totals[5:] == pytest.approx((0, 400), abs=45), "a late start is no basis for advice"
+        assert totals[5:7] == pytest.approx((0, 400), abs=45), "a late start is no basis for advice"
+        assert totals.late_seconds == pytest.approx(400 - 240, abs=45)
 
 
 @pytest.mark.contract("B14.4")

@@ -1,0 +1,121 @@
+"""Counts a history by the months of a time zone, although its totals are by month in UTC. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import UTC, date, datetime, timedelta
+from typing import Final, NamedTuple, Self
+
+from fivespot.cli.zones import start_of
+from fivespot.contract.history import History, Totals
+from fivespot.contract.history_detail import Lent, read_detail
+from fivespot.contract.late import READY_TIMEOUT
+from fivespot.schedule import Zone
+
+_LONGEST: Final = timedelta(days=3660)
+
+
+class Month(NamedTuple):
+    """A month such as ``2027-01``, with its first instant in a zone and that of the next."""
+
+    name: str
+    start: datetime
+    end: datetime
+
+    @classmethod
+    def of(cls, name: str, zone: Zone) -> Self:
+        return cls(name, *(start_of(zone, day) for day in _first_days(name)))
+
+    @property
+    def in_utc(self) -> Month:
+        return Month(self.name, *(datetime(day.year, day.month, 1, tzinfo=UTC) for day in _first_days(self.name)))
+
+
+@dataclass(frozen=True, slots=True)
+class Periods:
+    """The periods that a history still has, the running one included.
+
+    :param recorded: when the history began.
+    :param all_since: from when it has every period.
+    :param notable_since: from when it has every one that was late or near the turn of a month.
+    """
+
+    lent: Sequence[Lent]
+    recorded: datetime
+    all_since: datetime
+    notable_since: datetime
+
+    @classmethod
+    def of(cls, history: History, now: datetime) -> Self:
+        # Whoever may write a status can put any year into these lines.
+        past = [each for each in history.past() if history.since - _LONGEST <= each.wanted <= history.updated]
+        current, detail = history.current, read_detail(history.detail)
+        following = [*(each.wanted for each in past[1:]), current.wanted if current else history.updated]
+        ends = ((each, each.gone or later) for each, later in zip(past, following, strict=False))
+        lent = [each.lent(end, back=end if each.existed else None) for each, end in ends]
+        lent += detail.kept() if detail else ()
+        lent += [current.lent(max(now, history.updated), back=None)] if current else ()
+        activations = sum(each.activations for each in history.totals(now).values())
+        since = past[0].wanted if past and len(past) + (current is not None) < activations else history.since
+        # The detail knows more of a period than its line in the history does.
+        distinct = list({each[:2]: each for each in lent if each.end - now < _LONGEST}.values())
+        return cls(distinct, min(history.since, now), min(since, now), min(since, detail.since if detail else since))
+
+    def know(self, start: datetime, end: datetime) -> bool:
+        """Whether all that happened between two instants near the turn of a month is among them."""
+        return start == end or end <= self.recorded or max(start, self.recorded) >= self.notable_since
+
+    def between(self, start: datetime, end: datetime) -> Totals:
+        """Return what they have counted between two instants, without the longest start and teardown."""
+        total = Totals()
+        for each in self.lent:
+            ready = timedelta()
+            if each.ready is not None and each.ready_until is not None:
+                ready = max(min(each.ready_until, end) - max(each.ready, start), timedelta())
+            back = each.back is not None and start <= each.back < end
+            late = each.late_seconds if back else None
+            more = Totals(
+                ready_seconds=int(ready.total_seconds()),
+                activations=start <= each.wanted < end,
+                late_starts=each.late_start and start <= late_start_at(each) < end,
+                handbacks=back,
+                late_handbacks=back and each.late_handback,
+                longest_late=late or 0,
+                late_seconds=late or 0,
+                measured_late=late is not None,
+            )
+            total = total.plus(more)
+        return total
+
+
+def late_start_at(lent: Lent) -> datetime:
+    """Return when a start became late. That is not recorded, so the default ``readyTimeout`` is assumed."""
+    usual = lent.wanted + READY_TIMEOUT
+    return min(usual, lent.ready or lent.back or usual)
+
+
+def in_month(totals: Totals, periods: Periods, month: Month) -> tuple[Totals, bool]:
+    """Move the two ends of a month from UTC to its zone; also return whether both could be moved.
+
+    An end that cannot be moved stays for the adjacent month too, so that the two still add up.
+    """
+    utc, exact, counted = month.in_utc, True, list(totals)
+    for local, universal, sign in ((month.start, utc.start, 1), (month.end, utc.end, -1)):
+        start, end = sorted((local, universal))
+        if periods.know(start, end):
+            direction = sign if local < universal else -sign
+            counted = [a + direction * b for a, b in zip(counted, periods.between(start, end), strict=True)]
+        else:
+            exact = False
+    found, known = Totals(*(max(each, 0) for each in counted)), periods.between(month.start, month.end)
+    # A maximum cannot be subtracted from.
+    longest = known.longest_late
+    if known.late_seconds != found.late_seconds:
+        longest = min(max(longest, totals.longest_late), found.late_seconds)
+    return found._replace(longest_late=longest), exact
+
+
+def _first_days(name: str) -> tuple[date, date]:
+    year, month = int(name[:4]), int(name[5:])
+    return date(year, month, 1), date(year + month // 12, month % 12 + 1, 1)

@@ -1,0 +1,93 @@
+"""What happened to each row of a report, night by night. Pure.
+
+A night has the date on which it begins, so a hand-back on Tuesday morning belongs to Monday. Lending by day belongs to
+its own date.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import date, datetime, timedelta
+from enum import IntEnum
+from typing import Final, NamedTuple
+
+from fivespot.cli.zones import local
+from fivespot.contract.history_detail import Lent
+
+from .months import late_start_at
+from .rows import Report, Row
+
+_DAY: Final = timedelta(days=1)
+_WITHOUT_MONTH: Final = 31
+"""Nights that a report of all months shows."""
+
+
+class Outcome(IntEnum):
+    """The worst that happened in a night; greater is worse."""
+
+    NOT_KEPT = 1
+    LENT = 2
+    LATE_START = 3
+    NEVER_UP = 4
+    LATE_BACK = 5
+
+
+class Night(NamedTuple):
+    """:param late_seconds: of its latest hand-back; 0 also where that is not known."""
+
+    outcome: Outcome
+    late_seconds: int = 0
+
+
+def dates(report: Report) -> list[date]:
+    """Return the nights of the report. The one before a month is among them if its hand-back was late in the month."""
+    first, last = _span(report)
+    if any(first - _DAY in nights(report, row) for row in report.rows):
+        first -= _DAY
+    return list(_days(first, last))
+
+
+def nights(report: Report, row: Row) -> dict[date, Night]:
+    """Return the nights of which there is something to say; of several machines, the worst."""
+    first, last = _span(report)
+    found: dict[date, Night] = {}
+    for periods in row.periods:
+        forgotten = max(first, _date(report, periods.recorded)), min(last, _date(report, periods.all_since) - _DAY)
+        events = [(day, Night(Outcome.NOT_KEPT)) for day in _days(*forgotten)]
+        events += (event for lent in periods.lent for event in _events(report, lent, first, last))
+        for day, night in events:
+            if first - _DAY <= day <= last:
+                found[day] = max(night, found.get(day, night))
+    return found
+
+
+def _events(report: Report, lent: Lent, first: date, last: date) -> Iterator[tuple[date, Night]]:
+    def counts(instant: datetime) -> bool:
+        return first <= _date(report, instant) <= last
+
+    def night_before(instant: datetime) -> date:
+        return max(begins, _date(report, instant) - _DAY)
+
+    begins = _date(report, lent.wanted)
+    if lent.ready_until is not None:
+        for day in _days(max(begins, first), min(night_before(lent.ready_until), last)):
+            yield day, Night(Outcome.LENT)
+    if lent.late_start and counts(late_start_at(lent)):
+        yield begins, Night(Outcome.LATE_START if lent.ready else Outcome.NEVER_UP)
+    if lent.late_handback and lent.back is not None and counts(lent.back):
+        yield night_before(lent.back), Night(Outcome.LATE_BACK, lent.late_seconds or 0)
+
+
+def _span(report: Report) -> tuple[date, date]:
+    if report.month is None:
+        today = _date(report, report.now)
+        return today - (_WITHOUT_MONTH - 1) * _DAY, today
+    return _date(report, report.month.start), _date(report, report.month.end) - _DAY
+
+
+def _date(report: Report, instant: datetime) -> date:
+    return local(report.zone, instant).date()
+
+
+def _days(first: date, last: date) -> Iterator[date]:
+    return (first + number * _DAY for number in range((last - first).days + 1))

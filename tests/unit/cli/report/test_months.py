@@ -1,0 +1,135 @@
+"""Months in any time zone, and the nights of the picture, from histories that were lived step by step."""
+
+import random
+from collections import Counter
+from datetime import UTC, date, datetime, timedelta
+from zoneinfo import ZoneInfo
+
+import pytest
+
+from fivespot.cli.report.formats import as_json, as_text
+from fivespot.cli.report.nights import Night, Outcome, dates, nights
+from fivespot.cli.report.png import draw
+from fivespot.cli.report.records import Record
+from fivespot.cli.report.rows import build_report
+from fivespot.contract.history import Facts, advance, read_history
+from fivespot.lending.kinds import MACHINES
+from fivespot.schedule import load_zone
+
+MINUTE = timedelta(minutes=1)
+NOW = datetime(2027, 6, 20, tzinfo=UTC)
+
+
+def lend(stored, start, hours, *, late=0, up_after=5):
+    """Add a night to a history. Its deadline is ``hours`` after its start, and the drain begins 10 minutes before."""
+    due = start + timedelta(hours=hours)
+    steps = [(0, {"ready": False})]
+    if up_after is None or up_after > 30:
+        steps.append((30, {"ready": False, "late": "NotReadyInTime"}))
+    if up_after is not None:
+        steps.append((up_after, {"ready": True}))
+    for minutes, facts in steps:
+        stored = advance(stored, Facts(now=start + minutes * MINUTE, wanted=True, exists=True, **facts))
+    going = {"wanted": False, "ready": False, "deadline": due}
+    stored = advance(stored, Facts(now=due - 10 * MINUTE, exists=True, **going))
+    if late:
+        stored = advance(stored, Facts(now=due, exists=True, late="HandbackOverdue", **going))
+    return advance(stored, Facts(now=due + late * MINUTE, exists=False, **going))
+
+
+def report(stored, month, zone, now=NOW):
+    record = Record(MACHINES, "a", "m", "Kind/nights", read_history(stored))
+    return build_report([record], month, "machine", now, load_zone(zone))
+
+
+@pytest.mark.contract("B14.7")
+@pytest.mark.parametrize("zone", ["Europe/Berlin", "America/Los_Angeles", "Pacific/Kiritimati", "Etc/GMT+12"])
+@pytest.mark.parametrize("seed", range(2))
+def test_a_month_in_any_zone_equals_an_independent_count(zone, seed) -> None:
+    rng, stored, start = random.Random(f"{zone} {seed}"), None, datetime(2027, 1, 9, tzinfo=UTC)
+    expected, worst = Counter(), Counter()
+
+    def month(minutes):
+        return f"{(start + minutes * MINUTE).astimezone(ZoneInfo(zone)):%Y-%m}"
+
+    while start < NOW - timedelta(days=3):
+        hours, risk = rng.randrange(2, 30), 0.5 if start.day in (1, 30, 31) else 0.03
+        late, up_after = rng.randrange(1, 200) * (rng.random() < risk), 45 if rng.random() < risk else 5
+        stored = lend(stored, start, hours, late=late, up_after=up_after)
+        expected[month(0), "activations"] += 1
+        expected[month(30), "lateStarts"] += up_after > 30
+        expected[month(hours * 60), "handbacks"] += 1
+        expected[month(hours * 60), "lateHandbacks"] += bool(late)
+        expected[month(hours * 60), "minutesLate"] += late
+        worst[month(hours * 60)] = max(worst[month(hours * 60)], late)
+        for minutes in range(up_after, hours * 60 - 10, 5):
+            expected[month(minutes), "hoursReady"] += 5 / 60
+        start += timedelta(hours=hours + rng.randrange(4, 30))
+    for (name, field), value in expected.items():
+        total = as_json(report(stored, name, zone))["total"]
+        assert (total[field], total["partlyUtc"]) == (pytest.approx(value, abs=1e-3), False), (name, field)
+        assert total["worstMinutesLate"] == worst[name]
+
+
+def nightly(days, **events):
+    """Nights from 18:00 to 06:00 UTC, the first on 20 April."""
+    stored = None
+    for day in range(days):
+        start = datetime(2027, 4, 20, 18, tzinfo=UTC) + timedelta(days=day)
+        stored = lend(stored, start, 12, **events.get(f"{start:%b%d}".lower(), {}))
+    return stored
+
+
+@pytest.mark.contract("B14.7")
+def test_a_history_without_detail_says_where_it_counts_by_utc_and_its_months_still_add_up() -> None:
+    stored = nightly(50, may30={"late": 9})
+    del stored["detail"]
+    april, may, june = (as_json(report(stored, f"2027-0{n}", "Europe/Berlin"))["total"] for n in (4, 5, 6))
+    assert [each["partlyUtc"] for each in (april, may, june)] == [True, True, False]
+    assert sum(each["hoursReady"] for each in (april, may, june)) == pytest.approx(50 * 11.75)
+    assert june["hoursReady"] == pytest.approx(as_json(report(stored, "2027-06", "UTC"))["total"]["hoursReady"] + 2)
+    assert (may["lateHandbacks"], may["lateWithoutMinutes"], may["minutesLate"]) == (1, 1, 0)
+
+
+def test_a_month_that_has_begun_only_in_the_east_has_the_hours_of_a_machine_that_is_up() -> None:
+    stored = advance(None, Facts(now=datetime(2027, 5, 31, 9, tzinfo=UTC), wanted=True, ready=True, exists=True))
+    now = datetime(2027, 5, 31, 18, tzinfo=UTC)
+    assert [report(stored, f"2027-0{n}", "Asia/Tokyo", now).total.totals.ready_seconds / 3600 for n in (5, 6)] == [6, 3]
+
+
+def test_the_nights_show_what_the_totals_count_long_after_ordinary_ones_are_forgotten() -> None:
+    events = {"apr30": {"late": 3}, "may04": {"up_after": None}, "may06": {"up_after": 50}, "may31": {"late": 70}}
+    found = report(nightly(50, **events), "2027-05", "Europe/Berlin")
+    shown = nights(found, found.total)
+    assert {day: night for day, night in shown.items() if night.outcome > Outcome.LENT} == {
+        date(2027, 4, 30): Night(Outcome.LATE_BACK, 180),
+        date(2027, 5, 4): Night(Outcome.NEVER_UP),
+        date(2027, 5, 6): Night(Outcome.LATE_START),
+    }
+    assert (found.total.totals.late_seconds, found.total.totals.late_starts) == (180, 2)
+    assert [shown[date(2027, 5, day)].outcome for day in (10, 28)] == [Outcome.NOT_KEPT, Outcome.LENT]
+    assert (dates(found)[0], dates(found)[-1]) == (date(2027, 4, 30), date(2027, 5, 31))
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"periods": "0001-01-01T00:00:00Z 1 2 3 late-start\n9999-12-31T23:00:00Z 1 2 3 late-handback\n"},
+        {"periods": "2027-04-20T18:00:00Z 1 251000000000 251000000000 late-handback\n"},
+        {"detail": {"since": "0001-01-01T00:00:00+14:00", "periods": "999999999999 1 2 3\n1 2 3 4 s h999999999999\n"}},
+        {"since": "9999-12-31T23:59:59Z", "updated": "9999-12-31T23:59:59Z"},
+    ],
+)
+def test_absurd_years_in_one_status_do_not_cost_the_report(change) -> None:
+    found = report(nightly(2) | change, "2027-04", "Pacific/Kiritimati")
+    assert " 23.5 " in as_text(found, all_namespaces=False)
+    assert set(nights(found, found.total)) <= set(dates(found))
+
+
+def test_a_picture_of_more_hosts_than_fit_has_the_worst() -> None:
+    def picture(late):
+        histories = [read_history(nightly(1))] * 70 + [read_history(nightly(1, apr20={"late": late}))]
+        records = [Record(MACHINES, "a", f"m{number}", "Kind/nights", each) for number, each in enumerate(histories)]
+        return draw(build_report(records, "2027-04", "machine", NOW))
+
+    assert picture(1) != picture(11)
