@@ -36,6 +36,7 @@ resources:
   - admission/controller-binding.yaml
   - admission/capacity-policies.yaml
   - admission/set-policies.yaml
+  - admission/owner-policy.yaml
   - manager/deployment.yaml
   - manager/service.yaml
   - manager/pod-disruption-budget.yaml

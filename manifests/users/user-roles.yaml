@@ -15,6 +15,9 @@ rules:
 - apiGroups: [spotschedules.5spot.finos.org]
   resources: [schedulegrants]
   verbs: [get, list, watch, create, update, patch, delete, deletecollection]
+- apiGroups: [5spot.finos.org]
+  resources: [scheduledmachines]
+  verbs: [reclaim]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -17,11 +17,13 @@ KINDS = {
     "admission/policy.yaml": {"ScheduledMachine", "ScheduledMachineSet"},
     "admission/set-policies.yaml": {"ScheduledMachine", "ScheduledMachineSet"},
     "admission/controller-policy.yaml": {"ScheduledMachine", "Machine"},
+    "admission/owner-policy.yaml": {"ScheduledMachine"},
     "admission/capacity-policies.yaml": {"ScheduledCapacity"},
     "chart/templates/workload-access.yaml": {"ScheduledMachine", "ScheduledMachineSet"},
     "chart/templates/agent.yaml": set(),
 }
 METADATA = ("name", "labels", "annotations", "finalizers", "ownerReferences", "deletionTimestamp")
+METADATA += ("generateName", "managedFields")
 PATH = re.compile(r"(?<![/\w])(spec|metadata)(?:s\[\d\])?\)?((?:\.\??\w+\b(?!\())+)")
 """Such as `spec.?kata.name`, `specs[0].kata` and `dyn(object.spec).?template`, without a method at the end."""
 

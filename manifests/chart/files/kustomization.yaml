@@ -17,5 +17,6 @@ resources:
 - admission/capacity-policies.yaml
 - admission/controller-binding.yaml
 - admission/controller-policy.yaml
+- admission/owner-policy.yaml
 - admission/policy.yaml
 - admission/set-policies.yaml

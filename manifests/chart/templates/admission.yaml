@@ -29,6 +29,7 @@ uninstall, and the next installation would create its machine.
   {{- $match := "apiGroups: [banlieue.io" }}
   {{- $_ := set $edits $match (prepend . $match | join ", ") }}
 {{- end }}
+{{- $_ := set $edits "name: 5spot-owner" (printf "name: %s-owner" .Values.namePrefix) }}
 {{- $_ := set $edits `expression: "[]"` (printf "expression: %q" (toJson $values.permittedKeys)) }}
 {{- range $kind, $groups := dict "bootstrap" $values.extraBootstrapGroups "infrastructure" $values.extraInfrastructureGroups }}
   {{- if $groups }}
@@ -54,6 +55,8 @@ uninstall, and the next installation would create its machine.
   {{- $text = replace $old $new $text }}
 {{- end }}
 {{- range splitList "\n---\n" $text | compact }}
+{{- if or $.Values.rbac.clusterRoles (ne (fromYaml .).kind "ClusterRole") }}
 {{- include "fivespot.kept" (list $ .) }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -30,6 +30,10 @@
   {{- range $grants }}
     {{- $rules = append $rules (merge (dict "verbs" (eq $level "admin" | ternary $write $read)) .) }}
   {{- end }}
+  {{- if and $machines (eq $level "admin") }}
+    {{- /* Kubernetes lets an admin bind the owner's role only with all of its verbs. */}}
+    {{- $rules = append $rules (fromYaml "{apiGroups: [5spot.finos.org], resources: [scheduledmachines], verbs: [reclaim]}") }}
+  {{- end }}
   {{- $labels := and $.Values.rbac.aggregateUserRoles (dict (printf "rbac.authorization.k8s.io/aggregate-to-%s" $level) "true") }}
   {{- include "fivespot.grant" (dict "name" (printf "%s-%s" $.Values.namePrefix $level) "labels" $labels "rules" $rules) }}
 {{- end }}

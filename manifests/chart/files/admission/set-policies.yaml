@@ -130,8 +130,10 @@ spec:
         variables.after.?ownerReferences == variables.before.?ownerReferences
         && variables.after.?finalizers.orValue([]).filter(each, !(each in variables.ownFinalizers))
         == variables.before.?finalizers.orValue([]).filter(each, !(each in variables.ownFinalizers))
-        && ['cluster.x-k8s.io/paused', '5spot.finos.org/reclaim', '5spot.finos.org/emergency-reclaim'].all(key,
-        variables.after.?annotations[?key] == variables.before.?annotations[?key])
+        && [variables.before.?annotations.orValue({}), variables.after.?annotations.orValue({})].all(annotations,
+        annotations.all(key, !(key in ['cluster.x-k8s.io/paused', '5spot.finos.org/reclaim', '5spot.finos.org/emergency-reclaim']
+        || key.startsWith('5spot.finos.org/reclaim.'))
+        || variables.after.?annotations[?key] == variables.before.?annotations[?key]))
       message: the account of the set controller changes no owner, hold or reclaim, and no finalizer but its own
       reason: Forbidden
     - expression: >-
