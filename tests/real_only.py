@@ -51,6 +51,7 @@ REAL_ONLY: dict[str, str] = {
     **_of("test_controller_policy.py", "admission policies"),
     **_of("test_workload_access.py", "RBAC and admission policies"),
     **_of("test_set_admission.py", "admission policies"),
+    **_of("test_owner_role.py", "RBAC and admission policies"),
     **_of("test_capacity_policies.py", "admission policies and RBAC"),
     **_of(
         "test_administrator_holds.py",

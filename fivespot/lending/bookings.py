@@ -18,6 +18,7 @@ from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.objects import rfc3339
 
 MAX_RECLAIMS: Final = 16
+"""Of named ones. The unnamed one always has its place, so that owners cannot crowd an administrator out."""
 _LAST_YEAR: Final = 8999
 """Later years leave no room for arithmetic."""
 
@@ -58,9 +59,10 @@ def new_reclaim(
 def add_reclaim(annotations: Mapping[str, str], reclaim: Reclaim, now: datetime) -> Changes:
     """Return the change that stores a reclaim, and removes the expired ones of its author.
 
-    :raises ConfigError: the machine has as many as it may have.
+    :raises ConfigError: the machine has as many named ones as it may have.
     """
-    if sum(each.key != reclaim.key for each in list_reclaims(annotations, now)) >= MAX_RECLAIMS:
+    named = sum(each.name not in ("", reclaim.name) for each in list_reclaims(annotations, now))
+    if reclaim.name and named >= MAX_RECLAIMS:
         raise ConfigError(f"a machine can have at most {MAX_RECLAIMS} reclaims and bookings; end one first")
     return drop_expired(annotations, now, by=reclaim.author or reclaim.by) | {reclaim.key: reclaim.encode()}
 

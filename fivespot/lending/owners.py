@@ -1,4 +1,4 @@
-"""Reads ``spec.owners`` of a ScheduledMachine (contract B17)."""
+"""Reads ``spec.owners`` of a ScheduledMachine (contract B13.6)."""
 
 from __future__ import annotations
 

@@ -177,6 +177,7 @@ def test_the_controllers_account_can_do_no_more_than_a_set_does(plane, namespace
     plane.api.create(a_set(namespace))
     plane.api.create(machine("other", namespace))
     member, claims = machine("a", namespace), (names.ANNOTATION_PAUSED, ANNOTATION_RECLAIM, ANNOTATION_EMERGENCY)
+    claims += (f"{ANNOTATION_RECLAIM}.thursday",)
     member["metadata"] |= {"labels": {names.LABEL_SET: "lab"}, "annotations": dict.fromkeys(claims, "")}
     plane.api.create(member)
     with account(plane, SYSTEM_NAMESPACE, FLEET_ACCOUNT) as fleet:

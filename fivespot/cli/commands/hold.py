@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -87,17 +88,32 @@ def release(**given: Any) -> None:
     run(**given)
 
 
-@click.command()
+class _Reclaim(click.Command):
+    """Gives the flag --end an optional value, although the name of a machine may follow it."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        spelt = []
+        for word, following in zip(args, [*args[1:], ""], strict=False):
+            named = word.startswith("--end=") or (word == "--end" and re.fullmatch("r-[0-9a-f]{8}", following))
+            spelt.append(word.replace("--end", "--end-named", 1) if named else word)
+        return super().parse_args(ctx, spelt)
+
+
+@click.command(cls=_Reclaim)
+@click.option("--from", "start", metavar="TIME", help='Book it: it is back at this time, such as "thu 08:00".')
 @_terms_options
 @click.option("--now", is_flag=True, help="Skip the grace period, or end one that is running. The node is drained.")
-@click.option("--end", is_flag=True, help="End the reclaim, so that the schedule decides again.")
+@click.option("--end", is_flag=True, help="End the reclaims in force. --end=NAME ends one reclaim or booking.")
+@click.option("--end-named", "named", hidden=True)
+@click.option("--list", "listing", is_flag=True, help="Show reclaims and bookings; by default of all machines.")
 @_machine_options("reclaim")
 def reclaim(**given: Any) -> None:
     """Take machines back for a time, whatever their schedule or a hold says.
 
-    Sets the annotation 5spot.finos.org/reclaim with your name and the end. The machine gets its grace period, is
-    drained and deleted, and is not created again before that end. The manager's limit on deletions applies to
-    machines that -l, --all, a set or a schedule chooses. --end also ends an emergency reclaim.
+    Sets an annotation with your name and the end. The machine gets its grace period, is drained and deleted, and is
+    not created again before that end. With --from the drain begins early enough for the server to be back at that
+    time, from which --for and --until count. The manager's limit on deletions applies to machines that -l, --all,
+    a set or a schedule chooses. --end also ends an emergency reclaim.
     It warns if a pause or the administrator's stop keeps the machine, or if the drain may outlast the reclaim.
 
     \b
@@ -105,6 +121,8 @@ def reclaim(**given: Any) -> None:
     fivespot reclaim --node gpu-17 --until "mon 08:00" --now
     fivespot reclaim web-1 --now      already reclaimed: end its grace period
     fivespot reclaim sms/lab --until 18:00
+    fivespot reclaim web-1 --from "thu 08:00" --until 18:00
+    fivespot reclaim --list
     fivespot reclaim -l rack=r1 --end
 
     Exit codes: 0 done, 1 a machine was not changed, 2 the arguments or the cluster cannot be used.

@@ -11,11 +11,12 @@ from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.selection import Chosen, Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.zones import zone_for_input, zone_for_output
-from fivespot.cli.override.instants import read_duration, read_until
+from fivespot.cli.override.instants import read_duration, read_from, read_until
 from fivespot.contract import clean
+from fivespot.contract.reclaim import Reclaim
 from fivespot.lending.pause import TEXT_BYTES
 from fivespot.runtime import ApiError, ConfigError, ConflictError, Key, Object, TransportError, merge_patch
-from fivespot.runtime.client.identity import user_name
+from fivespot.runtime.client.identity import Identity, identity
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
@@ -44,29 +45,37 @@ class Terms:
     """The end and the reason of a hold or a reclaim.
 
     :param end: its length, or the text of ``--until``.
+    :param start: the text of ``--from``.
     """
 
     end: timedelta | str
     reason: str = ""
+    start: str | None = None
 
     @classmethod
-    def parse(cls, duration: str | None, until: str | None, reason: str) -> Self:
+    def parse(cls, duration: str | None, until: str | None, reason: str, start: str | None = None) -> Self:
         """Check the flags. :raises ConfigError: one cannot be used."""
         if (duration is None) == (until is None):
             raise ConfigError("give either --for or --until, such as --for 2h, --until 20:00 or --until forever")
         if len(reason.encode(errors="replace")) > TEXT_BYTES:
             raise ConfigError(f"--reason is longer than {TEXT_BYTES} bytes")
         end = read_duration(duration) if duration is not None else until or ""
-        return cls(end, clean(reason, TEXT_BYTES))
+        return cls(end, clean(reason, TEXT_BYTES), start)
 
-    async def until(self, session: Session, machine: Object, now: datetime) -> datetime | None:
-        """Return the end for a machine; None for forever. :raises ConfigError: it cannot be used."""
+    async def times(self, session: Session, machine: Object, now: datetime) -> tuple[datetime | None, datetime | None]:
+        """Return the start for a machine, None for now, and the end, None for forever.
+
+        :raises ConfigError: one cannot be used.
+        """
+        written = self.start is not None or isinstance(self.end, str)
+        zone = await zone_for_input(session, summarize_machine(machine).schedule) if written else None
+        start = None if self.start is None else read_from(self.start, now, zone)
         if isinstance(self.end, timedelta):
-            return now + self.end
-        end = read_until(self.end, now, await zone_for_input(session, summarize_machine(machine).schedule))
+            return start, (start or now) + self.end
+        end = read_until(self.end, now, zone, start)
         if end == "nextTransition":
             raise ConfigError("--until nextTransition is for overrides; give a time such as 20:00, or forever")
-        return end if isinstance(end, datetime) else None
+        return start, end if isinstance(end, datetime) else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,11 +97,14 @@ class Outcome:
     def to_json(self, noun: str) -> dict[str, Any]:
         """:param noun: the name of the claim's field."""
         claim = self.claim
+        fields = claim and {"by": claim.by, "until": claim.until and rfc3339(claim.until), "reason": claim.reason}
+        if fields and isinstance(claim, Reclaim) and claim.name:
+            fields |= {"name": claim.name, "from": claim.start and rfc3339(claim.start)}
         return {
             "machine": str(self.machine),
             "ok": not self.failed,
             "message": self.message,
-            noun: claim and {"by": claim.by, "until": claim.until and rfc3339(claim.until), "reason": claim.reason},
+            noun: fields,
             "next": [{"at": at and rfc3339(at), "what": what} for at, what in self.next],
             **({"warning": self.warning} if self.warning else {}),
         }
@@ -102,14 +114,14 @@ class Outcome:
 class Annotator:
     """One run of a command that annotates machines.
 
-    :param user: the name under which the API server knows the user.
+    :param identity: the user as the API server knows them.
     :param now: by the API server's clock.
     :param step: receives the progress.
     """
 
     session: Session
     machines: Sequence[Chosen]
-    user: str
+    identity: Identity
     now: datetime
     force: bool
     dry_run: bool
@@ -123,11 +135,16 @@ class Annotator:
         machines = await selection.machines(session)
         if not machines:
             raise ConfigError(f"there is no ScheduledMachine in namespace {session.namespace}")
-        return cls(session, machines, await _user_name(session), await session.now(), force, dry_run, step)
+        return cls(session, machines, await _identity(session), await session.now(), force, dry_run, step)
+
+    @property
+    def user(self) -> str:
+        """The user's name, fit to be shown."""
+        return clean(self.identity.name, TEXT_BYTES)
 
     async def ends(self, terms: Terms) -> dict[Key, datetime | None]:
         """Return the end for each machine, so that nothing is written unless all are valid."""
-        return {obj.key: await terms.until(self.session, obj, self.now) for obj, _ in self.machines}
+        return {obj.key: (await terms.times(self.session, obj, self.now))[1] for obj, _ in self.machines}
 
     async def zones(self) -> dict[Key, Zone]:
         """Return the zone in which the times of each machine are shown."""
@@ -172,8 +189,8 @@ class Annotator:
         return await write(obj)
 
 
-async def _user_name(session: Session) -> str:
+async def _identity(session: Session) -> Identity:
     try:
-        return clean(await user_name(session.client), TEXT_BYTES)
+        return await identity(session.client)
     except (ApiError, ProtocolError):
-        return "an unknown user"
+        return Identity("an unknown user")

@@ -20,7 +20,8 @@ from fivespot.schedule import Zone
 
 from .annotation import Annotator, Outcome, Terms
 from .holds import set_holds
-from .reclaims import end_reclaims, set_reclaims
+from .listing import print_listing, read_listing
+from .reclaims import end_named, end_reclaims, hurry_reclaims, set_reclaims
 
 _Work = Callable[[Annotator], Awaitable[list[Outcome]]]
 
@@ -84,13 +85,51 @@ def release() -> _Work:
     return functools.partial(set_holds, terms=None)
 
 
+def reclaim(*, listing: bool, **given: Any) -> None:
+    """Take machines back for a time, whatever their schedule or a hold says; or list their reclaims."""
+    (_list if listing else _reclaim)(**given)
+
+
+def _list(
+    *,
+    names: tuple[str, ...],
+    selector: str | None,
+    node: str | None,
+    everything: bool,
+    output: str,
+    cluster: ClusterFlags,
+    **others: object,
+) -> None:
+    if any(others.values()):
+        raise ConfigError("--list changes nothing, and takes only the flags that choose machines")
+    selection = Selection.parse(names, selector, node, everything=everything or not (names or selector or node))
+    entries, zone = cluster.run(functools.partial(read_listing, selection=selection), limit=FLEET_LIMIT)
+    if output == "json":
+        echo_json(entries)
+    else:
+        print_listing(entries, zone)
+
+
 @_on_machines("reclaim")
-def reclaim(*, duration: str | None, until: str | None, reason: str, now: bool, end: bool) -> _Work:
-    """Take machines back for a time, whatever their schedule or a hold says."""
-    has_terms = duration is not None or until is not None or bool(reason)
-    if end and (has_terms or now):
-        raise ConfigError("--end takes none of --for, --until, --reason and --now")
-    if end:
-        return end_reclaims
-    terms = Terms.parse(duration, until, reason) if has_terms or not now else None
-    return functools.partial(set_reclaims, terms=terms, at_once=now)
+def _reclaim(
+    *,
+    start: str | None,
+    duration: str | None,
+    until: str | None,
+    reason: str,
+    now: bool,
+    end: bool,
+    named: str | None,
+) -> _Work:
+    has_terms = any(each is not None for each in (start, duration, until)) or bool(reason)
+    if end or named is not None:
+        if has_terms or now:
+            raise ConfigError("--end takes none of --from, --for, --until, --reason and --now")
+        if named == "":
+            raise ConfigError("--end= names no reclaim; fivespot reclaim --list shows the names")
+        return end_reclaims if named is None else functools.partial(end_named, name=named)
+    if now and start is not None:
+        raise ConfigError("give either --from, to have the server back at a time, or --now")
+    if now and not has_terms:
+        return hurry_reclaims
+    return functools.partial(set_reclaims, terms=Terms.parse(duration, until, reason, start), at_once=now)

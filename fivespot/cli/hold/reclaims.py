@@ -1,207 +1,196 @@
-"""Sets and removes the reclaim annotation of ScheduledMachines, and says what follows."""
+"""Makes, lists and ends the reclaims and bookings of ScheduledMachines."""
 
 from __future__ import annotations
 
-import asyncio
-from contextlib import suppress
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import Final, NamedTuple
+from typing import Final
 
-from msgspec import structs
-
-from fivespot.api import Reason, names
-from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
-from fivespot.cli.cluster.server_time import server_clock
 from fivespot.contract import clean
-from fivespot.contract.reclaim import (
-    ANNOTATION_EMERGENCY,
-    ANNOTATION_RECLAIM,
-    Emergency,
-    Reclaim,
-    read_emergency,
-    read_ordinary_reclaim,
-)
-from fivespot.controllers.scheduledmachine import Answers, read_stored_status, reported_others
-from fivespot.lending.controls import CAUSES, Want
+from fivespot.contract.reclaim import Emergency, Reclaim, read_emergency, read_reclaims, reclaim_in_force
+from fivespot.controllers.scheduledmachine import read_stored_status, reported_others
+from fivespot.lending.bookings import Changes, add_reclaim, drop_expired, drop_reclaims, list_reclaims, new_reclaim
+from fivespot.lending.owners import owners_of
 from fivespot.lending.pause import TEXT_BYTES
-from fivespot.lending.servers import server_of
-from fivespot.runtime import Clock, ConfigError, FivespotError, Key, Object
-from fivespot.views.explanation.explain import Explanation, explain
-from fivespot.views.explanation.judge import judge_object
-from fivespot.views.explanation.live import LiveInputs
-from fivespot.views.explanation.verdict import Settled
+from fivespot.runtime import ApiError, ConfigError, Key, Object
 from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome, Terms
-from .caveats import caveat
-from .other_names import LentServers
+from .consequences import with_consequences
 
 _FIELD_MANAGER: Final = "fivespot-reclaim"
-_LOOK_AHEAD: Final = 20.0
-_CONTROLLER: Final = 3.0
-"""Seconds for saying what follows for all machines, and those of them that are spent waiting for the controller."""
-_DOWN: Final = "the machine is down"
-
-_Events = list[tuple[datetime | None, str]]
 
 
-async def set_reclaims(run: Annotator, terms: Terms | None, *, at_once: bool) -> list[Outcome]:
-    """Reclaim machines.
+@dataclass(frozen=True, slots=True)
+class _Writer:
+    """One run that changes reclaims."""
 
-    :param terms: None keeps those of the reclaims in force.
+    run: Annotator
+    in_bulk: frozenset[Key]
+    changed: dict[Key, Object] = field(default_factory=dict)
+
+    @classmethod
+    def of(cls, run: Annotator) -> _Writer:
+        return cls(run, frozenset(obj.key for obj, in_bulk in run.machines if in_bulk))
+
+    def owns(self, obj: Object) -> bool:
+        """Whether the user is an owner, whose role may allow no more than their own named reclaims."""
+        identity = self.run.identity
+        return owners_of(obj.decode(truncate=True).get("spec") or {}).include(identity.name, identity.groups)
+
+    def is_own(self, reclaim: Reclaim) -> bool:
+        return reclaim.is_by(self.run.identity.name if reclaim.name else self.run.user)
+
+    async def store(self, obj: Object, changes: Changes) -> None:
+        """Write a change, and remove the expired reclaims with it."""
+        expired = drop_expired(
+            obj.head.annotations, self.run.now, by=self.run.identity.name if self.owns(obj) else None
+        )
+        if expired or changes:
+            self.changed[obj.key] = await self.run.annotate(obj, expired | changes, field_manager=_FIELD_MANAGER)
+
+    async def each(self, write: Callable[[Object], Awaitable[Outcome]]) -> list[Outcome]:
+        return await with_consequences(self.run, await self.run.each(write), self.changed)
+
+
+async def set_reclaims(run: Annotator, terms: Terms, *, at_once: bool) -> list[Outcome]:
+    """Reclaim machines, or book them.
+
     :param at_once: without a grace period.
-    :raises ConfigError: an end cannot be used, or there is none.
+    :raises ConfigError: a start or an end cannot be used.
     """
-    ends = await run.ends(terms) if terms else {}
-    in_bulk = {obj.key for obj, in_bulk in run.machines if in_bulk}
-    for obj, _ in run.machines:
-        if terms is None and summarize_machine(obj).reclaimed(run.now) is None:
-            raise ConfigError(f"{obj.key} is not reclaimed yet, so say for how long, such as --now --for 2h")
+    writer = _Writer.of(run)
+    times = {obj.key: await terms.times(run.session, obj, run.now) for obj, _ in run.machines}
 
     async def write(obj: Object) -> Outcome:
-        summary = summarize_machine(obj)
-        # An emergency has its own annotation, and is not replaced.
-        before = read_ordinary_reclaim(obj.head.annotations) if terms else summary.reclaimed(run.now)
-        if terms is None:
-            if isinstance(before, Emergency):
-                return Outcome(obj.key, f"is {before}", before)
-            if before is None:
-                return Outcome(obj.key, "is not reclaimed any more", failed=True)
-            # Hurrying takes nothing from the author, so it needs no --force.
-            reclaim = replace(before, now=True, limited=before.limited and obj.key in in_bulk)
-        elif run.in_the_way(before):
-            return Outcome(obj.key, f"is {before}; --force replaces a reclaim that is not yours", before, failed=True)
-        elif before is not None and _shortens(ends[obj.key], before) and not run.force:
-            return Outcome(obj.key, f"is {before}; --force shortens a reclaim", before, failed=True)
-        else:
-            limited = obj.key in in_bulk
-            reclaim = Reclaim(run.user, ends[obj.key], terms.reason, now=at_once, limited=limited, node=summary.node)
-        changed[obj.key] = await run.annotate(obj, {ANNOTATION_RECLAIM: reclaim.encode()}, field_manager=_FIELD_MANAGER)
-        return Outcome(obj.key, str(reclaim), reclaim)
+        (start, until), owner = times[obj.key], writer.owns(obj)
+        limited, node = obj.key in writer.in_bulk, summarize_machine(obj).node
+        reclaim = new_reclaim(
+            run.identity.name,
+            run.now,
+            start=start,
+            until=until,
+            reason=terms.reason,
+            at_once=at_once,
+            limited=limited,
+            node=node,
+        )
+        replaced: list[Reclaim] = []
+        if start is None:
+            others = [each for each in list_reclaims(obj.head.annotations, run.now) if each.name or not owner]
+            replaced = [
+                each for each in others if each.start is None and (writer.is_own(each) or (run.force and not each.name))
+            ]
+            longer = next((each for each in replaced if _shortens(until, each)), None)
+            if longer is not None and not run.force:
+                return Outcome(obj.key, f"is {longer}; --force shortens a reclaim", longer, failed=True)
+            if not owner and all(each.name or each in replaced for each in others):
+                # The one that a manager of 0.3.0 knows too.
+                reclaim = replace(reclaim, name="", by=run.user)
+        dropped = drop_reclaims(replaced)
+        kept = {key: value for key, value in obj.head.annotations.items() if key not in dropped}
+        try:
+            added = add_reclaim(kept, reclaim, run.now)
+        except ConfigError as error:
+            return Outcome(obj.key, f"was not changed: {error}", failed=True)
+        await writer.store(obj, dropped | added)
+        shown = replace(reclaim, by=run.user)
+        return Outcome(obj.key, f"{shown}{f' ({shown.name})' if shown.name else ''}", shown)
 
-    changed: dict[Key, Object] = {}
-    return await _with_consequences(run, await run.each(write), changed)
+    return await writer.each(write)
 
 
 def _shortens(until: datetime | None, before: Reclaim) -> bool:
     return until is not None and before.in_force(until)
 
 
-async def end_reclaims(run: Annotator) -> list[Outcome]:
-    """End reclaims and emergencies, and remove those that have ended."""
-    in_bulk = {obj.key for obj, in_bulk in run.machines if in_bulk}
+async def hurry_reclaims(run: Annotator) -> list[Outcome]:
+    """End the grace period of reclaims that are in force. :raises ConfigError: a machine has none."""
+    writer = _Writer.of(run)
+    for obj, _ in run.machines:
+        if reclaim_in_force(obj.head.annotations, run.now) is None:
+            raise ConfigError(f"{obj.key} is not reclaimed yet, so say for how long, such as --now --for 2h")
 
     async def write(obj: Object) -> Outcome:
-        before, emergency = read_ordinary_reclaim(obj.head.annotations), read_emergency(obj.head.annotations)
-        if before is None and emergency is None:
+        deciding = reclaim_in_force(obj.head.annotations, run.now)
+        if deciding is None:
+            return Outcome(obj.key, "is not reclaimed any more", failed=True)
+        if isinstance(deciding, Emergency):
+            return Outcome(obj.key, f"is {deciding}", deciding)
+        # Hurrying takes nothing from the author, so it needs no --force.
+        before = max(
+            (each for each in read_reclaims(obj.head.annotations) if each.in_force(run.now)), key=writer.is_own
+        )
+        reclaim = replace(before, now=True, limited=before.limited and obj.key in writer.in_bulk)
+        await writer.store(obj, {reclaim.key: reclaim.encode()})
+        return Outcome(obj.key, str(reclaim), reclaim)
+
+    return await writer.each(write)
+
+
+async def end_reclaims(run: Annotator) -> list[Outcome]:
+    """End the reclaims and emergencies that are in force. Bookings that are still to come stay."""
+    writer = _Writer.of(run)
+
+    def obstacle(obj: Object, reclaim: Reclaim) -> str:
+        bulk = obj.key in writer.in_bulk
+        if run.force or not reclaim.in_force(run.now):
+            return ""
+        if isinstance(reclaim, Emergency):
+            # Somebody may be working at that host.
+            return "name it, or add --force" if bulk else ""
+        if not writer.is_own(reclaim):
+            return "--force ends a reclaim that is not yours"
+        # It was taken out by name and for good, which the end of a rack's maintenance does not undo.
+        return "name it, or add --force" if bulk and reclaim.until is None and not reclaim.limited else ""
+
+    async def write(obj: Object) -> Outcome:
+        listed, emergency = list_reclaims(obj.head.annotations, run.now), read_emergency(obj.head.annotations)
+        holding = [each for each in listed if each.in_force(run.now)]
+        coming = "; its bookings stay (--list shows them)" if len(listed) > len(holding) else ""
+        if emergency is not None and emergency.expired(run.now) and writer.owns(obj):
+            emergency = None
+        if not holding and emergency is None:
+            await writer.store(obj, {})
             stop = reported_others(read_stored_status(obj.decode(truncate=True))).taken_back
             elsewhere = f", but {clean(stop.words, 4 * TEXT_BYTES)}; end it there" if stop is not None else ""
-            return Outcome(obj.key, f"is not reclaimed{elsewhere}")
-        if run.in_the_way(before):
-            return Outcome(obj.key, f"is {before}; --force ends a reclaim that is not yours", before, failed=True)
-        if emergency is not None and obj.key in in_bulk and run.in_the_way(emergency):
-            # Somebody may be working at that host.
-            return Outcome(obj.key, f"is {emergency}; name it, or add --force", emergency, failed=True)
-        if before is not None and before.until is None and not before.limited and obj.key in in_bulk and not run.force:
-            # It was taken out by name and for good, which the end of a rack's maintenance does not undo.
-            return Outcome(obj.key, f"is {before}; name it, or add --force", before, failed=True)
-        ended = dict.fromkeys((ANNOTATION_RECLAIM, ANNOTATION_EMERGENCY))
-        changed[obj.key] = await run.annotate(obj, ended, field_manager=_FIELD_MANAGER)
-        return Outcome(obj.key, "is no longer reclaimed")
+            return Outcome(obj.key, f"is not reclaimed{elsewhere}{coming}")
+        staying = next((each for each in (*holding, emergency) if each is not None and obstacle(obj, each)), None)
+        ended = [each for each in holding if not obstacle(obj, each)]
+        if staying is not None:
+            if ended:
+                await writer.store(obj, drop_reclaims(ended))
+            still = "still " if ended else ""
+            return Outcome(obj.key, f"is {still}{staying}; {obstacle(obj, staying)}", staying, failed=True)
+        try:
+            await writer.store(obj, drop_reclaims(filter(None, (*ended, emergency))))
+        except ApiError as error:
+            if error.code != 403 or emergency is None or not writer.owns(obj):
+                raise
+            await writer.store(obj, drop_reclaims(ended))
+            return Outcome(obj.key, f"is still {emergency}; the owner's role ends no emergency", emergency, failed=True)
+        return Outcome(obj.key, f"is no longer reclaimed{coming}")
 
-    changed: dict[Key, Object] = {}
-    return await _with_consequences(run, await run.each(write), changed)
-
-
-async def _with_consequences(run: Annotator, outcomes: list[Outcome], changed: dict[Key, Object]) -> list[Outcome]:
-    """Add what follows for each changed object. This comes after all writes, and its failure does not hide them."""
-    foreseen = {key: _Consequences([(None, f"to see what follows: fivespot why {key}")]) for key in changed}
-    with suppress(FivespotError, TimeoutError):
-        async with asyncio.timeout(_LOOK_AHEAD):
-            clock = await server_clock(run.session.connection)
-            preview = _Preview(run, clock, patience=clock.monotonic() + _CONTROLLER)
-            for number, (key, obj) in enumerate(changed.items()):
-                run.step(f"looking ahead for {number} of {len(changed)} machines")
-                foreseen[key] = await preview.of_server(obj) or await preview.of_machine(obj) or foreseen[key]
-    found = ((each, foreseen.get(each.machine, _Consequences([]))) for each in outcomes)
-    return [replace(each, next=follows.next, warning=follows.warning) for each, follows in found]
+    return await writer.each(write)
 
 
-class _Consequences(NamedTuple):
-    next: _Events
-    warning: str = ""
+async def end_named(run: Annotator, name: str) -> list[Outcome]:
+    """End one reclaim or booking. :raises ConfigError: none of the machines has it."""
+    writer = _Writer.of(run)
 
+    def named(obj: Object) -> Reclaim | None:
+        return next((each for each in read_reclaims(obj.head.annotations) if each.name == name), None)
 
-@dataclass(frozen=True, slots=True)
-class _Preview:
-    """:param patience: the time on the monotonic clock up to which the controller is waited for."""
+    if not any(named(obj) for obj, _ in run.machines):
+        raise ConfigError(f"there is no reclaim named {name!r}; fivespot reclaim --list shows the names")
 
-    run: Annotator
-    clock: Clock
-    patience: float
-    lent: dict[str, LentServers] = field(default_factory=dict)
+    async def write(obj: Object) -> Outcome:
+        if (reclaim := named(obj)) is None:
+            return Outcome(obj.key, f"has no reclaim {name}")
+        if not (writer.is_own(reclaim) or run.force or reclaim.expired(run.now)):
+            return Outcome(obj.key, f"is {reclaim}; --force ends a reclaim that is not yours", reclaim, failed=True)
+        await writer.store(obj, drop_reclaims([reclaim]))
+        return Outcome(obj.key, f"is no longer {reclaim}")
 
-    async def of_machine(self, obj: Object) -> _Consequences | None:
-        """Return what becomes of an object's own machine; None if that cannot be told."""
-        client = self.run.session.snapshot
-        inputs = LiveInputs(client, None)
-        judged = await judge_object(client, self.clock, obj, inputs, capi_version=None, answers=Answers())
-        found, s, status = explain(judged), judged.snapshot, judged.status.raw
-        if found.settled is not Settled.CANNOT_TELL:
-            events = [*_state(found), *((each.at, each.what) for each in found.next)]
-        elif not self.run.dry_run and (answer := await _reported(self.run, obj, self.clock, self.patience)):
-            summary, status = summarize_machine(answer), answer.decode(truncate=True).get("status") or {}
-            events = [
-                (None, f"now: {_DOWN if summary.status.message == summary.taken_back else summary.status.message}")
-            ]
-        else:
-            return None
-        return _Consequences(events, caveat(s.reclaim, s.spec, status, s.now) if s.reclaim is not None else "")
-
-    async def of_server(self, obj: Object) -> _Consequences | None:
-        """Return what a reclaim does to the Machine of another name; None unless only such a one has the server."""
-        body, head = obj.decode(truncate=True), obj.head
-        server, stored = server_of(body.get("spec") or {}), read_stored_status(body)
-        reclaim = read_ordinary_reclaim(head.annotations)
-        if server is None or reclaim is None or stored.raw.get("machineRef"):
-            return None
-        if head.namespace not in self.lent:
-            self.lent[head.namespace] = await LentServers.read(self.run.session, head.namespace)
-        if (other := self.lent[head.namespace].other(head.name, server)) is None:
-            return None
-        name = f"{names.KIND} {other.name}"
-        lent: _Events = [(None, f"now: server {server} is in use by {name}")]
-        if other.owner is None:
-            return _Consequences(lent, f"{name} is deleted, so its Machine stays until you delete it")
-        if not stored.blocks_server(CAUSES[Want.RECLAIMED]):
-            return _Consequences(
-                lent, "a reclaim from an earlier release blocks no other name; end it and set it again"
-            )
-        # B15.3: the other name goes as if it had the reclaim itself.
-        annotations = {**other.owner.head.annotations, ANNOTATION_RECLAIM: reclaim.encode()}
-        follows = await self.of_machine(
-            Object(other.owner.raw, structs.replace(other.owner.head, annotations=annotations))
-        )
-        if follows is None:
-            return _Consequences([*lent, (None, f"to see what follows: fivespot why {other.owner.key}")])
-        events = [(at, f"{other.name}: {what.removeprefix('now: ')}") for at, what in follows.next]
-        return _Consequences([*lent, *events], follows.warning and f"{name}: {follows.warning}")
-
-
-def _state(found: Explanation) -> _Events:
-    """Say what happens now, unless another line does."""
-    if found.reason == Reason.GRACE_PERIOD_ACTIVE:
-        return []
-    return [(None, f"now: {_DOWN if found.message == str(found.reclaim) else found.message}")]
-
-
-async def _reported(run: Annotator, written: Object, clock: Clock, patience: float) -> Object | None:
-    """Return the controller's answer to a write, for a user who may not read Machines; None if it is late."""
-    while True:
-        obj = await run.session.client.get(SCHEDULED_MACHINE.resource, written.key)
-        if obj.head.version != written.head.version:
-            return obj if summarize_machine(obj).status.message else None
-        if clock.monotonic() >= patience:
-            return None
-        await asyncio.sleep(_CONTROLLER / 10)
+    return await writer.each(write)

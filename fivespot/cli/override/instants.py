@@ -20,7 +20,7 @@ _TIME: Final = re.compile(r"(?:([a-z]{3}) +)?([01]?[0-9]|2[0-3]):([0-5][0-9])", 
 _LONGEST: Final = timedelta(days=3660)
 _FORMS: Final = (
     'write a time of day such as 20:00, a weekday and a time such as "fri 20:00", a date such as 2027-03-12 or '
-    '"2027-03-12 20:00", an instant such as 2027-03-12T19:00:00Z, nextTransition or forever'
+    '"2027-03-12 20:00", an instant such as 2027-03-12T19:00:00Z'
 )
 
 
@@ -37,9 +37,10 @@ def read_duration(text: str) -> timedelta:
     return timedelta(seconds=seconds)
 
 
-def read_until(text: str, now: datetime, zone: Zone | None) -> Until:
+def read_until(text: str, now: datetime, zone: Zone | None, start: datetime | None = None) -> Until:
     """The end of an override. Times without an offset are read in the zone, the next such time after now.
 
+    :param start: what it is the end of begins then, and not now.
     :raises ConfigError: it cannot be read, it is past, or it has no offset and there is no zone.
     """
     written = " ".join(text.split())
@@ -47,31 +48,49 @@ def read_until(text: str, now: datetime, zone: Zone | None) -> Until:
         return "nextTransition"
     if written.lower() == "forever":
         return "forever"
-    end = _read(text, written, now, zone)
+    end = _read("--until", text, start or now, zone)
+    if start is not None and end <= start:
+        raise ConfigError(f"--until {text} is not after --from, which is {_shown(zone, start)}")
     if end <= now:
-        raise ConfigError(f"--until {text} is in the past: it is {stamp(zone, now) if zone else rfc3339(now)}")
+        raise ConfigError(f"--until {text} is in the past: it is {_shown(zone, now)}")
     if end - now > _LONGEST:
         raise ConfigError(f"--until {text} is more than ten years ahead; write forever")
     return end
 
 
-def _read(text: str, written: str, now: datetime, zone: Zone | None) -> datetime:
+def read_from(text: str, now: datetime, zone: Zone | None) -> datetime:
+    """The start of a booking, written as an end is. :raises ConfigError: as :func:`read_until` does."""
+    start = _read("--from", text, now, zone).replace(microsecond=0)
+    if start <= now:
+        raise ConfigError(f"--from {text} is in the past: it is {_shown(zone, now)}; leave --from out to begin now")
+    if start - now > _LONGEST:
+        raise ConfigError(f"--from {text} is more than ten years ahead")
+    return start
+
+
+def _shown(zone: Zone | None, instant: datetime) -> str:
+    return stamp(zone, instant) if zone else rfc3339(instant)
+
+
+def _read(flag: str, text: str, now: datetime, zone: Zone | None) -> datetime:
+    written, given = " ".join(text.split()), f"{flag} {text}"
     time = _TIME.fullmatch(written.lower())
     if time is not None and time[1] in (None, *DAYS):
-        return _next_time(time[1], int(time[2]), int(time[3]), now, _required(zone, text))
+        return _next_time(time[1], int(time[2]), int(time[3]), now, _required(zone, given))
     try:
         instant = datetime.fromisoformat(written)
         if instant.tzinfo is not None:
             return instant.astimezone(UTC)
-        return at_reading(_required(zone, text), instant.replace(microsecond=0))
+        return at_reading(_required(zone, given), instant.replace(microsecond=0))
     except (ValueError, OverflowError):
-        raise ConfigError(f"--until {text!r} cannot be read: {_FORMS}") from None
+        words = ", nextTransition or forever" if flag == "--until" else ""
+        raise ConfigError(f"{flag} {text!r} cannot be read: {_FORMS}{words}") from None
 
 
-def _required(zone: Zone | None, text: str) -> Zone:
+def _required(zone: Zone | None, given: str) -> Zone:
     if zone is None:
         raise ConfigError(
-            f"--until {text}: the schedule has no time zone, or builds on several; add --timezone Europe/Berlin, or "
+            f"{given}: the schedule has no time zone, or builds on several; add --timezone Europe/Berlin, or "
             "write an instant with its offset such as 2027-03-12T19:00:00Z"
         )
     return zone

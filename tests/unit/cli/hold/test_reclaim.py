@@ -113,10 +113,10 @@ def test_the_deletion_limit_applies_to_groups(rig: Rig, choice: str, limited: bo
     assert stored(rig).limited is limited
 
 
-@pytest.mark.parametrize("command", ["reclaim web --for 1m", "reclaim web --end"])
-def test_the_reclaim_of_somebody_else_changes_only_by_force(rig: Rig, command: str) -> None:
+@pytest.mark.parametrize(("command", "code"), [("reclaim web --for 1m", 0), ("reclaim web --end", 1)])
+def test_the_reclaim_of_somebody_else_changes_only_by_force(rig: Rig, command: str, code: int) -> None:
     rig.patch(metadata={"annotations": {ANNOTATION_RECLAIM: Reclaim("bob").encode()}})
-    assert (rig.run(command).exit_code, stored(rig)) == (1, Reclaim("bob"))
+    assert (rig.run(command).exit_code, stored(rig)) == (code, Reclaim("bob"))
     assert rig.run(f"{command} --force").exit_code == 0
     assert stored(rig) != Reclaim("bob")
 

@@ -1,0 +1,99 @@
+"""``fivespot reclaim`` with ``--from``, ``--list`` and ``--end=NAME``, and with several reclaims on one machine."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import pytest
+
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM, RECLAIM_PREFIX, Reclaim
+from fivespot.runtime.objects import rfc3339
+
+
+def later(rig, minutes):
+    return rfc3339(rig.cluster.clock.now() + timedelta(minutes=minutes))
+
+
+def annotate(rig, annotations):
+    rig.patch(metadata={"annotations": annotations})
+
+
+def keys(rig):
+    return sorted(rig.get()["metadata"].get("annotations", {}))
+
+
+def listed(rig):
+    return [(each["by"], each["inForce"]) for each in rig.json("reclaim --list")]
+
+
+def test_a_booking_says_when_the_drain_begins_and_so_it_does(rig):
+    start, end = later(rig, 20), later(rig, 50)
+    [result] = rig.json(f"reclaim web --from {start} --for 30m --reason demo")
+    assert (result["reclaim"]["from"], result["reclaim"]["until"]) == (start, end)
+    assert keys(rig) == [RECLAIM_PREFIX + result["reclaim"]["name"]]
+    rig.wait(5)
+    assert [each["at"] for each in result["next"]] == [rig.status["handbackStart"], start, end]
+    assert rig.json("why web")["next"] == result["next"]
+    assert result["reclaim"]["name"] in rig.run("reclaim web --list").output
+    rig.wait(1180)
+    why = rig.json("why web")
+    assert (why["wanted"]["decidedBy"], why["verdict"]) == ("Booked", "AsWanted")
+    assert sum(rung["decides"] for rung in why["wanted"]["precedence"]) == 1
+    rig.wait(60)
+    for command in ("why web", "tree web", "timeline web", f"doctor -n {rig.namespace} --check machines"):
+        assert f"until {end}: demo" in " ".join(rig.run(command).output.split()), command
+
+
+def test_the_end_is_the_next_such_time_after_the_start(rig):
+    [result] = rig.json("reclaim web --from '2033-03-03 22:00' --until 06:00 --timezone Europe/Berlin --dry-run")
+    assert (result["reclaim"]["from"], result["reclaim"]["until"]) == ("2033-03-03T21:00:00Z", "2033-03-04T05:00:00Z")
+
+
+@pytest.mark.parametrize("form", ["web --end={}", "web --end {}", "--end {} --all"])
+def test_end_alone_leaves_a_booking_and_end_with_its_name_cancels_it(rig, form):
+    [result] = rig.json(f"reclaim web --from {later(rig, 600)} --for 1h")
+    rig.run("reclaim web --for 1h")
+    assert rig.run("reclaim --end web").exit_code == 0
+    assert listed(rig) == [("embedded", False)]
+    assert rig.run(f"reclaim {form.format(result['reclaim']['name'])}").exit_code == 0
+    assert keys(rig) == []
+
+
+def test_a_reclaim_stands_beside_somebody_elses_and_ends_without_it(rig):
+    annotate(rig, {ANNOTATION_RECLAIM: Reclaim("bo").encode(), f"{RECLAIM_PREFIX}cys": "cy|{}"})
+    rig.run("reclaim web --for 1h")
+    rig.run("reclaim web --for 2h")
+    assert sorted(listed(rig)) == [("bo", True), ("cy", True), ("embedded", True)]
+    assert [rig.run(f"reclaim web {flag}").exit_code for flag in ("--end", "--end=cys")] == [1, 1]
+    assert listed(rig) == [("bo", True), ("cy", True)]
+    assert (rig.run("reclaim web --end --force").exit_code, keys(rig)) == (0, [])
+
+
+@pytest.mark.parametrize("command", ["--for 1h", "--end"])
+def test_a_change_removes_expired_reclaims(rig, command):
+    annotate(rig, {f"{RECLAIM_PREFIX}old": 'bo|{"until":"2001-01-01T00:00:00Z"}'})
+    assert listed(rig) == []
+    rig.run(f"reclaim web {command}")
+    assert f"{RECLAIM_PREFIX}old" not in keys(rig)
+
+
+def test_a_seventeenth_booking_is_refused_and_the_unnamed_reclaim_is_not(rig):
+    annotate(rig, {f"{RECLAIM_PREFIX}{number}": 'bo|{"from":"2033-01-01T00:00:00Z"}' for number in range(16)})
+    refused = rig.run(f"reclaim web --from {later(rig, 60)} --for 1h")
+    assert (refused.exit_code, "at most 16" in refused.output) == (1, True)
+    assert rig.run("reclaim web --for 1h").exit_code == 0
+
+
+def test_nothing_is_written_after_a_mistake(rig):
+    for flags, remedy in (
+        ("--from 2001-01-01T00:00:00Z --for 1h", "leave --from out"),
+        ("--from forever --for 1h", "--from 'forever' cannot be read"),
+        (f"--from {later(rig, 60)} --until {later(rig, 30)}", "not after --from"),
+        (f"--from {later(rig, 60)}", "--for or --until"),
+        (f"--from {later(rig, 60)} --for 1h --now", "either --from"),
+        ("--end=", "--list"),
+        ("--end=other", "--list"),
+        ("--list --end", "changes nothing"),
+    ):
+        assert remedy in " ".join(rig.refusal(f"reclaim web {flags}").split())
+    assert keys(rig) == []
