@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from fivespot.contract.handback import Handback
 from fivespot.forecast.forecast import Forecast, Period
+from fivespot.lending.bookings import booking_terms
 
 
 class Shutdown(NamedTuple):
@@ -90,6 +91,40 @@ def lendings(
         kept = Lending(None, close, terms.shutdown(close, held=not_before) if close else None)
         windows = [kept, *windows[len(reached) :]] if not_before < period.end else []
     return _merged(windows)
+
+
+def around_bookings(
+    windows: Iterable[Lending],
+    terms: ShutdownTerms,
+    bookings: Sequence[tuple[datetime, datetime | None]],
+    period: Period,
+) -> Iterator[Lending]:
+    """Yield what bookings leave of each window (contract B13.5).
+
+    :param bookings: their starts and ends, in order.
+    """
+    booked = replace(terms, handback=booking_terms(terms.handback))
+    for window in windows:
+        left: Lending | None = window
+        for start, until in () if window.too_short else bookings:
+            if left is None or (down := booked.shutdown(start)).unwanted >= period.end:
+                break
+            opens, usual = left.start or period.start, left.shutdown
+            if until is not None and until <= opens:
+                continue
+            if opens < down.unwanted and usual is not None and usual.drain <= down.drain:
+                # The close comes first, but the booking may cut its drain short.
+                cut = usual.gone is not None and start < usual.gone
+                left = replace(left, shutdown=usual._replace(gone=start)) if cut else left
+                break
+            if opens < down.unwanted:
+                yield Lending(left.start, start, down)
+            if until is None or until >= min(left.close or period.end, period.end):
+                left = None
+            else:
+                left = replace(left, start=until, too_short=usual is not None and until >= usual.unwanted)
+        if left is not None:
+            yield left
 
 
 def _merged(windows: list[Lending]) -> list[Lending]:

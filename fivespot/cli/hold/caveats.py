@@ -9,6 +9,7 @@ from typing import Any, Final
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import clean
 from fivespot.contract.handback import Handback
+from fivespot.contract.late import HANDBACK_AT_RISK
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import SpecView
 from fivespot.lending.pause import TEXT_BYTES
@@ -17,6 +18,13 @@ from fivespot.runtime import find_condition
 from fivespot.runtime.objects import rfc3339
 
 _USUAL: Final = Handback(timedelta())
+
+
+def booking_caveat(status: Mapping[str, Any]) -> str:
+    """Return why the server may not be back at the start of its first booking; "" if nothing speaks against it."""
+    late = find_condition(status.get("conditions"), ConditionType.LATE) or {}
+    binds = "bookedFrom" in status and status["bookedFrom"] == status.get("handbackDeadline")
+    return clean(str(late["message"]), 2 * TEXT_BYTES) if binds and late.get("reason") == HANDBACK_AT_RISK else ""
 
 
 def caveat(reclaim: Reclaim, spec: SpecView, status: Mapping[str, Any], now: datetime) -> str:

@@ -25,7 +25,7 @@ from fivespot.views.explanation.verdict import Settled
 from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome
-from .caveats import caveat
+from .caveats import booking_caveat, caveat
 from .other_names import LentServers
 
 _LOOK_AHEAD: Final = 20.0
@@ -78,7 +78,8 @@ class _Preview:
             events = [(None, f"now: {_DOWN if message == summary.taken_back else message}")]
         else:
             return None
-        return _Consequences(events, caveat(s.reclaim, s.spec, status, s.now) if s.reclaim is not None else "")
+        warning = booking_caveat(status) if s.reclaim is None else caveat(s.reclaim, s.spec, status, s.now)
+        return _Consequences(events, warning)
 
     async def of_server(self, obj: Object) -> _Consequences | None:
         """Return what a reclaim does to the Machine of another name; None unless only such a one has the server."""

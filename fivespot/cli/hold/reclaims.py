@@ -13,7 +13,7 @@ from fivespot.controllers.scheduledmachine import read_stored_status, reported_o
 from fivespot.lending.bookings import Changes, add_reclaim, drop_expired, drop_reclaims, list_reclaims, new_reclaim
 from fivespot.lending.owners import owners_of
 from fivespot.lending.pause import TEXT_BYTES
-from fivespot.runtime import ApiError, ConfigError, Key, Object
+from fivespot.runtime import ConfigError, ForbiddenError, Key, Object
 from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome, Terms
@@ -165,8 +165,8 @@ async def end_reclaims(run: Annotator) -> list[Outcome]:
             return Outcome(obj.key, f"is {still}{staying}; {obstacle(obj, staying)}", staying, failed=True)
         try:
             await writer.store(obj, drop_reclaims(filter(None, (*ended, emergency))))
-        except ApiError as error:
-            if error.code != 403 or emergency is None or not writer.owns(obj):
+        except ForbiddenError:
+            if emergency is None or not writer.owns(obj):
                 raise
             await writer.store(obj, drop_reclaims(ended))
             return Outcome(obj.key, f"is still {emergency}; the owner's role ends no emergency", emergency, failed=True)

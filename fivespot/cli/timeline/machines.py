@@ -1,4 +1,4 @@
-"""The part of a timeline about machines with a deadline or a reclaim: when they are up, drained and gone."""
+"""The part of a timeline about machines with a deadline, reclaim or booking: when they are up, drained and gone."""
 
 from __future__ import annotations
 
@@ -6,17 +6,18 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import click
 
 from fivespot.api import names
 from fivespot.cli.timeline.formats import length, moment
 from fivespot.contract.reclaim import Reclaim, reclaim_in_force
-from fivespot.controllers.scheduledmachine import read_shortest_grace, read_spec
+from fivespot.controllers.scheduledmachine import read_shortest_grace, read_spec, reported_booking
 from fivespot.forecast.forecast import Forecast, Interval, Period
-from fivespot.forecast.lending import Lending, ShutdownTerms, lendings
+from fivespot.forecast.lending import Lending, ShutdownTerms, around_bookings, lendings
 from fivespot.forecast.schedules import Schedule
+from fivespot.lending.bookings import list_reclaims
 from fivespot.lending.controls import Want
 from fivespot.lending.health import health_of
 from fivespot.lending.pause import Pause, read_pause
@@ -33,6 +34,12 @@ _COLUMN: Final = 25
 _TIMEOUTS: Final = ("spec.handback", "spec.gracefulShutdownTimeout", "spec.nodeDrainTimeout")
 
 
+class _Booked(NamedTuple):
+    start: datetime
+    until: datetime | None
+    words: str
+
+
 @dataclass(frozen=True, slots=True)
 class _Situation:
     """All that sets a machine's timeline apart from those of others on its schedule.
@@ -43,6 +50,7 @@ class _Situation:
     :param up: a hold keeps it up.
     :param going: the lending whose drain has begun ahead of its close.
     :param skipped: its hand-back is due, and it had no machine to hand back.
+    :param bookings: of its server, in force or still to come, by their starts.
     """
 
     terms: ShutdownTerms
@@ -52,6 +60,7 @@ class _Situation:
     up: bool = False
     going: Lending | None = None
     skipped: bool = False
+    bookings: tuple[_Booked, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +74,8 @@ class MachineTimeline:
     @property
     def note(self) -> str:
         """What keeps the machines from following their schedule."""
-        return self.situation.off or str(self.situation.away or "")
+        causes = [str(self.situation.away or ""), *(each.words for each in self.situation.bookings)]
+        return self.situation.off or "; ".join(dict.fromkeys(filter(None, causes)))
 
     @property
     def label(self) -> str:
@@ -99,7 +109,10 @@ class MachineTimeline:
         if self.note:
             yield click.style(f"{self.note[0].upper()}{self.note[1:]}", fg="yellow")
         if self.lendings:
-            yield click.style(_cells("Wanted from", "Drain begins", "Gone by" if handback else ""), dim=True)
+            yield click.style(
+                _cells("Wanted from", "Drain begins", "Gone by" if handback or self.situation.bookings else ""),
+                dim=True,
+            )
         for lending in self.lendings[:_ROWS]:
             yield _row(lending, zone)
         if len(self.lendings) > _ROWS:
@@ -145,6 +158,8 @@ def machine_timelines(
                 missed=missed,
             )
         )
+        booked = [(each.start, each.until) for each in situation.bookings]
+        windows = list(around_bookings(windows, situation.terms, booked, period))
         found.append(MachineTimeline(members, situation, windows))
     return found
 
@@ -174,7 +189,8 @@ def _situation(body: Mapping[str, Any], now: datetime) -> _Situation | None:
     annotations = {name: value for name, value in written.items() if isinstance(value, str)}
     reclaim, pause = reclaim_in_force(annotations, now), read_pause(annotations)
     owner = text_at(body, "metadata", "labels", names.LABEL_SET)
-    if reclaim is None and not owner and value_at(body, "spec", "handback") is None:
+    bookings = _bookings(annotations, section(body, "status"), now)
+    if reclaim is None and not bookings and not owner and value_at(body, "spec", "handback") is None:
         return None
     spec = read_spec(body)
     if problems := [each for each in spec.problems if each.startswith(_TIMEOUTS)]:
@@ -187,7 +203,15 @@ def _situation(body: Mapping[str, Any], now: datetime) -> _Situation | None:
     away = max(claims, key=lambda each: (each.until is None, each.until or now), default=None)
     up = claims == [pause] and health_of(status, value_at(body, "metadata", "generation")).lent
     skipped = status.decided_by == Want.HANDING_BACK and status.handback_close is None
-    return _Situation(terms, away, off, owner, up, _going(terms, status, now), skipped)
+    return _Situation(terms, away, off, owner, up, _going(terms, status, now), skipped, bookings)
+
+
+def _bookings(annotations: Mapping[str, str], status: Mapping[str, Any], now: datetime) -> tuple[_Booked, ...]:
+    """Return a machine's own bookings, and the first under another name of its server."""
+    found = [_Booked(each.start, each.until, str(each)) for each in list_reclaims(annotations, now) if each.start]
+    if (other := reported_booking({}, status, now)) is not None:
+        found.append(_Booked(other.start, other.until, str(other)))
+    return tuple(sorted(found, key=lambda each: each.start))
 
 
 def _going(terms: ShutdownTerms, status: Status, now: datetime) -> Lending | None:

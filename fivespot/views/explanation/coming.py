@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import UTC, datetime, timedelta
 
 from fivespot.api import Phase, Reason
 from fivespot.api.names import ProviderReason
 from fivespot.contract import Resolved, Unresolved
 from fivespot.contract.handback import announced_close
 from fivespot.controllers.scheduledmachine import Snapshot, deletion_limit, grace_period
+from fivespot.lending.bookings import list_reclaims, reclaimed_until
 from fivespot.lending.controls import Want
 from fivespot.views.explanation.judge import Evaluated
 
@@ -34,7 +35,12 @@ def coming(evaluated: Evaluated) -> list[Next]:
         found += _by_the_plan(evaluated)
         if plan.want.by_schedule and not snapshot.head.deleting:
             found += _by_the_schedule(evaluated)
-    if more := [*_by_the_deadline(evaluated), *_after_an_extension(evaluated), *_by_the_reclaim(evaluated)]:
+    if more := [
+        *_by_the_deadline(evaluated),
+        *_after_an_extension(evaluated),
+        *_by_the_booking(evaluated),
+        *_by_the_reclaim(evaluated),
+    ]:
         return sorted([*found, *more], key=lambda each: each.at or snapshot.now)
     return found
 
@@ -67,7 +73,13 @@ def _by_the_schedule(evaluated: Evaluated) -> Iterator[Next]:
     # A freeze that begins closes the schedule, so its name must not be what begins or ends.
     freeze = resolution.display.reason == (ProviderReason.NOT_FROZEN if resolution.active else ProviderReason.FROZEN)
     begins, ends = ("opens", "closes") if freeze else ("begins", "ends")
-    if resolution.active and snapshot.spec.handback is not None:
+    booking = snapshot.booking
+    booked = booking is not None and snapshot.unwanted_for(booking) <= at < (
+        booking.until or datetime.max.replace(tzinfo=UTC)
+    )
+    if booked and not resolution.active:
+        yield Next(at, f"{name} {begins}: the machine stays down for a booking")
+    elif resolution.active and (booked or snapshot.spec.handback is not None):
         yield Next(at, f"{name} {ends}")
     elif resolution.active:
         grace, source = grace_period(snapshot)
@@ -95,7 +107,7 @@ def _by_the_deadline(evaluated: Evaluated) -> Iterator[Next]:
     start, deadline = evaluated.status.handback_start, evaluated.status.handback_deadline
     if start is not None and start > snapshot.now and start != plan.next_cleanup:
         yield Next(start, "the drain begins: the node takes no new Pods")
-    if deadline is not None and deadline > snapshot.now:
+    if deadline is not None and deadline > snapshot.now and deadline != snapshot.booked:
         yield Next(deadline, "the machine must be gone (spec.handback.deadline)")
 
 
@@ -116,14 +128,38 @@ def _after_an_extension(evaluated: Evaluated) -> Iterator[Next]:
         )
 
 
+def _by_the_booking(evaluated: Evaluated) -> Iterator[Next]:
+    snapshot, booking = evaluated.snapshot, evaluated.snapshot.booking
+    if booking is None or booking.start <= snapshot.now or snapshot.head.deleting:
+        return
+    yield Next(booking.start, f"the server must be back: {'' if booking.on else 'it is '}{booking}")
+    end = _free_again(snapshot, booking.until)
+    if end is not None and (snapshot.reclaim is None or end != _free_again(snapshot, snapshot.reclaim.until)):
+        yield Next(end, "the booking ends")
+
+
+def _free_again(snapshot: Snapshot, end: datetime | None) -> datetime | None:
+    """Return the end of a reclaim, or of the last that follows it without time to lend the server in between."""
+    lead = (
+        snapshot.booking.start - snapshot.unwanted_for(snapshot.booking)
+        if snapshot.booking is not None
+        else timedelta()
+    )
+    return end and reclaimed_until(list_reclaims(snapshot.head.annotations, snapshot.now), end, lead)
+
+
 def _by_the_reclaim(evaluated: Evaluated) -> Iterator[Next]:
     reclaim, cleanup = evaluated.snapshot.reclaim, evaluated.plan.next_cleanup
     if reclaim is not None and reclaim.until_opening and not evaluated.snapshot.head.deleting:
         at = None if evaluated.plan.verdict.active else evaluated.announced
         yield Next(at, f"{evaluated.snapshot.spec.schedule} opens again: the emergency reclaim ends")
-    if reclaim is None or reclaim.until is None or evaluated.snapshot.head.deleting:
+    if (
+        reclaim is None
+        or (end := _free_again(evaluated.snapshot, reclaim.until)) is None
+        or evaluated.snapshot.head.deleting
+    ):
         return
-    if cleanup is not None and reclaim.until <= cleanup:
-        yield Next(reclaim.until, "the reclaim ends before the drain begins: a machine that is wanted then never goes")
+    if cleanup is not None and end <= cleanup:
+        yield Next(end, "the reclaim ends before the drain begins: a machine that is wanted then never goes")
     else:
-        yield Next(reclaim.until, "the reclaim ends")
+        yield Next(end, "the reclaim ends")

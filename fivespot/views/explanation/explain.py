@@ -212,6 +212,8 @@ def _headline(evaluated: Evaluated, health: Health | None, message: str) -> str:
         wanted = f"{wanted} ({snapshot.reclaim})"
     elif snapshot.others.taken_back is not None and plan.want is Want.TAKEN_BACK:
         wanted = f"{wanted} ({snapshot.others.taken_back.words})"
+    elif plan.want is Want.BOOKED:
+        wanted = f"{wanted} ({snapshot.booking})"
     if plan.stalled:
         return f"{name} is stuck on the way {wanted}: {message}"
     if isinstance(resolution, Unresolved) and plan.want.by_schedule:
@@ -274,6 +276,8 @@ def _precedence(evaluated: Evaluated, schedule: ScheduleFacts) -> Iterator[Contr
         shown[Want.RECLAIMED] = "a reclaim", str(snapshot.reclaim).removeprefix("reclaimed ")
     if snapshot.others.taken_back is not None:
         shown[Want.TAKEN_BACK] = "another name of the server", snapshot.others.taken_back.words
+    if snapshot.booking is not None and (snapshot.booking.start > snapshot.now or want is Want.BOOKED):
+        shown[Want.BOOKED] = "a booking", str(snapshot.booking).removeprefix("booked ")
     if want is Want.HANDING_BACK:
         shown[want] = "spec.handback", "no more time before the close"
     follows = want in (Want.ACTIVE, Want.INACTIVE)

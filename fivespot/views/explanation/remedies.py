@@ -82,8 +82,11 @@ def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
     if evaluated.plan.want is Want.TAKEN_BACK and (other := evaluated.reported.taken_back_by):
         advice = f"a stop on {names.KIND} {other} keeps its server down; to see how to end it"
         yield Remedy("ExplainMachine", advice, f"fivespot why {snapshot.head.namespace}/{other}")
+    if evaluated.plan.want is Want.BOOKED and snapshot.booking is not None:
+        listing = f"fivespot reclaim {snapshot.head.namespace}/{snapshot.booking.on or snapshot.head.name} --list"
+        yield Remedy("ListBookings", "its server is booked; to see the name that --end=NAME takes", listing)
     # A machine that is also disabled would stay down after the end of a reclaim.
-    disabled = not snapshot.spec.enabled and evaluated.plan.want in (Want.RECLAIMED, Want.TAKEN_BACK)
+    disabled = not snapshot.spec.enabled and evaluated.plan.want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED)
     for want in (evaluated.plan.want, *([Want.DISABLED] if disabled else [])):
         if (undo := CAUSES[want].undo) is not None:
             command = Template(undo[1]).substitute(namespace=snapshot.head.namespace, name=snapshot.head.name)

@@ -11,7 +11,10 @@ from fivespot.runtime.objects import rfc3339
 
 
 def later(rig, minutes):
-    return rfc3339(rig.cluster.clock.now() + timedelta(minutes=minutes))
+    async def now():
+        return rig.cluster.clock.now()
+
+    return rfc3339(rig.do(now()) + timedelta(minutes=minutes))
 
 
 def annotate(rig, annotations):
@@ -97,3 +100,20 @@ def test_nothing_is_written_after_a_mistake(rig):
     ):
         assert remedy in " ".join(rig.refusal(f"reclaim web {flags}").split())
     assert keys(rig) == []
+
+
+def test_the_timeline_foresees_what_the_controller_does_between_bookings(rig):
+    at = {minutes: later(rig, minutes) for minutes in (13, 20, 30, 35, 40, 53, 60, 70)}
+    for start, end in ((20, 30), (35, 40), (60, 70)):
+        rig.run(f"reclaim web --from {at[start]} --until {at[end]}")
+    [machine] = rig.json("timeline web")["machines"]
+    windows = [(each["start"], each["drainStart"], each["goneBy"]) for each in machine["windows"]]
+    assert windows == [(None, at[13], at[20]), (at[40], at[53], at[60]), (at[70], None, None)]
+    assert [each["at"] for each in rig.json("why web")["next"]] == [at[13], at[20], at[40]]
+    rig.wait(45 * 60)
+    assert (rig.status["lastScheduledTime"], rig.status["handbackStart"]) == (at[40], at[53])
+
+
+def test_it_warns_of_a_start_that_cannot_be_kept(rig):
+    [result] = rig.json(f"reclaim web --from {later(rig, 1)} --for 1h --dry-run")
+    assert "may not be gone" in result["warning"]
