@@ -12,17 +12,24 @@ from fivespot.runtime import ConfigError
 
 from .tables import Row
 
-FIELDS: Final = "name, hostID, priority, labels.KEY, bootstrap.FIELD or infrastructure.FIELD"
+FIELDS: Final = "name, hostID, priority, owners.users, owners.groups, labels.KEY, bootstrap.FIELD or infrastructure.FIELD"
 
 Path = tuple[str | int, ...]
 
 NAME: Final[Path] = ("name",)
 
 _FIELD: Final = re.compile(
-    r"(?:(name|hostID|priority)|(labels?|bootstrap|infrastructure)\.([^\s:]+))(?::(text|int|bool|json|address))?",
+    r"(?:(name|hostID|priority|owners(?:\.users|\.groups)?)|(labels?|bootstrap|infrastructure)\.([^\s:]+))(?::(text|int|bool|json|address))?",
     re.IGNORECASE,
 )
-_WHOLE: Final = {"name": ("name", "text"), "hostid": ("hostID", "text"), "priority": ("priority", "int")}
+_WHOLE: Final = {
+    "name": ("name", "text"),
+    "hostid": ("hostID", "text"),
+    "priority": ("priority", "int"),
+    "owners": ("owners.users", "names"),
+    "owners.users": ("owners.users", "names"),
+    "owners.groups": ("owners.groups", "names"),
+}
 _NAME_TITLES: Final = ("hostname", "host", "servername", "server")
 """Titles that stand for ``name`` where no column has that one."""
 _MISSPELT: Final = re.compile(r"(?i:bootstrap|infrastructure)(\..*\s|(\..*)?\.[A-Z])")
@@ -117,7 +124,7 @@ def _column(index: int, header: Row, match: re.Match[str]) -> Column:
     whole, part, rest, type_ = (text or "" for text in match.groups())
     if whole:
         field, type_ = _WHOLE[whole.lower()]
-        return Column(index, title, (field,), type_)
+        return Column(index, title, tuple(field.split(".")), type_)
     if part.lower().startswith("label"):
         return Column(index, title, ("labels", rest), "text")
     path: list[str | int] = [part.lower()]

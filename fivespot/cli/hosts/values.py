@@ -20,6 +20,7 @@ TYPE_NAMES: Final = {
     "int": "a whole number in plain digits",
     "bool": "true or false",
     "json": "JSON",
+    "names": "a list of names",
     "address": "an IP address or a host name",
 }
 
@@ -94,7 +95,7 @@ def doubts(cells: Sequence[Cell], type_: str) -> Iterator[tuple[list[int], str]]
         named = [cell.line for cell in cells if not _is_ip(cell.text)]
         if 0 < 2 * len(named) <= len(cells):
             yield named, "is no IP address, unlike the others, and is taken for a host name"
-    elif type_ == "text":
+    elif type_ in ("text", "names"):
         for sign, why in _DOUBTFUL:
             if lines := [c.line for c in cells if sign.fullmatch(c.text) and not isinstance(c.text, Text)]:
                 yield lines, why
@@ -108,7 +109,7 @@ def column_type(cells: Sequence[Cell], template: Mapping[str, Any]) -> str:
     for cell in cells:
         if why := why_unusable(cell.text):
             cell.refuse(why)
-        if "\n" in cell.text and cell.column.type not in ("text", "json"):
+        if "\n" in cell.text and cell.column.type not in ("text", "json", "names"):
             cell.refuse("has a line break; correct the cell or its quotes")
     path, stated = cells[0].column.path, next(filter(None, (cell.column.type for cell in cells)), "")
     usual = type_of(value_at(template, path))
@@ -140,9 +141,17 @@ def convert(cell: Cell, type_: str) -> Any:
             return _ANSWERS[text.lower()]
         if type_ == "address":
             return _address(text)
+        if type_ == "names":
+            return _names(text)
         return json.loads(text) if type_ == "json" else text
     except (KeyError, ValueError, RecursionError):
         cell.refuse(f"is not {TYPE_NAMES[type_]}{'' if cell.column.type else f'; correct it, or say {cell.flag}'}")
+
+
+def _names(text: str) -> list[str]:
+    """Return the users or groups in a cell. A distinguished name, such as cn=lab,ou=staff, keeps its commas."""
+    found = (name.strip() for name in re.split(r"[;\n]" if "=" in text else r"[;,\n]", text))
+    return list(dict.fromkeys(filter(None, found)))
 
 
 def _is_ip(text: str) -> bool:

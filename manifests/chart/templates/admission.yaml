@@ -55,8 +55,11 @@ uninstall, and the next installation would create its machine.
   {{- $text = replace $old $new $text }}
 {{- end }}
 {{- range splitList "\n---\n" $text | compact }}
-{{- if or $.Values.rbac.clusterRoles (ne (fromYaml .).kind "ClusterRole") }}
+{{- if ne (fromYaml .).kind "ClusterRole" }}
 {{- include "fivespot.kept" (list $ .) }}
+{{- else if $.Values.rbac.clusterRoles }}
+---
+{{ fromYaml . | toYaml }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -35,8 +35,8 @@ def test_a_booking_says_when_the_drain_begins_and_so_it_does(rig):
     assert (result["reclaim"]["from"], result["reclaim"]["until"]) == (start, end)
     assert keys(rig) == [RECLAIM_PREFIX + result["reclaim"]["name"]]
     rig.wait(5)
-    assert [each["at"] for each in result["next"]] == [rig.status["handbackStart"], start, end]
-    assert rig.json("why web")["next"] == result["next"]
+    assert [each["at"] for each in result["next"]] == [None, rig.status["handbackStart"], start, end]
+    assert rig.json("why web")["next"] == result["next"][1:]
     assert result["reclaim"]["name"] in rig.run("reclaim web --list").output
     rig.wait(1180)
     why = rig.json("why web")

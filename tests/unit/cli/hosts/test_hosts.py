@@ -337,3 +337,12 @@ def test_hosts_that_lose_a_field_or_get_another_server_are_named(tmp_path):
     assert "warning" not in run("hosts", "-", "--into", manifest, given=before).stderr
     said = run("hosts", "-", "--into", manifest, given=before.replace("S1", "").replace("2.3", "2.9")).stderr
     assert re.findall(r"warning: (\S+) .*(ash|elm|oak)", said) == [("hostID", "ash"), ("infrastructure.address", "oak")]
+
+
+def test_owners_are_lists_of_users_and_groups_and_a_column_owner_grants_nothing():
+    given = 'name,Owners,owners.groups,Owner\na,"ana@example.com, 1007; bo",,Ana\nb,,"cn=lab,ou=staff;ml",\nc,,,Cy\n'
+    assert read(given) == [
+        {"name": "a", "owners": {"users": ["ana@example.com", "1007", "bo"]}},
+        {"name": "b", "owners": {"groups": ["cn=lab,ou=staff", "ml"]}},
+        {"name": "c"},
+    ]
