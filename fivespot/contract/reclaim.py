@@ -12,7 +12,7 @@ name. The unnamed reclaim never has a start, because a manager of 0.3.0 would ac
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
@@ -194,13 +194,20 @@ def read_emergency(annotations: Mapping[str, str]) -> Emergency | None:
 
 
 def reclaim_in_force(annotations: Mapping[str, str], now: datetime) -> Reclaim | None:
-    """Return the reclaim that decides: the emergency, or else the longest, at the pace of the fastest."""
-    if not may_have_reclaims(annotations):
-        return None
-    if (emergency := read_emergency(annotations)) is not None and emergency.in_force(now):
-        return emergency
-    holding = [each for each in read_reclaims(annotations) if each.in_force(now)]
-    if len(holding) < 2:
+    """Return the reclaim that decides; None if none is in force."""
+    return deciding(with_emergency(annotations), now) if may_have_reclaims(annotations) else None
+
+
+def with_emergency(annotations: Mapping[str, str]) -> list[Reclaim]:
+    """Return the emergency, if there is one, and then all of :func:`read_reclaims`."""
+    emergency = read_emergency(annotations)
+    return [emergency, *read_reclaims(annotations)] if emergency is not None else read_reclaims(annotations)
+
+
+def deciding(reclaims: Iterable[Reclaim], now: datetime) -> Reclaim | None:
+    """Return the emergency, which comes first, or else the longest reclaim in force, at the pace of the fastest."""
+    holding = [each for each in reclaims if each.in_force(now)]
+    if len(holding) < 2 or isinstance(holding[0], Emergency):
         return holding[0] if holding else None
     longest = max(holding, key=lambda each: (each.until is None, each.until or now, bool(each.problem)))
     return replace(longest, now=any(each.now for each in holding), limited=all(each.limited for each in holding))

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import Resolved, read_provider
-from fivespot.contract.reclaim import Reclaim, read_reclaim
+from fivespot.contract.reclaim import Reclaim, deciding, with_emergency
 from fivespot.lending.health import Code, Health, health_of
 from fivespot.lending.kinds import MACHINES, LendableKind, ScheduleId
 from fivespot.lending.pause import Pause, read_pause
@@ -111,7 +111,7 @@ class LendingSummary:
     """An object of any lendable kind, without its embedded specs.
 
     :param pause: its own paused annotation, which may have expired.
-    :param reclaim: its reclaim annotation, which may have expired.
+    :param reclaims: of every kind, also those that have expired or are still to come.
     """
 
     kind: LendableKind
@@ -122,7 +122,7 @@ class LendingSummary:
     health: Health
     kill_switch: bool
     pause: Pause | None
-    reclaim: Reclaim | None
+    reclaims: tuple[Reclaim, ...]
 
     @property
     def name(self) -> str:
@@ -137,7 +137,7 @@ class LendingSummary:
     @property
     def node(self) -> str:
         """The name of its node, or of the one that it had when it was reclaimed."""
-        return self.status.node or (self.reclaim.node if self.reclaim is not None else "")
+        return self.status.node or next((each.node for each in self.reclaims if each.node), "")
 
     @property
     def paused(self) -> bool:
@@ -146,8 +146,9 @@ class LendingSummary:
 
     @property
     def taken_back(self) -> str:
-        """By whom, until when and why, while the controller reports that a reclaim decides."""
-        return str(self.reclaim) if self.reclaim is not None and self.status.decided_by == Reason.RECLAIMED else ""
+        """By whom, until when and why, while the controller reports that a reclaim or a booking decides."""
+        scheduled = self.status.condition(ConditionType.SCHEDULED)
+        return scheduled.message if scheduled.reason in (Reason.RECLAIMED, Reason.BOOKED) else ""
 
     @property
     def headline(self) -> str:
@@ -162,7 +163,7 @@ class LendingSummary:
 
     def reclaimed(self, now: datetime) -> Reclaim | None:
         """Return the reclaim that is in force."""
-        return self.reclaim if self.reclaim is not None and self.reclaim.in_force(now) else None
+        return deciding(self.reclaims, now)
 
 
 def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
@@ -178,7 +179,7 @@ def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
         health=health_of(status, head.generation),
         kill_switch=value_at(body, "spec", "killSwitch") is True,
         pause=read_pause(head.annotations),
-        reclaim=read_reclaim(head.annotations),
+        reclaims=tuple(with_emergency(head.annotations)),
     )
 
 

@@ -119,6 +119,17 @@ def test_nothing_refers_to_the_default_namespace_or_account_once_they_are_change
     assert "['system:serviceaccount:platform:machines', 'system:serviceaccount:team-b:own']" in condition["expression"]
 
 
+@pytest.mark.contract("B13.6")
+def test_the_owners_role_is_never_installed_without_its_policy() -> None:
+    role, binding = "ClusterRole/5spot-owner", "ValidatingAdmissionPolicyBinding/scheduledmachine-owner"
+    usual = chart()
+    assert {role, binding} <= usual.keys()
+    assert not {role, binding} & chart(admissionPolicies={"install": False}).keys()
+    assert {role, binding} & chart(rbac={"clusterRoles": False}, namespaces=["a"]).keys() == {binding}
+    assert "ClusterRole/spot-owner" in customized()
+    assert usual[role]["rules"][1] == usual["ClusterRole/5spot-view"]["rules"][1], "it reads every kind of schedule"
+
+
 def test_split_deployments_run_each_controller_once_and_share_no_lease() -> None:
     machines, providers = (flags(customized()[f"Deployment/spot-{name}"]) for name in ("controller", "providers"))
     assert machines["controllers"] == ["scheduledmachine"]

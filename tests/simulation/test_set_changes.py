@@ -13,6 +13,7 @@ from fivespot.cli.report.rows import build_report
 from fivespot.contract.history import Totals
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Reclaim
 from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.lending.bookings import new_reclaim
 from fivespot.runtime import Key, find_condition, merge_patch
 from fivespot.runtime.objects import Selector
 from fivespot.testing.clusterapi import SIMULATED
@@ -114,6 +115,33 @@ async def test_what_a_deleted_set_leaves_goes_when_its_reclaim_expires_or_return
     assert rig.probe.machines == {}
     await asyncio.sleep(3600)
     assert list(rig.probe.machines) == ["b"]
+
+
+@pytest.mark.contract("D9", "B13.5")
+@pytest.mark.parametrize("change_of_name", ["renamed host", "replaced set"])
+async def test_a_booking_outlasts_the_name_that_it_was_made_under(rig, change_of_name):
+    rig.create(hosts=[at("old", 1)])
+    await asyncio.sleep(120)
+    now = rig.cluster.clock.now()
+    booking = new_reclaim("ana", now, start=now + timedelta(hours=1), until=now + timedelta(hours=2))
+    change(rig, "old", annotations={booking.key: booking.encode()})
+    if change_of_name == "renamed host":
+        rig.edit(hosts=[at("new", 1)])
+    else:
+        rig.delete()
+        await rig.client.create(SETS, manifest([at("new", 1)], name="next"))
+    for seconds, expected in ((1800, {"new": 1}), (1800, {}), (3500, {}), (300, {"new": 1})):
+        await asyncio.sleep(seconds)
+        assert lent(rig) == expected
+    assert list(members(rig)) == ["new"]
+
+
+@pytest.mark.contract("D1")
+async def test_the_owners_of_a_host_replace_those_of_the_template(rig):
+    rig.create(hosts=[{"name": "a", "owners": {"users": ["ana"]}}, {"name": "b"}])
+    rig.edit(template={"spec": {"owners": {"groups": ["lab"]}}})
+    await asyncio.sleep(10)
+    assert [each["spec"]["owners"] for each in members(rig).values()] == [{"users": ["ana"]}, {"groups": ["lab"]}]
 
 
 @pytest.mark.contract("D4", "D9")

@@ -10,6 +10,7 @@ from typing import Final
 from fivespot.cli.board.feed import ActivityFeed
 from fivespot.cli.board.model import Board
 from fivespot.lending.kinds import MACHINES, LendableKind
+from fivespot.lending.status import read_instant
 from fivespot.runtime import ApiError, Client, Key, merge_patch
 from fivespot.testing.virtual_time import PacedLoop
 
@@ -74,7 +75,8 @@ class Controls:
             *(row.next for row in self._board.schedules.values()),
             *(row.status.next_cleanup for row in machines),
             *(row.status.handback_start for row in machines),
-            *(row.reclaim.until for row in machines if row.reclaim),
+            *(each.until for row in machines for each in row.reclaims),
+            *(read_instant(row.status.raw.get("bookedUntil")) for row in machines),
             *(row.pause.until for row in machines if row.pause),
         ]
         ahead = [instant - lead - now for instant in due if instant is not None and instant > now + lead]

@@ -11,8 +11,7 @@ from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.zones import zone_for_output
 from fivespot.cli.zones import in_zone
-from fivespot.contract.reclaim import Emergency, Reclaim, read_emergency
-from fivespot.lending.bookings import list_reclaims
+from fivespot.contract.reclaim import Emergency, Reclaim, with_emergency
 from fivespot.runtime import Key
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
@@ -27,8 +26,8 @@ async def read_listing(session: Session, selection: Selection) -> tuple[list[Jso
     entries = [
         _entry(obj.key, each, now)
         for obj, _ in machines
-        for each in (read_emergency(obj.head.annotations), *list_reclaims(obj.head.annotations, now))
-        if each is not None and not each.expired(now)
+        for each in with_emergency(obj.head.annotations)
+        if not each.expired(now)
     ]
     return entries, await zone_for_output(session, (summarize_machine(obj).schedule for obj, _ in machines))
 

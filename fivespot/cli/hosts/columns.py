@@ -12,7 +12,9 @@ from fivespot.runtime import ConfigError
 
 from .tables import Row
 
-FIELDS: Final = "name, hostID, priority, owners.users, owners.groups, labels.KEY, bootstrap.FIELD or infrastructure.FIELD"
+FIELDS: Final = (
+    "name, hostID, priority, owners.users, owners.groups, labels.KEY, bootstrap.FIELD or infrastructure.FIELD"
+)
 
 Path = tuple[str | int, ...]
 

@@ -12,7 +12,7 @@ from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import clean
 from fivespot.contract.history import read_history
 from fivespot.contract.late import READY_TIMEOUT
-from fivespot.contract.reclaim import Reclaim, read_emergency, read_reclaims
+from fivespot.contract.reclaim import Reclaim, with_emergency
 from fivespot.lending.health import Code, Health, health_of
 from fivespot.lending.pause import read_pause
 from fivespot.lending.servers import Server, server_of
@@ -139,8 +139,7 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
         return max((end for end in ends if end > now), default=None)
 
     def _reclaims(self, now: datetime) -> list[Reclaim]:
-        found = (read_emergency(self.obj.head.annotations), *read_reclaims(self.obj.head.annotations))
-        return [each for each in found if each is not None and not each.expired(now)]
+        return [each for each in with_emergency(self.obj.head.annotations) if not each.expired(now)]
 
 
 def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member:
