@@ -1,4 +1,4 @@
-"""Days in the life of lent servers: renames, typos, stops, outages, restores and moves, one upon the other.
+"""Days in the life of lent servers: renames, typos, stops, bookings, outages, restores and moves, one upon the other.
 
 The day plays its plan while ``life_notes.py`` notes what the API server stores. ``life_rules.py`` judges afterwards.
 """
@@ -35,7 +35,7 @@ from .fleet import SCHEDULED_MACHINES
 from .life_backup import Backup
 from .life_notes import Notes, Stop
 from .life_objects import KINDS, PLAYED, START, host, instant, manifest, schedules, set_of
-from .life_plan import END, draw_life
+from .life_plan import END, draw_bookings, draw_life
 from .life_rules import judge
 from .managers import Managers
 
@@ -59,9 +59,12 @@ class LifeDay:
     :ivar violations: each begins with the guarantee and the rule.
     """
 
-    def __init__(self, seed):
+    def __init__(self, seed, *, bookings=True):
         self.seed, self._random = seed, Random(seed)
         self.plan = draw_life(self._random)
+        # Owners have their own source of chance, so that a day can be played without their bookings.
+        self._owners = Random(f"bookings {seed}")
+        self.plan.incidents.extend(draw_bookings(self._owners, self.plan) if bookings else ())
         self.log = [str(self.plan), *map(str, self.plan.sides)]
         self.counts, self.violations, self.notes = Counter(), [], Notes(self.log)
         self._cluster = EmbeddedCluster(seed=seed, start=START, stride=36_000)
@@ -296,6 +299,30 @@ class LifeDay:
             await self._annotate(stop.name, "5spot.finos.org/reclaim", json.dumps(value) if on else None)
 
         await self._take_back("reclaim", lasts, write)
+
+    async def book(self, lasts):
+        """Book a member ahead; often twice, so that the two overlap, adjoin or leave a gap."""
+        random = self._owners
+        members = [name for name, seen in self.notes.present().items() if not seen.deleting]
+        members = [name for name in members if ("swapped", name) not in self._in_force]
+        begin = int(self._now) + random.choice((20, 90, 200, 400, 700))
+        for _ in range(random.choice((1, 1, 2)) if members else 0):
+            name, end = random.choice(members), min(begin + lasts, END - 200)
+            if begin >= end:
+                return
+            stop = Stop("reclaim", name, self.notes.present()[name].server, begin, end, booked=self._now)
+            key = f"5spot.finos.org/reclaim.{len(self.notes.stops)}"
+            self.notes.stops.append(stop)
+            self._note("book", f"{name} from {begin} until {end}")
+            await self._annotate(name, key, "ana|" + json.dumps({"from": instant(begin), "until": instant(end)}))
+            if random.random() < 0.25:
+                self._at(random.randrange(int(self._now) + 1, end) + 0.5, self._cancel, stop, key)
+            begin = end + random.choice((-20, 0, 60, 250))
+
+    async def _cancel(self, stop, key):
+        self._note("cancel", f"{stop.name} from {stop.begin}")
+        stop.end = min(stop.end, self._now)
+        await self._annotate(stop.name, key, None)
 
     async def emergency(self, lasts):
         key = "5spot.finos.org/emergency-reclaim"

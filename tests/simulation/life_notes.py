@@ -76,13 +76,17 @@ class Lending:
 
 @dataclass
 class Stop:
-    """A reclaim, an emergency or a kill switch, as its author meant it."""
+    """A reclaim, an emergency or a kill switch, as its author meant it.
+
+    :ivar booked: when it was made, if it is a booking. One that is cancelled in time ends before it begins.
+    """
 
     kind: str
     name: str
     server: Server
     begin: float
     end: float = inf
+    booked: float | None = None
 
 
 @dataclass

@@ -15,6 +15,8 @@ END = _ROUNDS * _ROUND + 600
 """From here on every schedule is closed, and nothing disturbs."""
 RESERVE = 60
 MIN_DRAIN = 30
+LOOK = 20
+"""Seconds between two of Cluster API's checks of a drain."""
 
 _INCIDENTS = {
     "rename": 5,
@@ -111,6 +113,15 @@ def draw_life(random: Random) -> LifePlan:
             at = around + random.randint(-190, 190) + 0.5
             incidents.append(Incident(at, what, min(random.choice((40, 300, 700, 1200, 1900)), END - 200 - int(at))))
     return LifePlan(random.choice(_PAIRS), random.choice((0, 0, 0.4)), sides, sorted(incidents))
+
+
+def draw_bookings(random: Random, plan: LifePlan) -> list[Incident]:
+    """Return the moments at which an owner books: shortly before other incidents, or in a window."""
+    moments = [each.at for each in plan.incidents] + [opening + 300.5 for opening, _ in plan.sides[0].windows] * 2
+    return [
+        Incident(max(at - random.randint(1, 300), 10.5), "book", random.choice((40, 150, 300, 700)))
+        for at in random.sample(moments, random.choice((0, 1, 2, 2, 3)))
+    ]
 
 
 def _terms(random, side, shift):

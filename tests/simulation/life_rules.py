@@ -12,8 +12,9 @@ from math import inf
 from operator import or_
 
 from .histories import PROMPT, ROUNDING
+from .life_bookings import Bookings
 from .life_notes import one_server
-from .life_plan import END, MIN_DRAIN, RESERVE
+from .life_plan import END, LOOK, MIN_DRAIN, RESERVE
 from .spans import Spans
 
 __all__ = ["judge"]
@@ -21,8 +22,6 @@ __all__ = ["judge"]
 _MINUTE = 60
 _DUE = 30
 """Seconds for which a change that a schedule announced is waited for (A3)."""
-_LOOK = 20
-"""Seconds between two of Cluster API's checks of a drain."""
 _EMERGENCY_DRAIN = 60
 _URGENT = ("kill", "emergency")
 _STOPS = (*_URGENT, "reclaim")
@@ -103,7 +102,8 @@ class _Member:
         """Seconds from the planned start of the drain to the close."""
         self.own = {kind: self.stops(kind, own=True) for kind in _STOPS}
         self.taken_back = _union(self.own.values())
-        self.blocked = self.stops()
+        self.bookings = Bookings(self)
+        self.blocked = self.stops() | self.bookings.of_spec()
 
     def checks(self):
         return {
@@ -116,6 +116,7 @@ class _Member:
                 self.kept,
                 self.cut_off,
             ),
+            "booking": self.bookings.checks(),
             "server": (self.lent_against_owner, self.not_given_back, self.not_started, self.waits_silently),
             "back": (self.said_back, self.lost, self.stays),
             "order": (self.created, self.obeyed, self.drained),
@@ -169,6 +170,8 @@ class _Member:
         for lending, close, binding in self.promises():
             self.counts["announced closes"] += 1
             shown = self.when(lambda seen, close=close: seen.deadline == close + self.terms.deadline)
+            for stop in self.bookings.before(lending, close + self.terms.deadline):
+                shown |= self.when(lambda seen, stop=stop: seen.deadline == stop.begin) & self.bookings.noted(stop)
             if wrong := (binding & _span(lending) - shown - self.arriving).lasted(ROUNDING):
                 yield f"did not show the deadline of {close} from {wrong}"
 
@@ -176,8 +179,9 @@ class _Member:
         """A machine that nothing will hand back says so as soon as its schedule gives no verdict."""
         unresolved = self.when(lambda seen: seen.unresolved and not seen.hands_back and not seen.misspelt)
         wanted = self.running - self.disabled - self.deleting - self.taken_back - self.blocked
-        for _, close, binding in self.promises():
-            must = (binding & unresolved & self.doubtful & wanted & self.attended).lasted(PROMPT)
+        for lending, close, binding in self.promises():
+            booked = _union(map(self.bookings.noted, self.bookings.before(lending, close + self.terms.deadline)))
+            must = (binding & unresolved & self.doubtful & wanted & self.attended - booked).lasted(PROMPT)
             if not self.broken & Spans([(close - 0.1, close)]):
                 # A schedule that fails after it has reported its close leaves a machine that is on its way out.
                 must &= Spans([(0, close)])
@@ -220,10 +224,12 @@ class _Member:
     def kept(self):
         """The drain begins as planned, with ``HandBack`` whatever the schedule does. The machine stays down."""
         hands_back = self.when(lambda seen: seen.hands_back)
+        # A3: a new leader gives a silent provider time to speak, since the two may have been down together.
+        new_leader = Spans((begin, begin + _DUE) for begin, _ in Spans.where(self.notes.attended)) & self.broken
         for lending, close, binding in self.promises():
-            due = binding & Spans([(close - self.lead, inf)])
+            due, undecided = binding & Spans([(close - self.lead, inf)]), new_leader & Spans([(close, inf)])
             must = due & (hands_back | ~self.doubtful) & Spans([(lending.created, lending.deleted)])
-            must &= self.free - self.held
+            must &= self.free - self.held - undecided
             self.counts["hand-backs without a verdict"] += bool(due & self.broken & hands_back & _span(lending))
             if overdue := must.lasted(PROMPT + (_DUE if self.lead <= 0 else 0)):
                 yield f"had to be deleted for {close} from {overdue}"
@@ -237,14 +243,16 @@ class _Member:
         for lending, close, binding in self.promises():
             end = max(close + self.terms.deadline - RESERVE, lending.deleted + MIN_DRAIN)
             draining = Spans([(end, lending.released)]) & binding & self.free - self.held - self.broken
-            if overdue := draining.lasted(_LOOK + PROMPT):
+            if overdue := draining.lasted(LOOK + PROMPT):
                 yield f"was still drained for {close} from {overdue}"
 
     # 2. A server has one Machine at a time, and none while it is taken back.
 
     def lent_against_owner(self):
         for lending in self.lendings:
-            if lending.created in (self.taken_back | self.others_stop(lending)).lasted(ROUNDING):
+            if lending.created in (self.taken_back | self.others_stop(lending) | self.bookings.due(lending)).lasted(
+                ROUNDING
+            ):
                 yield f"was created at {lending.created:.1f}, while its server was taken back"
 
     def not_given_back(self):
@@ -302,12 +310,11 @@ class _Member:
             self.counts["machines that were restored or moved"] += bool(self.arriving & _span(lending))
             taken_back = self.own["reclaim"] | self.others_stop(lending)
             # What no manager saw cannot have ended a grace period.
-            unwanted = gentle | taken_back | self.closing(ROUNDING) | ~self.attended
+            unwanted = gentle | taken_back | self.bookings.due(lending) | self.closing(ROUNDING) | ~self.attended
             due = unwanted.lasted(self.terms.grace - ROUNDING) | deadline | self.deleting
             may = (gentle | deadline | self.deleting) - self.held | taken_back
-            may = (may & due | self.own["emergency"] | self.others_stop(lending, _URGENT)) - self.frozen | self.own[
-                "kill"
-            ]
+            urgent = self.own["emergency"] | self.others_stop(lending, _URGENT) | self.bookings.due(lending, ROUNDING)
+            may = (may & due | urgent) - self.frozen | self.own["kill"]
             if lending.deleted < inf and lending.deleted not in may.lately(ROUNDING):
                 yield f"was deleted at {lending.deleted:.1f} without a cause, or too soon"
 
@@ -357,6 +364,7 @@ class _Member:
                 for _, close in self.terms.windows
                 if close > lending.created or lending.created in self.broken
             )
+            cut |= Spans((stop.begin - RESERVE, inf) for stop in self.bookings.before(lending, inf))
             limits = ((self.own["kill"], 0), (self.own["emergency"], _EMERGENCY_DRAIN), (cut, MIN_DRAIN))
             least = min([drain, *(seconds for cause, seconds in limits if cause & going)])
             if lending.released - lending.deleted < least - ROUNDING:

@@ -33,14 +33,21 @@ MUTANTS = {
     "gives no grace": ("back/lost", 4, ruled(grace=False)),
     "never freezes": ("order/created", 29, ruled(freezes=())),
     "ignores a reclaim": ("order/obeyed", 1, ignored(reclaimed=False)),
+    "ignores a booking": ("booking/kept", 3, ignored(booked=False)),
+    "sets no deadline for a booking": ("booking/announced", 3, (late, "_shown_deadline", lambda *_: None)),
     "never drains": ("order/drained", 3, (Handback, "cut_off", lambda terms, close, started, drain: started)),
 }
 
 
-@pytest.mark.contract("A6", "B11.7", "B11.8", "B15.2", "B15.3", "B16.1", "B16.3", "D11")
+@pytest.mark.contract("A6", "B11.7", "B11.8", "B13.5", "B15.2", "B15.3", "B16.1", "B16.3", "D11")
 @pytest.mark.parametrize("seed", sorted({seed for _, seed, _ in MUTANTS.values()}))
 def test_the_guarantees_hold_through_the_events_of_a_day(seed):
     LifeDay(seed).play()
+
+
+@pytest.mark.contract("A3")
+def test_a_new_leader_may_wait_for_a_silent_provider_before_a_hand_back_that_is_overdue():
+    LifeDay(70724, bookings=False).play()
 
 
 @pytest.mark.parametrize("name", MUTANTS)

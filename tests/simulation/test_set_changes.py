@@ -130,7 +130,13 @@ async def test_a_booking_outlasts_the_name_that_it_was_made_under(rig, change_of
     else:
         rig.delete()
         await rig.client.create(SETS, manifest([at("new", 1)], name="next"))
-    for seconds, expected in ((1800, {"new": 1}), (1800, {}), (3500, {}), (300, {"new": 1})):
+    for active, seconds, expected in (
+        (True, 1800, {"new": 1}),
+        (False, 1700, {}),
+        (True, 3600, {}),
+        (True, 300, {"new": 1}),
+    ):
+        rig.active(active)
         await asyncio.sleep(seconds)
         assert lent(rig) == expected
     assert list(members(rig)) == ["new"]
