@@ -12,6 +12,7 @@ from fivespot.api import names
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.lending.bookings import new_reclaim
 from fivespot.runtime import Key, Resource, merge_patch
+from fivespot.runtime.client import Propagation
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
 from fivespot.testing.clusterapi.workload import NODES
@@ -242,6 +243,15 @@ async def test_the_option_reaches_a_running_machine_and_leaves_nothing_behind(ma
     assert await managed.at("01:02") is None
     assert await managed.at("04:00") is None
     assert [method for _, method, _, _ in managed.writes] == ["POST", "PATCH", "PATCH"]
+
+
+async def test_a_machine_that_is_orphaned_is_not_set_to_zero(managed):
+    await managed.lend()
+    await managed.at("01:00")
+    managed.writes.clear()
+    found = await managed.client.get(SCHEDULED_MACHINES, Key("default", "a"))
+    await managed.client.delete(SCHEDULED_MACHINES, found.key, uid=found.head.uid, propagation=Propagation.ORPHAN)
+    assert (await managed.at("01:01"), managed.writes) == ((210, "04:40"), [])
 
 
 async def test_a_number_of_the_template_stays_without_the_option(managed):

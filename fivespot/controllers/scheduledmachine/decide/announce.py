@@ -18,7 +18,7 @@ from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
 from .down import grace_end, grace_period
 from .handback import SLACK, close_of
-from .plan import DeleteMachine, Plan, Want
+from .plan import DeleteMachine, DropFinalizer, Plan, Want
 
 _LABELS: Final = (names.LABEL_MINUTES_LEFT, names.LABEL_UNTIL)
 _LAST_SECOND: Final = datetime(9000, 1, 1, tzinfo=UTC).timestamp()
@@ -47,7 +47,11 @@ def announcement(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Announ
     if cluster.paused or machine.paused or cluster.exists is Known.UNKNOWN:
         # B6.2. Cluster API would not pass it on either.
         return Announcement()
-    if machine.deleting or DeleteMachine in map(type, plan.steps):
+    steps = set(map(type, plan.steps))
+    if DropFinalizer in steps:
+        # Nothing drains a Machine that is orphaned, and nobody would raise a 0 again.
+        return Announcement()
+    if machine.deleting or DeleteMachine in steps:
         if shown.get(names.LABEL_MINUTES_LEFT, "0") == "0":
             return Announcement()
         # A node that is not drained, or waits for a hook, is not cordoned.
