@@ -11,14 +11,14 @@ from fivespot.contract import EffectiveVerdict
 from fivespot.contract.countdown import countdown
 from fivespot.lending.bookings import next_return
 from fivespot.lending.cluster_api import Known, MachineView
-from fivespot.lending.controls import HOLD
+from fivespot.lending.controls import HOLD, Want
 from fivespot.lending.status import read_instant
 
 from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
 from .down import grace_end, grace_period
 from .handback import SLACK, close_of
-from .plan import DeleteMachine, DropFinalizer, Plan, Want
+from .plan import DeleteMachine, DropFinalizer, Plan
 
 _LABELS: Final = (names.LABEL_MINUTES_LEFT, names.LABEL_UNTIL)
 _LAST_SECOND: Final = datetime(9000, 1, 1, tzinfo=UTC).timestamp()
