@@ -9,6 +9,7 @@ from .decide.down import deletion_limit, grace_period
 from .decide.plan import Plan
 from .limits.policy_check import PolicyCheck
 from .limits.restrictions import Restrictions
+from .observe.booking import reported_booking
 from .observe.others import reported_others
 from .observe.protocols import Inputs, NamedKind, ObjectReader
 from .observe.snapshot import Answers, Snapshot
@@ -45,5 +46,6 @@ __all__ = [
     "read_spec",
     "read_stored_status",
     "replay",
+    "reported_booking",
     "reported_others",
 ]
