@@ -2,7 +2,8 @@
 
 The machine controller runs on a server in memory behind the transport, so the figures include neither sockets nor TLS;
 ``./dev bench machines`` has those. The baseline is the time that this server takes for the same requests. With
-``--count`` the benchmark counts runs and calls of fivespot's functions, which do not depend on the machine's load.
+``--count`` the benchmark counts runs and calls of fivespot's functions in virtual time, so that the machine's load has
+no part in them.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import os
 import sys
 import time
 from collections import Counter, defaultdict
+from datetime import UTC, datetime
 from pathlib import Path
 from types import FrameType
 from typing import Any
@@ -24,9 +26,10 @@ from fivespot.controllers.scheduledmachine.controller import build
 from fivespot.runtime import Cache, Client, EventRecorder, ManagerContext, Metrics, SystemClock, configure_logging
 from fivespot.runtime.cache import ReflectorSettings
 from fivespot.runtime.client import Request, Response
-from fivespot.runtime.clock import InlineOffload, system_random
+from fivespot.runtime.clock import InlineOffload, LoopClock, system_random
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.runtime.telemetry import EventLimits
+from fivespot.testing.virtual_time import run_virtual
 
 from ._report import Row, parser, report
 from ._scenes import NAMESPACES, fleet
@@ -149,7 +152,8 @@ class Bench:
                 self.server.put(path, f"{meta.get('namespace', '')}/{meta['name']}", body, "ADDED")
 
     async def measure(self, *, count: bool = False) -> list[Row]:
-        clock, rng = SystemClock(), system_random(1)
+        clock = LoopClock(datetime(2027, 1, 4, tzinfo=UTC)) if count else SystemClock()
+        rng = system_random(1)
         client, metrics = Client(self.server, clock=clock, rng=rng), Metrics(process=False)
         events = EventRecorder(
             client,
@@ -258,7 +262,8 @@ def main() -> None:
     given = options.parse_args()
     with Path(os.devnull).open("wb") as nowhere:
         configure_logging(stream=nowhere)
-        rows = asyncio.run(Bench(given.machines).measure(count=given.count))
+        run = run_virtual if given.count else asyncio.run
+        rows = run(Bench(given.machines).measure(count=given.count))
     report(given, f"{given.machines} machines in {NAMESPACES} namespaces flip; figures per machine", rows)
 
 
