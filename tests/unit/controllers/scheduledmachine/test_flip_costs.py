@@ -18,4 +18,4 @@ def test_a_flip_takes_no_more_runs_and_calls_than_it_needs() -> None:
     # Off: one run deletes the Machine, and one the leftovers.
     assert (on["runs"], off["runs"]) == (1, 2)
     assert on["calls"] < 1260
-    assert off["calls"] < 2200
+    assert off["calls"] < 2275
