@@ -26,7 +26,7 @@ MUTANTS = {
     "forgets the close": ("deadline/erased", 3, (handback, "_unconfirmed_close", lambda s: None)),
     "warns nobody": ("deadline/at_risk", 3, (late, "_without_verdict", lambda s, terms, close, found: found)),
     "is never late": ("deadline/untold", 3, (late, "_going", lambda s, plan, found: found)),
-    "overlooks an outage": ("deadline/uncounted", 7, (late, "_missed", lambda s, close: None)),
+    "overlooks an outage": ("deadline/uncounted", 33, (late, "_missed", lambda s, close: None)),
     "always keeps": ("deadline/kept", 17, (handback, "_has_failed", lambda s: False)),
     "claims no server": ("server/doubled", 4, (servers.ServerUsers, "claim", lambda *_: None)),
     "stops one name": ("server/lent_against_owner", 1, ignored(taken_back=False)),

@@ -106,7 +106,7 @@ def _follow_reclaims(snapshot: Snapshot, plan: Plan) -> Plan:
         snapshot.booking,
         snapshot.others.taken_back,
     )
-    changes = [other and other.until, *(at for each in own for at in (each.start, each.until))]
+    changes = [other.until if other else None, *(at for each in own for at in (each.start, each.until))]
     if booking is not None:
         changes += [snapshot.unwanted_for(booking), booking.start, booking.until]
     plan = waking(plan, min((at for at in changes if at is not None and at > snapshot.now), default=None))

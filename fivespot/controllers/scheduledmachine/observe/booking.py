@@ -33,7 +33,7 @@ class Booking(msgspec.Struct, frozen=True):
         return f"the server is {self.words} (on {names.KIND} {self.on})" if self.on else self.words
 
     def to_status(self) -> dict[str, str | None]:
-        until = self.until and rfc3339(self.until)
+        until = rfc3339(self.until) if self.until else None
         return {"bookedFrom": rfc3339(self.start), "bookedUntil": until, "bookedOn": self.on or None}
 
 
