@@ -101,11 +101,8 @@ def _want(snapshot: Snapshot, verdict: EffectiveVerdict) -> Want:
 
 def _follow_reclaims(snapshot: Snapshot, plan: Plan) -> Plan:
     """B13.4, B13.5: wake when a reclaim or the hand-back for one begins or ends, and report a malformed one."""
-    own, booking, other = (
-        list_reclaims(snapshot.head.annotations, snapshot.now),
-        snapshot.booking,
-        snapshot.others.taken_back,
-    )
+    own = list_reclaims(snapshot.head.annotations, snapshot.now)
+    booking, other = snapshot.booking, snapshot.others.taken_back
     changes = [other.until if other else None, *(at for each in own for at in (each.start, each.until))]
     if booking is not None:
         changes += [snapshot.unwanted_for(booking), booking.start, booking.until]

@@ -217,7 +217,8 @@ def test_a_machine_that_is_not_launchable_says_so_although_it_is_as_wanted(told:
 
 def test_lateness_and_a_reclaim_get_one_line_each_and_stay_in_the_row(told: Told) -> None:
     annotations = {ANNOTATION_RECLAIM: '{"by":"ops","until":"2026-11-23T17:00:00Z","reason":"disk"}'}
-    reclaimed = {"type": "Scheduled", "status": "False", "reason": "Reclaimed"}
+    words = "reclaimed by ops until 2026-11-23T17:00:00Z: disk"
+    reclaimed = {"type": "Scheduled", "status": "False", "reason": "Reclaimed", "message": words}
     late = {"type": "Late", "status": "True", "reason": "HandbackOverdue", "message": "not gone"}
     headlines = []
     for reported in ([reclaimed], [reclaimed, late], [reclaimed, late]):
