@@ -101,6 +101,7 @@ class ManagerOptions(ProcessSettings):
     ui: bool = False
     ui_port: int = 8443
     ui_cert_dir: str = ""
+    ui_actions: bool = False
     event_loop: EventLoop
 
     @classmethod
@@ -158,6 +159,10 @@ def _check_together(given: Mapping[str, Any], chosen: Sequence[str]) -> None:
                 raise ConfigError(f"--{flag}-namespaces: {name} is not watched; add it to --namespaces")
     if given["ui_cert_dir"] and not given["ui"]:
         raise ConfigError("--ui-cert-dir has no effect without --ui")
+    if given["ui_actions"] and not given["ui"]:
+        raise ConfigError("--ui-actions has no effect without --ui")
+    if given["ui_actions"] and given["dry_run"]:
+        raise ConfigError("--ui-actions writes reclaims, and --dry-run writes nothing; leave one out")
     if (given["workload_servers"] or given["kata_namespaces"]) and not given["workload_namespaces"]:
         raise ConfigError("--workload-servers and --kata-namespaces have no effect without --workload-namespaces")
     if given["workload_namespaces"] and MACHINE_CONTROLLER not in chosen:

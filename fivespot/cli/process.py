@@ -145,7 +145,7 @@ def assemble(
     if options.ui:
         from .ui.runnable import add_ui  # noqa: PLC0415 - the web UI is optional, and takes more than 1 MiB
 
-        add_ui(manager, options)
+        add_ui(manager, options, connection)
     return manager
 
 

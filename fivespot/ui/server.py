@@ -19,6 +19,7 @@ from fivespot.runtime.manager.listener import Listener
 from fivespot.runtime.manager.runnable_group import leaf_error
 from fivespot.runtime.manager.serving_certificate import ServingCertificate
 
+from .actions import ActAs, Actions
 from .assets import GZIP_HEADERS, HEADERS, Assets, accepts_gzip
 from .cached_inputs import CachedInputs
 from .definitions import Definitions
@@ -47,6 +48,7 @@ class UiSettings(msgspec.Struct, frozen=True, kw_only=True):
     :param speed: the most seconds that pass on the loop's clock in a real one.
     :param tick: waits between two updates of a stream, for about a quarter of a real second.
     :param metrics: gets the duration of each request.
+    :param act_as: lets owners change reclaims; None keeps the page read-only.
     """
 
     address: str = "127.0.0.1"
@@ -60,10 +62,11 @@ class UiSettings(msgspec.Struct, frozen=True, kw_only=True):
     speed: float = 1.0
     tick: Callable[[], Awaitable[object]] = partial(asyncio.sleep, 0.25)
     metrics: Metrics | None = None
+    act_as: ActAs | None = None
 
 
 class WebUi:
-    """Serves the page over a running cache. It changes nothing in the cluster."""
+    """Serves the page over a running cache. It changes nothing in the cluster with its own rights."""
 
     def __init__(self, cache: Cache, client: Client, offload: Offload, viewers: Viewers, settings: UiSettings) -> None:
         self._cache = cache
@@ -72,6 +75,7 @@ class WebUi:
         self._viewers = viewers
         self._settings = settings
         self._assets = Assets()
+        self._actions = Actions(viewers, settings.act_as, settings.speed)
         self._feed = Feed()
         self._streams: Counter[str] = Counter()
         definitions = Definitions(cache, client, discover=settings.discover)
@@ -98,12 +102,11 @@ class WebUi:
     async def open_stream(self, request: web.Request) -> Callable[[Send], Awaitable[None]]:
         """Admit a request for ``/stream`` while :meth:`run` runs; returns the function that sends its updates.
 
-        Only the stream carries data, so only it needs a token.
-
         :raises Denied: the viewer may see nothing, or has too many pages open.
         """
         detail = MachineDetail(self._cache, self._client, self._inputs)
-        stream = ViewerStream(request, self._viewers, self._feed, self._sources, detail, self._client.clock)
+        clock, actions = self._client.clock, self._settings.act_as is not None
+        stream = ViewerStream(request, self._viewers, self._feed, self._sources, detail, clock, actions=actions)
         viewer, _ = await stream.authorize()
         if self._streams.total() >= STREAMS or self._streams[viewer.name] >= STREAMS_PER_VIEWER:
             raise Denied(429, "too many pages are open")
@@ -113,8 +116,7 @@ class WebUi:
         try:
             stream = await self.open_stream(request)
         except Denied as denied:
-            challenge = {"WWW-Authenticate": "Bearer"} if denied.status == 401 else {}
-            return web.Response(status=denied.status, text=f"{denied}\n", headers=HEADERS | challenge)
+            return _refusal(denied)
         response = web.StreamResponse(headers=GZIP_HEADERS if accepts_gzip(request) else HEADERS)
         response.content_type = "application/x-ndjson"
         await response.prepare(request)
@@ -127,6 +129,13 @@ class WebUi:
         if request.method != "HEAD":
             await stream(send)
         return response
+
+    async def _respond_to_action(self, request: web.Request) -> web.Response:
+        try:
+            await self._actions.carry_out(request)
+        except Denied as denied:
+            return _refusal(denied)
+        return web.Response(status=204, headers=HEADERS)
 
     async def _stream(self, name: str, stream: ViewerStream, send: Send) -> None:
         self._streams[name] += 1
@@ -143,7 +152,11 @@ class WebUi:
         if certificate is not None:
             await self._offload.run(certificate.load)
         tls = (lambda: certificate.context) if certificate is not None else None
-        routes = [web.get("/stream", self._respond_with_stream), web.get("/{file:.*}", self._assets.respond)]
+        routes = [
+            web.get("/stream", self._respond_with_stream),
+            web.post("/reclaims", self._respond_to_action),
+            web.get("/{file:.*}", self._assets.respond),
+        ]
         async with Listener(routes, what="ui", tls=tls, speed=settings.speed, metrics=settings.metrics) as listener:
             try:
                 port = listener.listen(settings.address, settings.port)
@@ -159,3 +172,8 @@ class WebUi:
                     self._inputs.release()
                 if certificate is not None:
                     await self._offload.run(certificate.refresh)
+
+
+def _refusal(denied: Denied) -> web.Response:
+    challenge = {"WWW-Authenticate": "Bearer"} if denied.status == 401 else {}
+    return web.Response(status=denied.status, text=f"{denied}\n", headers=HEADERS | challenge)

@@ -76,7 +76,7 @@ class Sources:
             self._feed.remove(lending_id(kind, change.key))
         else:
             scope = Scope(change.head.namespace, share(kind.resource.qualified))
-            self._feed.put(scope, lending_row(change.object, kind), self._now())
+            self._feed.put(scope, lending_row(change.object, kind, self._clock.now()), self._now())
 
     def _machines_synced(self) -> None:
         self.synced = True

@@ -47,7 +47,10 @@ class _Cursor(NamedTuple):
 
 
 class ViewerStream:
-    """Answers one request for ``/stream?cursor=CURSOR&machine=NAMESPACE/NAME``; both parameters are optional."""
+    """Answers one request for ``/stream?cursor=CURSOR&machine=NAMESPACE/NAME``; both parameters are optional.
+
+    :param actions: owners can change reclaims.
+    """
 
     def __init__(
         self,
@@ -57,7 +60,10 @@ class ViewerStream:
         sources: Sources,
         detail: MachineDetail,
         clock: Clock,
+        *,
+        actions: bool,
     ) -> None:
+        self._actions = actions
         self._authorization = request.headers.get("authorization", "")
         self._viewers = viewers
         self._feed = feed
@@ -121,6 +127,7 @@ class ViewerStream:
             "now": round(now, 1),
             "synced": self._sources.synced,
             "identity": viewer.name,
+            "viewer": {"user": viewer.user, "groups": viewer.groups, "actions": self._actions},
             "signedIn": viewer.reviewed,
             "notices": list(self._sources.notices()),
             "gaps": list(self._sources.gaps),

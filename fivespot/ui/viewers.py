@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import secrets
 from collections import OrderedDict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from typing import Any, Final, Protocol
 
@@ -32,12 +32,17 @@ class Denied(Exception):
 
 
 class Viewer:
-    """An authenticated viewer who may see whatever the process can read."""
+    """An authenticated viewer who may see whatever the process can read.
+
+    :param user: with ``groups``, who they are to ``spec.owners``; "" owns nothing.
+    """
 
     reviewed = False
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, user: str = "", groups: Sequence[str] = ()) -> None:
         self.name = name
+        self.user = user
+        self.groups = tuple(groups)
         self._asked: frozenset[Scope] | None = None
         self._granted: frozenset[Scope] = frozenset()
 
@@ -79,11 +84,12 @@ class TokenViewers:
     site that rebinds its name to it.
 
     :param name: shown in the page's header.
+    :param user: the owner whom they stand for, if any.
     """
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, user: str = "") -> None:
         self.token = secrets.token_urlsafe(16)
-        self._viewer = Viewer(name)
+        self._viewer = Viewer(name, user)
 
     def address(self, port: int) -> str:
         """Return the address that signs its visitor in. Browsers do not send the fragment to any server."""
@@ -125,7 +131,7 @@ class _ReviewedViewer(Viewer):
     reviewed = True
 
     def __init__(self, user: Mapping[str, Any], reviews: AccessReview, turns: asyncio.Semaphore) -> None:
-        super().__init__(user["username"])
+        super().__init__(user["username"], user["username"], user.get("groups") or ())
         self._user = user
         self._reviews = reviews
         self._turns = turns

@@ -168,9 +168,11 @@ monitoring:
   # Labels by which Prometheus and Grafana select the three.
   labels: {}
 
-# The read-only web page, over TLS. Viewers see the namespaces in which they may list ScheduledMachines.
+# The web page, over TLS. Viewers see the namespaces in which they may list ScheduledMachines.
 ui:
   enabled: false
+  # Owners can take their servers back and book them on the page, with their own token.
+  actions: false
   port: 8443
   # A Secret with tls.crt and tls.key. Empty: a self-signed certificate.
   certSecret: ""

@@ -23,6 +23,11 @@ def row(page: Page, name: str) -> Locator:
     return page.locator(f'.row[data-id$="/{name}"]')
 
 
+def server(page: Page, name: str) -> Locator:
+    """The card of a server on the owner's page."""
+    return page.locator(f'.server[data-id$="/{name}"]')
+
+
 def expect_at(page: Page, name: str, instant: datetime, text: str) -> None:
     """Point at an instant of a row until the tooltip has the text."""
     address = f"?zoom=1d&from={int(instant.timestamp()) - _DAY // 2}"

@@ -31,6 +31,7 @@ class Site:
         self.client = system.cluster.client
         self.viewers = TokenViewers("management-eu")
         self.port = 0
+        self._skipping = asyncio.Lock()
 
     def call(self, work: Callable[..., Awaitable[T]], *arguments: Any) -> T:
         return self._portal.call(work, *arguments)
@@ -44,13 +45,20 @@ class Site:
             assert isinstance(loop, PacedLoop)
             seconds = (instant - self.client.clock.now()).total_seconds()
             loop.skip(seconds)
-            await (meanwhile(self.system) if meanwhile is not None else asyncio.sleep(seconds))
+            async with self._skipping:
+                await (meanwhile(self.system) if meanwhile is not None else asyncio.sleep(seconds))
 
         self.call(skip)
 
-    def start_ui(self, viewers: Viewers | None = None) -> None:
+    async def _tick(self) -> None:
+        """Pace the streams. An open page would otherwise be updated four times for each second that is skipped."""
+        async with self._skipping:
+            pass
+        await asyncio.sleep(0.25)
+
+    def start_ui(self, viewers: Viewers | None = None, **settings: Any) -> None:
         """Start a server that knows nothing of the one before, on the same port."""
-        server = served(self.system.cluster, viewers or self.viewers, port=self.port)
+        server = served(self.system.cluster, viewers or self.viewers, port=self.port, tick=self._tick, **settings)
         _, self.port = self._server.enter_context(self.entered(server))
 
     def stop_ui(self) -> None:

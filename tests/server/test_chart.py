@@ -326,6 +326,7 @@ def test_the_quota_counts_every_kind() -> None:
         ({"providers": ["manual"]}, "providers: manual is not one of .*manualschedule"),
         ({"namespaces": ["a"], "metrics": {"secure": True}}, "metrics.secure: .* cluster-wide"),
         ({"namespaces": ["a"], "ui": {"enabled": True}}, "ui.enabled: .* cluster-wide"),
+        ({"ui": {"actions": True}}, "ui.actions: .* ui.enabled"),
         ({"namespaces": ["a"], "calendarNamespaces": ["b"]}, "calendarNamespaces: b is not watched"),
         ({"providers": ["manualschedule"], "calendarNamespaces": ["b"]}, "calendarNamespaces: .* does not run"),
         (

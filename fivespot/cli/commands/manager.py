@@ -204,7 +204,12 @@ def _log_format() -> Literal["json", "text"]:
     show_default=False,
     help="Directory with tls.crt and tls.key for that; default a self-signed certificate.",
 )
-@click.option("--ui", is_flag=True, help="Serve the read-only web UI over TLS; viewers sign in with their own token.")
+@click.option("--ui", is_flag=True, help="Serve the web UI over TLS; viewers sign in with their own token.")
+@click.option(
+    "--ui-actions",
+    is_flag=True,
+    help="Let owners take their servers back and book them in the web UI, with their own token.",
+)
 @click.option("--ui-port", type=click.IntRange(0, 65535), default=8443, metavar="PORT", help="0 chooses a free port.")
 @click.option(
     "--ui-cert-dir",

@@ -25,6 +25,8 @@ STAND_INS: Final = KindFamily(
     "SimulatedK0s", bootstrap_kind="K0sWorkerConfig", machine_kind="RemoteMachine", more_versions=("v1beta2",)
 )
 """Simulated kinds under the names of k0smotron's, so that the manifests of the documentation work in the demo."""
+OWNER: Final = "you"
+"""The user whom the web UI takes its viewer for. They own the two servers of the set."""
 ZONE: Final = "Europe/Berlin"
 START_OF_DAY: Final = timedelta(hours=7, minutes=50)
 """Start of the demo, on a Monday in :data:`ZONE`: ten real seconds before the office opens, at the default speed."""
@@ -65,7 +67,9 @@ class OperatorAction:
 
 def bodies() -> list[tuple[Resource, Json]]:
     """Build three schedules, a capacity, and six machines; two are a set that must be gone when New York closes."""
-    _, pricing = _machine("", MARKET, "new-york", grace="10m", seconds=120, handback={"deadline": "0s"})
+    _, pricing = _machine(
+        "", MARKET, "new-york", grace="10m", seconds=120, handback={"deadline": "0s"}, owners={"users": [OWNER]}
+    )
     hosts = [{"name": "pricing-1"}, {"name": "pricing-2", "infrastructure": {"createAfterSeconds": 150}}]
     return [
         _body(

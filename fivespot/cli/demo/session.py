@@ -9,7 +9,7 @@ import sysconfig
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from contextlib import AsyncExitStack, ExitStack, contextmanager, suppress
+from contextlib import AsyncExitStack, ExitStack, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from datetime import date, timedelta
 from functools import partial
@@ -43,7 +43,7 @@ from fivespot.ui import TokenViewers, UiSettings, WebUi
 
 from .controls import Controls
 from .pool import build_pools, pool_definition
-from .sample import NAMESPACE, STAND_INS, START_OF_DAY, ZONE, bodies
+from .sample import NAMESPACE, OWNER, STAND_INS, START_OF_DAY, ZONE, bodies
 from .tour import FIRST_MACHINE, Tour
 
 FAREWELL: Final = (
@@ -144,8 +144,10 @@ def _monday(today: date) -> date:
 
 async def _serve_page(manager: RunningManager, frames: asyncio.Event) -> str:
     """Have the manager serve the web UI, with an update for each frame; return its address."""
-    context, viewers = manager.manager.context, TokenViewers("demo")
-    page = WebUi(context.cache, context.client, context.offload, viewers, UiSettings(speed=_FASTEST, tick=frames.wait))
+    context, viewers = manager.manager.context, TokenViewers("demo", OWNER)
+    # The embedded server knows no users, so the owner writes with the client at hand.
+    settings = UiSettings(speed=_FASTEST, tick=frames.wait, act_as=lambda *_: nullcontext(context.ungated_client))
+    page = WebUi(context.cache, context.client, context.offload, viewers, settings)
     port: asyncio.Future[int] = asyncio.Future()
     manager.manager.add_runnable("web ui", partial(page.run, port.set_result))
     return viewers.address(await port)

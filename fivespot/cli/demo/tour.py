@@ -60,6 +60,7 @@ STOPS: Final = (
         'fivespot hold web-1 --until 23:00 --reason "heap dump"',
         lambda board: any(row.paused for row in board.machines.values()),
     ),
+    TourStop("You own pricing-1. Open the address above in a browser, choose My servers, and take it back."),
     TourStop("Press space to skip through the day. kubectl works too, and so does:", "fivespot tree"),
 )
 

@@ -152,6 +152,19 @@ class Credentials:
             self._last_forced = now
             return await self._try_reload()
 
+    def with_authorization(self, authorization: str) -> Credentials:
+        """Return credentials for the same server with another header and no impersonation.
+
+        A client certificate stays, and the API server prefers it. A server without TLS gets no header.
+        """
+
+        async def load(now: datetime) -> Access:
+            access = await self.current()
+            sent = authorization if access.tls is not None else ""
+            return replace(access, authorization=sent, impersonation=(), expires=None, files=())
+
+        return Credentials(load, clock=self._clock, offload=self._offload)
+
     async def close(self) -> None:
         """End a load that is under way, without waiting for a plugin or identity provider."""
         self._closed = True

@@ -60,6 +60,7 @@ class HttpTransport:
 
     def __init__(self, credentials: Credentials, *, user_agent: str, compress: bool = False) -> None:
         self._credentials = credentials
+        self._user_agent = user_agent
         encoding = "gzip" if compress else "identity"
         self._common = f"User-Agent: {_header_value(user_agent)}\r\nAccept-Encoding: {encoding}\r\n"
         self._pool = Pool()
@@ -68,6 +69,10 @@ class HttpTransport:
         self._slow_until = 0.0
         self._probe_lock = asyncio.Lock()
         self._prepared: tuple[Access, Route, str, str] | None = None
+
+    def with_authorization(self, authorization: str) -> HttpTransport:
+        """Return a transport with connections of its own; see :meth:`Credentials.with_authorization`."""
+        return HttpTransport(self._credentials.with_authorization(authorization), user_agent=self._user_agent)
 
     async def request(self, request: Request) -> Response:
         try:

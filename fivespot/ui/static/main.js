@@ -3,8 +3,10 @@
 import { $, dot, h, patch, sentence } from "./dom.js";
 import { fleetTable, summary } from "./fleet.js";
 import { assess, compare, filtered, link } from "./model.js";
+import { clearOwner, renderOwner } from "./owner.js";
 import { panel } from "./panel.js";
 import { FILTERS, href, navigate, panelHref, period, route, ZOOMS } from "./route.js";
+import { owns } from "./standing.js";
 import { Stream } from "./stream.js";
 import { LOCAL_ZONE, zoneOf } from "./time.js";
 import { clearTimeline, renderTimeline } from "./timeline.js";
@@ -19,6 +21,7 @@ const stream = new Stream(() => {
 let schedules = null;
 let followed;
 let frame = 0;
+let arrived = false;
 
 function invalidate() {
   frame ||= requestAnimationFrame(() => {
@@ -38,7 +41,9 @@ function render() {
   const { head, state } = stream;
   const loaded = Boolean(head?.synced);
   const [tone, label] = CONNECTION[state] ?? [];
-  const notices = [...(head?.notices ?? [])];
+  // An owner needs to know only whether their servers are still being watched.
+  const cut = head?.gaps.at(-1)?.[1] === null ? ["The cluster does not answer, so this may be out of date."] : [];
+  const notices = route().view === "mine" ? cut : [...(head?.notices ?? [])];
   if (state === "reconnecting") {
     notices.unshift(
       `${stream.message || "the server cannot be reached"}. ${loaded ? "This is the last known state." : ""}`,
@@ -54,21 +59,43 @@ function render() {
   $("sign-in").hidden = state !== "refused";
   $("sign-out").hidden = !head?.signedIn || !sessionStorage.getItem("token");
   $("loading").hidden = loaded || state === "refused";
-  $("app").hidden = $("zone").hidden = !loaded;
-  if (loaded) return renderFleet();
-  clearTimeline();
-  $("panel").close();
-  for (const id of ["summary", "fleet", "panel", "namespace", "cluster", "zone", "count", "clock"]) patch($(id));
+  if (loaded) return renderSide(head);
+  for (const id of ["app", "owner", "zone", "side"]) $(id).hidden = true;
+  clearOwner();
+  clearFleet();
+  patch($("clock"));
 }
 
-function renderFleet() {
-  const chosen = route();
-  const view = { now: stream.head.now, zone: zoneOf(chosen.zone || LOCAL_ZONE), gaps: stream.head.gaps };
+function clearFleet() {
+  clearTimeline();
+  $("panel").close();
+  for (const id of ["summary", "fleet", "panel", "namespace", "cluster", "zone", "count"]) patch($(id));
+}
+
+/** Show the viewer's own servers or the whole fleet. An owner who signs in arrives at their servers. */
+function renderSide({ now, gaps, viewer, signedIn }) {
   schedules ??= link(stream.rows);
-  assess(schedules, view.now);
+  assess(schedules, now);
+  const own = schedules.flatMap(({ machines }) => machines.filter((machine) => owns(viewer, machine)));
+  if (!arrived && signedIn && own.length && !location.search) navigate("?view=mine", { replace: true });
+  arrived = true;
+  const chosen = route();
+  const view = { now, zone: zoneOf(chosen.zone || LOCAL_ZONE), gaps };
+  const mine = chosen.view === "mine";
+  $("app").hidden = $("zone").hidden = mine;
+  $("owner").hidden = !mine;
+  $("side").hidden = !mine && !own.length;
+  $("side").setAttribute("href", href({ view: mine ? "timeline" : "mine" }));
+  patch($("side"), mine ? "All servers" : "My servers");
+  patch($("clock"), view.zone.full(now));
+  (mine ? clearFleet : clearOwner)();
+  if (mine) renderOwner(own, viewer, view);
+  else renderFleet(chosen, view);
+}
+
+function renderFleet(chosen, view) {
   const groups = filtered(schedules, chosen);
   const shown = period(chosen, view.now);
-  patch($("clock"), view.zone.full(view.now));
   patch($("summary"), summary(filtered(schedules, { ...chosen, phase: "", problem: "" }), chosen, view));
   renderToolbar(chosen, shown, view);
 
@@ -180,8 +207,8 @@ addEventListener("click", (event) => {
   } else if (target === $("panel") || target.dataset.close) navigate(panelHref());
   else if (target.dataset.copy) copy(target);
 });
-addEventListener("input", ({ target: { name, value } }) => {
-  if (name) navigate(href({ [name]: value }), { replace: name === "q" });
+addEventListener("input", ({ target: { name, value, form } }) => {
+  if (name && !form) navigate(href({ [name]: value }), { replace: name === "q" });
 });
 addEventListener("keydown", (event) => {
   if (event.key !== "/" || event.target.matches("input, select")) return;

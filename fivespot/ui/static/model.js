@@ -41,7 +41,7 @@ export const compare = new Intl.Collator("en", { numeric: true }).compare;
 export const isActive = (schedule) => schedule.state === "active" || schedule.state === "forced-on";
 export const hasVerdict = (schedule) => schedule.state !== "unresolved" && schedule.state !== "unknown";
 export const isLendable = (row) => row.type === "machine" || row.type === "capacity";
-export const isReclaimed = (machine) => machine.cause === "Reclaimed" && !machine.paused;
+export const isReclaimed = (machine) => ["Reclaimed", "Booked"].includes(machine.cause) && !machine.paused;
 export const followsSchedule = (machine) => !machine.cause && !machine.held && hasVerdict(machine.parent);
 export const canStart = (machine) => !machine.disabled && !problemOf(machine, "unlaunchable");
 
@@ -118,18 +118,34 @@ function goneUntil({ handback, handback_start: start, handback_close: close }, n
   return handback && close + handback[0] <= start && start <= now && now < close ? close : null;
 }
 
-/** The coming windows that a reclaim or a hand-back under way leaves to a machine; `used` unless one is too short. */
+/** The reclaims that are in force or booked, in the order of their starts. One that has no start is in force. */
+export const reclaimsAhead = ({ reclaims = [] }, now) =>
+  reclaims.filter(({ until }) => !(until <= now)).sort((a, b) => (a.start ?? now) - (b.start ?? now));
+
+/** The parts of the coming windows that reclaims or a hand-back under way leave; `used` unless one is too short. */
 export function lendings(machine, windows, end, now) {
   const reclaimed = machine.reclaim ? reclaimEnd(machine, windows, now) : -Infinity;
   const earliest = Math.max(reclaimed, goneUntil(machine, now) ?? -Infinity);
+  const reclaims = reclaimsAhead(machine, now);
   return windows
     .filter(([, to]) => to > Math.max(now, earliest))
-    .map(([opens, close]) => {
-      const start = Math.max(opens, earliest);
+    .flatMap(([opens, close]) => {
       const down = close < end || close === machine.parent.next ? shutdown(machine, close) : null;
+      const found = [];
+      let start = Math.max(opens, earliest);
+      for (const { start: booked = now, until = Infinity } of reclaims) {
+        const unwanted = booked - (machine.booking_lead ?? 0);
+        if (unwanted >= (down?.unwanted ?? close)) break;
+        if (unwanted > Math.max(start, now)) {
+          found.push({ start, close: booked, down: { unwanted, drain: unwanted, gone: booked }, used: true });
+        }
+        start = Math.max(start, until);
+      }
+      if (start >= close) return found;
       // The outlook cuts off the opening of the present window, but status has a close only if a machine was lent.
       const due = start <= now && down?.unwanted <= now;
-      return { start, close, down, used: due ? Boolean(machine.handback_close) : !down || start < down.unwanted };
+      const used = due ? Boolean(machine.handback_close) : !down || start < down.unwanted;
+      return [...found, { start, close, down, used }];
     });
 }
 
@@ -144,6 +160,7 @@ function machineChange(machine, schedule, now) {
 
 function scheduledChange(machine, { change, outlook }, now) {
   if (!followsSchedule(machine) && !(isReclaimed(machine) && outlook)) return null;
+  if (reclaimsAhead(machine, now).length) return changeWithReclaims(machine, outlook, now);
   if (!machine.handback && !machine.reclaim) return change;
   const away = machine.reclaim || goneUntil(machine, now);
   const stops = !away && change && !change.up && shutdown(machine, change.at).unwanted;
@@ -151,6 +168,16 @@ function scheduledChange(machine, { change, outlook }, now) {
   if (!outlook?.end) return change?.up ? change : null;
   const next = lendings(machine, outlook.windows, outlook.end, now).find(({ start, used }) => used && start > now);
   return next ? { at: next.start, up: true } : null;
+}
+
+function changeWithReclaims(machine, outlook, now) {
+  const edges = lendings(machine, outlook?.windows ?? [], outlook?.end, now)
+    .filter(({ used }) => used)
+    .flatMap(({ start, down }) => [
+      { at: start, up: true },
+      { at: down?.unwanted, up: false },
+    ]);
+  return edges.find(({ at }) => at > now) ?? null;
 }
 
 /** The schedules and machines that pass the filters, as [{schedule, machines}]: trouble first, the unused last. */

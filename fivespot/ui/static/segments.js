@@ -1,6 +1,6 @@
 // Turns a row into the segments of its timeline: {start, end, look, label, planned}. Later ones lie on top. Pure.
 
-import { canStart, followsSchedule, hasVerdict, isActive, isReclaimed, LABELS, lendings, reclaimEnd } from "./model.js";
+import { canStart, followsSchedule, hasVerdict, isActive, isReclaimed, LABELS, lendings, reclaimEnd, reclaimsAhead } from "./model.js";
 import { recorded } from "./past.js";
 
 const HANDBACK = "Drain and removal, until the deadline";
@@ -61,7 +61,10 @@ function machineFuture(machine, now) {
   const possible = ({ start }) => canStart(machine) || (start <= now && !machine.back);
   const all = follows ? lendings(machine, windows, end, now).filter(possible) : [];
   const coming = all.filter(({ used }) => used);
-  const found = reclaimed ? [segment(now, reclaimEnd(machine, windows, now), "down", LABELS.reclaimed)] : [];
+  const found = machine.reclaim ? [segment(now, reclaimEnd(machine, windows, now), "down", LABELS.reclaimed)] : [];
+  for (const { start, until = Infinity, by } of reclaimsAhead(machine, now)) {
+    if (start) found.push(segment(start, until, "forced-off", by ? `Booked by ${by}` : "Booked"));
+  }
   const gone = machine.handback_deadline;
   if (state === "grace") {
     const reopens = coming.find(({ start }) => start > now)?.start;

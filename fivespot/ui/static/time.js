@@ -8,6 +8,7 @@ export const LOCAL_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 const QUARTER = 15 * MINUTE;
 /** An instant in UTC. Before it there may be the same in the schedule's zone, and a remark. */
 const INSTANT = /(?:\w{3} \d{4}-\d\d-\d\d \d\d:\d\d [\w/+-]+( \([^)]*\))? = )?(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ)/g;
+const LONG_DATE = new Intl.DateTimeFormat("en-GB", { timeZone: "UTC", weekday: "long", day: "numeric", month: "long" });
 const zones = new Map();
 
 class Zone {
@@ -54,6 +55,24 @@ class Zone {
     const days = Math.abs(this.dayNumber(at) - this.dayNumber(now));
     if (days > 180) return `${day} ${month} ${year}`;
     return days === 0 ? time : days < 7 ? `${weekday} ${time}` : `${day} ${month} ${time}`;
+  }
+
+  longDate(at) {
+    return LONG_DATE.format((at + this.offset(at)) * 1000).replace(",", "");
+  }
+
+  /**
+   * An instant as people say it: "07:00 tomorrow", "the end of Thursday".
+   * @param as "start" names midnight by the day that it begins; "at" does too, and adds that word.
+   */
+  plainly(at, now, as) {
+    const { time } = this.parts(at);
+    const named = time === "00:00" && !as ? at - 1 : at;
+    const days = this.dayNumber(named) - this.dayNumber(now);
+    const near = ["yesterday", "today", "tomorrow"][days + 1];
+    const day = near ?? (days > 0 && days < 7 ? this.longDate(named).split(" ")[0] : this.longDate(named));
+    const words = days === 0 && at <= now ? time : `${time} ${near ? "" : "on "}${day}`;
+    return `${as === "at" ? "at " : ""}${time === "00:00" ? `the ${as ? "start" : "end"} of ${day}` : words}`;
   }
 
   /** A message with its instants, which controllers write in UTC or in two zones, as times of this zone. */

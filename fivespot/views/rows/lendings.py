@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from dataclasses import replace
 from datetime import UTC, datetime
 from functools import lru_cache, partial
 from typing import Any, Final, Literal
@@ -10,18 +11,20 @@ from typing import Any, Final, Literal
 import msgspec
 
 from fivespot.api import ConditionType, names
-from fivespot.contract.reclaim import Reclaim, read_reclaim
+from fivespot.contract.reclaim import Reclaim, reclaim_in_force
 from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace
 from fivespot.forecast.lending import ShutdownTerms
+from fivespot.lending.bookings import MAX_RECLAIMS, booking_terms, list_reclaims
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.health import Code, Health, State, health_of
 from fivespot.lending.kinds import MACHINES, Children, LendableKind
+from fivespot.lending.owners import owners_of
 from fivespot.lending.status import Status, read_instant
 from fivespot.runtime import Key, Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import share
 
-from .model import CapacityRow, MachineRow, RowProblem, stamp, text
+from .model import CapacityRow, MachineRow, RowProblem, RowReclaim, seconds, stamp, text
 from .past import past
 
 _OUTRANK_SCHEDULE: Final = frozenset(want for want, cause in CAUSES.items() if not cause.by_schedule)
@@ -42,6 +45,7 @@ class _Spec(msgspec.Struct, rename="camel"):
     graceful_shutdown_timeout: Any = None
     node_drain_timeout: Any = None
     handback: Any = None
+    owners: Any = None
 
 
 class _Body(msgspec.Struct):
@@ -57,8 +61,11 @@ def lending_id(kind: LendableKind, key: Key) -> str:
     return f"{key.namespace}/{kind.label(key.name)}"
 
 
-def lending_row(obj: Object, kind: LendableKind = MACHINES) -> MachineRow:
-    """Read an object of a kind that has no members. Never raises for what the object holds."""
+def lending_row(obj: Object, kind: LendableKind = MACHINES, now: datetime = _ANY_CLOSE) -> MachineRow:
+    """Read an object of a kind that has no members. Never raises for what the object holds.
+
+    :param now: reclaims that are over by then are left out.
+    """
     try:
         body = obj.decode_as(_body, truncate=True)
     except ProtocolError:
@@ -72,11 +79,15 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES) -> MachineRow:
     state: Any = "error" if failed else health.state.value
     reported = health.state is not State.UNKNOWN or bool(health.problems)
     since = read_instant(head.creation_timestamp) if not reported else None if failed else _since(status, health)
-    reclaim = read_reclaim(head.annotations) if status.decided_by == Want.RECLAIMED else None
+    reclaim = reclaim_in_force(head.annotations, now) if status.decided_by == Want.RECLAIMED else None
     # A machine that is taken away in the middle of a window does not go for that window's close.
-    times = Status(None) if cause and status.in_schedule else status
+    times = Status(None) if cause and status.in_schedule and not _goes_for_booking(status) else status
     reference = spec.schedule if isinstance(spec.schedule, dict) else {}
-    row = _machine(spec, status) if kind.children is Children.MACHINE else _capacity(kind, status)
+    row = (
+        _machine(spec, status, _reclaims(head.annotations, status, now))
+        if kind.children is Children.MACHINE
+        else _capacity(kind, status)
+    )
     quiet = state in (State.UP, State.DOWN) and kind.children is Children.MACHINE
     return row(
         id=lending_id(kind, obj.key),
@@ -118,7 +129,7 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES) -> MachineRow:
     )
 
 
-def _machine(spec: _Spec, status: Status) -> Callable[..., MachineRow]:
+def _machine(spec: _Spec, status: Status, reclaims: tuple[RowReclaim, ...]) -> Callable[..., MachineRow]:
     terms = ShutdownTerms(
         read_duration(spec.graceful_shutdown_timeout),
         read_duration(spec.node_drain_timeout),
@@ -130,7 +141,23 @@ def _machine(spec: _Spec, status: Status) -> Callable[..., MachineRow]:
         grace=int(max(terms.grace, terms.shortest_grace).total_seconds()),
         drain=int(terms.drain.total_seconds()),
         handback=_offsets(terms) if terms.handback is not None else (),
+        reclaims=reclaims,
+        booking_lead=-_offsets(replace(terms, handback=booking_terms(terms.handback)))[0] if reclaims else 0,
+        owners=owners_of({"owners": spec.owners}) or None,
     )
+
+
+def _reclaims(annotations: Mapping[str, str], status: Status, now: datetime) -> tuple[RowReclaim, ...]:
+    # The limit is checked by those who add one, so an object can hold more.
+    own = list_reclaims(annotations, now)[: 4 * MAX_RECLAIMS]
+    found = [RowReclaim(each.name, each.by, each.reason, stamp(each.start), stamp(each.until)) for each in own]
+    if status.raw.get("bookedOn") and (start := seconds(status.raw.get("bookedFrom"))):
+        found.append(RowReclaim(start=start, until=seconds(status.raw.get("bookedUntil"))))
+    return tuple(found)
+
+
+def _goes_for_booking(status: Status) -> bool:
+    return status.handback_deadline == read_instant(status.raw.get("bookedFrom"))
 
 
 def _capacity(kind: LendableKind, status: Status) -> Callable[..., MachineRow]:

@@ -9,6 +9,7 @@ from typing import Literal, TypeAlias
 import msgspec
 
 from fivespot.contract import clean
+from fivespot.lending.owners import Owners
 from fivespot.lending.status import read_instant
 
 from .past import NO_PAST
@@ -36,6 +37,16 @@ class RowProblem(msgspec.Struct, frozen=True, gc=False):
     text: str
 
 
+class RowReclaim(msgspec.Struct, frozen=True, gc=False, omit_defaults=True):
+    """A reclaim or booking. One without a ``name`` cannot be ended on the page."""
+
+    name: str = ""
+    by: str = ""
+    reason: str = ""
+    start: int | None = None
+    until: int | None = None
+
+
 class MachineRow(_Row, frozen=True, tag="machine"):
     """A ScheduledMachine, by its status.
 
@@ -56,6 +67,8 @@ class MachineRow(_Row, frozen=True, tag="machine"):
         :class:`~fivespot.forecast.lending.Shutdown`.
     :param handback_close: the close for which status has ``handback_start`` and ``handback_deadline``.
     :param reclaim: by whom, until when and why it is reclaimed; ``reclaim_end`` is None if that has no end.
+    :param reclaims: those in force and to come, with the first booking under another name of the server.
+    :param booking_lead: the seconds before a booking from which the machine is not wanted.
     :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
     :param seen: what no status keeps, as far as this process saw it; the feed sets it.
@@ -93,6 +106,9 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     handback_deadline: int | None = None
     reclaim: str = ""
     reclaim_end: int | Literal["opening"] | None = None
+    reclaims: tuple[RowReclaim, ...] = ()
+    booking_lead: int = 0
+    owners: Owners | None = None
     set: str = ""
     entered: int | None = None
     held_since: int | None = None

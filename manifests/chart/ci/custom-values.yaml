@@ -46,6 +46,7 @@ podLabels: {team: platform}
 extraArgs: [--verbose]
 ui:
   enabled: true
+  actions: true
   certSecret: serving
 calendarNamespaces: [team-a]
 workloadAccess:

@@ -68,6 +68,9 @@
 {{- if $manager.ui }}
 - --ui
 - --ui-port={{ $values.ui.port }}
+{{- if $values.ui.actions }}
+- --ui-actions
+{{- end }}
 {{- if $values.ui.certSecret }}
 - --ui-cert-dir=/etc/fivespot/ui-tls
 {{- end }}

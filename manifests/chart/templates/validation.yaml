@@ -3,6 +3,9 @@
 {{- if and .namespaces (eq (toString .metrics.secure) "true") }}
   {{- fail "metrics.secure: reviewing tokens is a cluster-wide right, which a release with `namespaces` does not get; set it to auto" }}
 {{- end }}
+{{- if and .ui.actions (not .ui.enabled) }}
+  {{- fail "ui.actions: the web page is off; set ui.enabled too" }}
+{{- end }}
 {{- if and .namespaces .ui.enabled }}
   {{- fail "ui.enabled: reviewing tokens is a cluster-wide right, which a release with `namespaces` does not get; run `fivespot ui` instead" }}
 {{- end }}

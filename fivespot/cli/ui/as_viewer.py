@@ -1,0 +1,32 @@
+"""A client of the manager's API server that has a viewer's token in place of the manager's credentials."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from typing import Final
+
+import msgspec
+
+from fivespot.lending.status import value_at
+from fivespot.runtime import Client, Clock
+from fivespot.runtime.client.http import HttpTransport
+from fivespot.ui.viewers import Denied, Viewer
+
+_REVIEW: Final = b'{"apiVersion":"authentication.k8s.io/v1","kind":"SelfSubjectReview"}'
+
+
+@asynccontextmanager
+async def as_viewer(
+    transport: HttpTransport, clock: Clock, viewer: Viewer, authorization: str
+) -> AsyncIterator[Client]:
+    """Open such a client. :raises Denied: the API server takes it for somebody else."""
+    client = Client(transport.with_authorization(authorization), field_manager="fivespot-ui", clock=clock)
+    try:
+        # A client certificate of the manager, or a proxy that authenticates it, would outrank the token.
+        answer = await client.raw("POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", body=_REVIEW)
+        if value_at(msgspec.json.decode(answer), "status", "userInfo", "username") != viewer.user:
+            raise Denied(500, "nothing can be changed in your name: the manager has to connect with a token")
+        yield client
+    finally:
+        await client.close()

@@ -1,0 +1,112 @@
+// What an owner is told of a server, and the times that their choices stand for. Pure.
+
+import { followsSchedule, isActive, isReclaimed, lendings, reclaimsAhead, shutdown } from "./model.js";
+import { problemOf } from "./problems.js";
+import { foresight } from "./segments.js";
+import { DAY, HOUR } from "./time.js";
+
+const DAYS_OFFERED = 28;
+const ASK = "Please tell the people who run the cluster.";
+
+export const owns = ({ user, groups }, { owners }) =>
+  Boolean(owners?.users.includes(user) || owners?.groups.some((group) => groups.includes(group)));
+
+/** The coming times in which a server is lent, and how far they are known. */
+function coming(server, now) {
+  const { windows, end } = foresight(server.parent, now);
+  return { times: lendings(server, windows, end, now).filter(({ used }) => used), end };
+}
+
+/** When a server that is lent will be back: {at, promised}; null if that is not known. */
+function dueBack(server, now) {
+  if (server.handback_deadline) return { at: server.handback_deadline, promised: true };
+  if (server.state === "grace") return { at: server.cleanup + server.drain };
+  if (!server.wanted) return server.since ? { at: server.since + server.drain } : null;
+  const { parent } = server;
+  const close = followsSchedule(server) && isActive(parent) && parent.change?.at;
+  const booked = reclaimsAhead(server, now).find(({ start }) => start > now)?.start;
+  const ends = [
+    close && { at: shutdown(server, close).gone, promised: Boolean(server.handback) },
+    booked && { at: booked, promised: true },
+  ];
+  return ends.filter(Boolean).sort((a, b) => a.at - b.at)[0] ?? null;
+}
+
+function nextLending(server, { zone, now }) {
+  if (server.change?.up) return `It will be lent again ${zone.plainly(server.change.at, now, "at")}.`;
+  if (reclaimsAhead(server, now).some(({ start = now, until }) => start <= now && !until)) {
+    return "It is not lent for as long as it is kept.";
+  }
+  if (server.paused || (server.cause && !isReclaimed(server))) {
+    return "Lending is turned off for the time being.";
+  }
+  return "It is not known when it will be lent next.";
+}
+
+/** The state of a server in plain words: {tone, title, note, urgency}. */
+export function standing(server, view) {
+  const { zone, now } = view;
+  const due = server.back ? null : dueBack(server, now);
+  if (due?.promised ? due.at < now : server.late && !server.wanted && !server.back) {
+    const at = zone.plainly(due?.promised ? due.at : server.late_since, now, "at");
+    return { tone: "late", title: `Was due back ${at}`, note: `The cluster still has it. ${ASK}`, urgency: 0 };
+  }
+  if (server.state === "unknown" || problemOf(server, "stale")) {
+    return { tone: "off", title: "Not known", note: `The cluster does not report on it. ${ASK}`, urgency: 1 };
+  }
+  if (server.back) return { tone: "up", title: "Yours", note: nextLending(server, view), urgency: 2 };
+  const when = due?.at > now && !server.paused && `${due.promised ? "" : "about "}${zone.plainly(due.at, now)}`;
+  if (!server.wanted && !server.paused) {
+    const note = when ? `It will be yours by ${when}.` : "It is being cleaned up.";
+    return { tone: "grace", title: "On its way back", note, urgency: 2 };
+  }
+  const note = server.paused ? "The people who run the cluster have paused its return." : "No end is known yet.";
+  return { tone: "active", title: when ? `Lent until ${when}` : "Lent", note: when ? "" : note, urgency: 2 };
+}
+
+/** The end for a server that is taken back now: when the present lending is over and the next would begin. */
+export function nextOpening(server, now) {
+  return foresight(server.parent, now).windows.find(([opens]) => opens > now)?.[0];
+}
+
+/** The days that can be chosen, from today on: {start, end, lent, kept, remark}. */
+export function days(server, { zone, now }) {
+  const edges = zone.ticks(now - 2 * DAY, now + (DAYS_OFFERED + 1) * DAY, DAY);
+  const first = edges.findLastIndex((edge) => edge <= now);
+  const { times, end: known } = coming(server, now);
+  const marks = (server.parent.outlook?.marks ?? []).filter(({ kind }) => kind === "day");
+  return edges.slice(first, first + DAYS_OFFERED).map((start, index) => {
+    const end = edges[first + index + 1];
+    const from = Math.max(start, now);
+    const noon = start + 12 * HOUR;
+    return {
+      start,
+      end,
+      lent: end > known || times.some((each) => each.start < end && each.close > from),
+      kept: reclaimsAhead(server, now).some((each) => (each.start ?? now) <= from && (each.until ?? end) >= end),
+      remark: marks.find((mark) => mark.start <= noon && noon < mark.end)?.label,
+    };
+  });
+}
+
+/** The reservations for some days, one for each run of them. With `night`, each lasts until that night's lending ends. */
+export function spansOf(server, chosen, night, now) {
+  const runs = [];
+  for (const { start, end } of chosen) {
+    if (runs.at(-1)?.until === start) runs.at(-1).until = end;
+    else runs.push({ start, until: end });
+  }
+  const { windows } = foresight(server.parent, now);
+  return runs.map(({ start, until }) => {
+    const close = night && windows.find(([opens, closes]) => opens <= until && until < closes)?.[1];
+    return { ...(start > now && { start }), until: close ? Math.min(close, until + 12 * HOUR) : until };
+  });
+}
+
+/** A reservation in words, such as "from the start of Thursday until 07:00 on Friday". */
+export function spanInWords({ start, until }, { zone, now }) {
+  const oneDay = start > now && zone.dayNumber(until) === zone.dayNumber(start) + 1;
+  if (oneDay && [start, until].every((at) => zone.parts(at).time === "00:00")) return `on ${zone.longDate(start)}`;
+  const from = start > now ? `from ${zone.plainly(start, now, "start")} ` : "";
+  return `${from}until ${until ? zone.plainly(until, now) : "further notice"}`;
+}

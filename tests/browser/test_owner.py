@@ -1,0 +1,93 @@
+"""The owner's page, with real controllers on the embedded server."""
+
+from contextlib import nullcontext
+
+import pytest
+from playwright.sync_api import expect
+
+from browser.pages import PHONE, expect_at, screenshot, server, violations
+from browser.site import open_site
+from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
+from fivespot.lending.bookings import new_reclaim
+from fivespot.ui import TokenViewers
+from support.ui_fleet import HOURS, body, machine, november, weekdays
+
+pytestmark = pytest.mark.contract("B13.7")
+
+
+@pytest.fixture
+def site(chromium):
+    """Tuesday at 22:00 in Berlin. Ana owns three servers that are lent by night; one will not come back in time."""
+    quick = {"createAfterSeconds": 60, "deleteAfterSeconds": 60}
+    hers = {"owners": {"users": ["ana"]}, "handback": {"deadline": "0s"}}
+    servers = [
+        machine("default/desk-1", HOURS, "nights", quick, **hers),
+        machine("default/desk-2", HOURS, "nights", quick, **hers),
+        machine("default/desk-3", HOURS, "nights", quick | {"deleteAfterSeconds": 7200}, **hers),
+        machine("default/not-hers", HOURS, "nights", quick, owners={"users": ["ben"]}),
+    ]
+    bens = new_reclaim("ben", november(24, 12), start=november(27, 11), until=november(27, 15), reason="<b>new disk")
+    servers[1]["metadata"]["annotations"] = {bens.key: bens.encode()}
+    nights = weekdays("Europe/Berlin", "19:00", "07:00", exceptions=[{"date": "2026-12-04"}])
+    with open_site(november(24, 20, 50)) as site:
+        site.stop_ui()
+        site.viewers = TokenViewers("ana", "ana")
+        site.call(site.system.add_cluster, "default")
+        site.call(site.client.create, HOURS, body(HOURS, "default/nights", nights))
+        for each in servers:
+            site.call(site.client.create, SCHEDULED_MACHINES, each)
+        site.skip_to(november(24, 21))
+        yield site
+
+
+def test_an_owner_keeps_a_day_takes_a_server_back_and_undoes_it_on_a_phone(site, visit):
+    site.start_ui(act_as=lambda *_: nullcontext(site.client))
+    page = visit(site.address("view=mine"), timezone_id="Europe/Berlin", **PHONE)
+    one, two, dialog = server(page, "desk-1"), server(page, "desk-2"), page.get_by_role("dialog")
+    expect(page.locator(".standing")).to_have_text(["Lent until 07:00 tomorrow"] * 3)
+    expect(two).to_contain_text("Kept from 12:00 on Friday until 16:00 on FridayBy ben: <b>new disk")
+    expect(two.get_by_role("button", name="Undo")).to_have_count(0)
+
+    one.get_by_role("button", name="Keep it on").click()
+    expect(dialog.get_by_role("button", name="Keep it")).to_be_disabled()
+    dialog.get_by_label("Thursday 26 November").check()
+    expect(dialog).to_contain_text("Yours from the start of Thursday until 07:00 on Friday.")
+    assert violations(page) == []
+    screenshot(page, "owner-days")
+    dialog.get_by_role("button", name="Keep it").click()
+    expect(one).to_contain_text("Kept from the start of Thursday until 07:00 on Friday")
+
+    two.get_by_role("button", name="Take it back now").click()
+    dialog.get_by_role("button", name="Take it back").click()
+    expect(two).to_contain_text("On its way back")
+    site.skip_to(november(24, 21, 10))
+    expect(two).to_contain_text("YoursIt will be lent again at 19:00 tomorrow.")
+    assert violations(page) == []
+    assert page.locator("html").evaluate("page => page.scrollWidth") <= 390
+    screenshot(page, "owner")
+    two.get_by_role("button", name="Undo").click()
+    expect(two).to_contain_text("Lent until 07:00 tomorrow")
+
+    site.skip_to(november(25, 6, 4))
+    expect(page.locator(".standing")).to_have_text(["Was due back at 07:00", "Yours", "Yours"])
+    site.skip_to(november(25, 19))
+    expect(one).to_contain_text("Lent until the end of today")
+    site.skip_to(november(25, 23))
+    expect(one).to_contain_text("YoursIt will be lent again at 19:00 tomorrow.")
+
+
+def test_without_actions_an_owner_reads_their_own_time_and_the_timeline_has_the_bookings(site, visit):
+    booking = new_reclaim("ana", november(24, 12), start=november(26, 0), until=november(26, 3))
+    cut = machine("default/cut", HOURS, "nights")
+    cut["metadata"]["annotations"] = {booking.key: booking.encode()}
+    site.call(site.client.create, SCHEDULED_MACHINES, cut)
+    site.start_ui()
+    page = visit(site.address(), timezone_id="Asia/Tokyo", color_scheme="dark")
+    expect_at(page, "cut", november(25, 22), "Up (planned)\nThu 26 Nov 03:00 – 08:38")
+    expect_at(page, "cut", november(26, 1), "Booked by ana")
+    expect_at(page, "cut", november(26, 4), "Up (planned)\nThu 26 Nov 12:00 – 15:00")
+    page.get_by_role("link", name="My servers").click()
+    expect(server(page, "desk-1")).to_contain_text("Lent until 15:00 today")
+    expect(page.locator("#owner button")).to_have_count(0)
+    assert "not-hers" not in page.content()
+    assert violations(page) == []
