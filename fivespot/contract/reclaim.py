@@ -151,12 +151,6 @@ class Emergency(Reclaim):
         return f"reclaimed in an emergency{since}, until {rfc3339(self.until) if self.until else until}{reason}"
 
 
-def read_reclaim(annotations: Mapping[str, str]) -> Reclaim | None:
-    """Return the emergency that is in force, or else the ordinary reclaim, which may have expired."""
-    emergency = read_emergency(annotations)
-    return emergency if emergency is not None and emergency.until is None else read_ordinary_reclaim(annotations)
-
-
 def may_have_reclaims(annotations: Mapping[str, str]) -> bool:
     """Whether a key may be that of a reclaim of any kind. It spares most machines the search."""
     return "reclaim" in "".join(annotations)

@@ -9,7 +9,7 @@ from fivespot.api import names, scheduledmachineset
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.session import Session
-from fivespot.contract.reclaim import read_reclaim
+from fivespot.contract.reclaim import read_ordinary_reclaim
 from fivespot.controllers.scheduledmachineset import SETS, build
 from fivespot.lending.kinds import LENDABLE
 from simulation.lab import hosts, template
@@ -81,7 +81,7 @@ def test_the_name_of_a_set_stands_for_its_members(fleet, rig):
     create(rig, hosts("ab"), wait=10)
     for command in ("hold sms/lab --for 1h", f"reclaim scheduledmachineset/lab -n {rig.namespace} --for 1h"):
         assert [each["machine"] for each in rig.json(command)] == [f"{rig.namespace}/{n}" for n in "ab"]
-    assert read_reclaim(rig.named("a").get()["metadata"]["annotations"]).limited
+    assert read_ordinary_reclaim(rig.named("a").get()["metadata"]["annotations"]).limited
     assert "sms/lab" in rig.refusal("why lab")
     assert "ManualSchedule/hours" in rig.refusal("override set sms/lab --off")
 

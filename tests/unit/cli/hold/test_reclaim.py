@@ -10,7 +10,7 @@ from fivespot.api.names import ANNOTATION_PAUSED
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.session import Session
-from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Emergency, Reclaim, read_reclaim
+from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Emergency, Reclaim, with_emergency
 from fivespot.controllers.scheduledmachine import Restrictions
 from fivespot.runtime import Cache, Key
 from fivespot.runtime.clock import system_random
@@ -21,7 +21,7 @@ from unit.cli.obstacles import unanswered
 
 
 def stored(rig: Rig, name: str = "web") -> Reclaim | None:
-    return read_reclaim(rig.named(name).get()["metadata"].get("annotations", {}))
+    return next(iter(with_emergency(rig.named(name).get()["metadata"].get("annotations", {}))), None)
 
 
 def phase(rig: Rig, name: str = "web") -> str:

@@ -4,12 +4,19 @@ import asyncio
 import contextlib
 import json
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 
 import pytest
 
 from fivespot.agent import Match, watch
 from fivespot.contract import agent
-from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Emergency, read_emergency, read_reclaim
+from fivespot.contract.reclaim import (
+    ANNOTATION_EMERGENCY,
+    ANNOTATION_RECLAIM,
+    Emergency,
+    read_emergency,
+    reclaim_in_force,
+)
 from fivespot.controllers.workload.nodes import NODES
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key, Resource, merge_patch
@@ -450,7 +457,10 @@ async def is_going(rig):
 
 @pytest.mark.parametrize("value", ["", "true", "{", '{"until": "soon"}', '{"closed": 1}', "[" * 100_000], ids=len)
 async def test_a_record_of_another_form_is_an_emergency_without_an_end(value):
-    assert read_reclaim({ANNOTATION_EMERGENCY: value, ANNOTATION_RECLAIM: "{}"}) == Emergency()
+    assert (
+        reclaim_in_force({ANNOTATION_EMERGENCY: value, ANNOTATION_RECLAIM: "{}"}, datetime(2027, 1, 1, tzinfo=UTC))
+        == Emergency()
+    )
 
 
 async def test_no_reason_can_pass_for_the_end_that_the_admission_policy_looks_for():

@@ -7,7 +7,7 @@ from datetime import timedelta
 
 import pytest
 
-from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Reclaim, read_reclaim
+from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Reclaim, read_ordinary_reclaim
 from fivespot.controllers.scheduledmachine.decide.down import is_limited
 from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine
 from fivespot.lending.controls import Want
@@ -54,7 +54,7 @@ async def test_a_reclaimed_machine_goes_and_comes_back_by_itself(fivespot_cluste
 @pytest.mark.contract("B13.1")
 @pytest.mark.parametrize("value", ["", "true", "{", '{"until": "soon"}', '{"now": "yes"}', "[" * 100_000])
 def test_a_value_of_another_form_reclaims_without_an_end(value):
-    assert read_reclaim({ANNOTATION_RECLAIM: value}) == Reclaim()
+    assert read_ordinary_reclaim({ANNOTATION_RECLAIM: value}) == Reclaim()
 
 
 @pytest.mark.contract("B13.2")
