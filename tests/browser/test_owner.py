@@ -28,6 +28,8 @@ def site(chromium):
     ]
     bens = new_reclaim("ben", november(24, 12), start=november(27, 11), until=november(27, 15), reason="<b>new disk")
     servers[1]["metadata"]["annotations"] = {bens.key: bens.encode()}
+    for_good = new_reclaim("ben", november(24, 12), start=november(2, 9).replace(year=2099))
+    servers[2]["metadata"]["annotations"] = {for_good.key: for_good.encode()}
     nights = weekdays("Europe/Berlin", "19:00", "07:00", exceptions=[{"date": "2026-12-04"}])
     with open_site(november(24, 20, 50)) as site:
         site.stop_ui()
@@ -88,6 +90,7 @@ def test_without_actions_an_owner_reads_their_own_time_and_the_timeline_has_the_
     expect_at(page, "cut", november(26, 4), "Up (planned)\nThu 26 Nov 12:00 – 15:00")
     page.get_by_role("link", name="My servers").click()
     expect(server(page, "desk-1")).to_contain_text("Lent until 15:00 today")
+    expect(server(page, "desk-3")).to_contain_text("from 18:00 on Monday 2 November 2099 until further notice")
     expect(page.locator("#owner button")).to_have_count(0)
     assert "not-hers" not in page.content()
     assert violations(page) == []

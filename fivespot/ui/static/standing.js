@@ -105,7 +105,7 @@ export function spansOf(server, chosen, night, now) {
 
 /** A reservation in words, such as "from the start of Thursday until 07:00 on Friday". */
 export function spanInWords({ start, until }, { zone, now }) {
-  const oneDay = start > now && zone.dayNumber(until) === zone.dayNumber(start) + 1;
+  const oneDay = start > now && until && zone.dayNumber(until) === zone.dayNumber(start) + 1;
   if (oneDay && [start, until].every((at) => zone.parts(at).time === "00:00")) return `on ${zone.longDate(start)}`;
   const from = start > now ? `from ${zone.plainly(start, now, "start")} ` : "";
   return `${from}until ${until ? zone.plainly(until, now) : "further notice"}`;

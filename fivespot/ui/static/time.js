@@ -70,7 +70,8 @@ class Zone {
     const named = time === "00:00" && !as ? at - 1 : at;
     const days = this.dayNumber(named) - this.dayNumber(now);
     const near = ["yesterday", "today", "tomorrow"][days + 1];
-    const day = near ?? (days > 0 && days < 7 ? this.longDate(named).split(" ")[0] : this.longDate(named));
+    const date = Math.abs(days) > 180 ? `${this.longDate(named)} ${this.parts(named).year}` : this.longDate(named);
+    const day = near ?? (days > 0 && days < 7 ? date.split(" ")[0] : date);
     const words = days === 0 && at <= now ? time : `${time} ${near ? "" : "on "}${day}`;
     return `${as === "at" ? "at " : ""}${time === "00:00" ? `the ${as ? "start" : "end"} of ${day}` : words}`;
   }
