@@ -38,7 +38,7 @@ def test_the_tutorial_works_from_top_to_bottom(demo: str, tmp_path: Path) -> Non
     replay("guides/tutorial.md", user)
     # The hours of its report differ from run to run.
     report = shell("fivespot report -l rack=r1 --month all", user).stdout
-    assert re.search(r"worker-1 +\S+ +1 +0 +0 +100 %", report), report
+    assert re.search(r"worker-1 +\S+ +1 +0 +100 % +0 +0 +100 %", report), report
 
 
 def test_the_example_of_the_readme_works(demo: str, tmp_path: Path) -> None:
