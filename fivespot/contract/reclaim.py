@@ -55,6 +55,10 @@ class _Terms(msgspec.Struct, omit_defaults=True):
     node: str = ""
 
 
+class _ExactTerms(_Terms, forbid_unknown_fields=True):
+    pass
+
+
 @dataclass(frozen=True, slots=True)
 class Reclaim:
     """A request to have one machine back.
@@ -220,6 +224,8 @@ def _named(key: str, text: str) -> Reclaim:
         problem = "has a time that is not of the form 2027-01-31T06:00:00Z"
     elif start is not None and until is not None and until <= start:
         until, problem = None, "does not end after its start"
+    elif not problem and _has_unknown_field(rest):
+        problem = "has a field that is not known; the usual ones are from, until and reason"
     by, reason, node = (clean(each, _TEXT_BYTES) for each in (author, terms.reason, terms.node))
     return Reclaim(
         by,
@@ -234,6 +240,14 @@ def _named(key: str, text: str) -> Reclaim:
         author="" if author == by else author,
         problem=problem,
     )
+
+
+def _has_unknown_field(terms: str) -> bool:
+    try:
+        msgspec.json.decode(terms[:_VALUE_LENGTH], type=_ExactTerms)
+    except UNDECODABLE:
+        return True
+    return False
 
 
 def _decode(text: str) -> _Value:

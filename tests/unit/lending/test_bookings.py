@@ -61,6 +61,8 @@ def test_the_unnamed_reclaim_never_has_a_start():
         ('ana|{"from":"thu","until":"2027-03-01T17:00:00Z"}', None, 17),
         ('ana|{"from":"2027-03-01T08:00:00Z","until":"17:00"}', 8, None),
         ('ana|{"from":"2027-03-01T08:00:00Z","until":"2027-03-01T07:00:00Z"}', 8, None),
+        ('ana|{"start":"2027-03-01T08:00:00Z","until":"2027-03-01T17:00:00Z"}', None, 17),
+        ('ana|{"from":"2027-03-01T08:00:00Z","to":"2027-03-01T17:00:00Z"}', 8, None),
     ],
 )
 def test_what_cannot_be_read_is_decided_for_the_owner_and_named(value, start, until):
