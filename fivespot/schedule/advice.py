@@ -71,19 +71,20 @@ def _holiday_advice(schedule: WeeklySchedule, holidays: PublicHolidays) -> Itera
     if pattern.days_are_alike and not pattern.recurs:
         yield f"holidays has no effect: a holiday has the hours of {count_as}, which are those of every day"
     for weekday in range(7):
-        usual = _two_days(pattern, weekday, weekday)
+        usual = _two_days(pattern, weekday)
         night = _around_midnight(usual)
         # What is open at noon as well is a working week, which a holiday is meant to interrupt.
         if night is None or any(start <= NOON < end for start, end in usual):
             continue
-        if _around_midnight(_two_days(pattern, weekday, holidays.count_as)) is None:
+        if _around_midnight(_two_days(pattern, weekday, first_as=holidays.count_as)) is None:
             start, end = format_time(night[0]), format_time(min(night[1] - DAY, NOON))
             yield (
                 f"holidays takes a night away: a holiday on a {DAYS[weekday]} has the hours of {count_as}, which do "
                 f'not run through the night; add the window {{days: [{count_as}], start: "{start}", '
-                f'end: "{end}"}}, or name another day in holidays.countAs'
+                f'end: "{end}"}}, which opens on every {count_as} too, or name another day in holidays.countAs'
             )
             break
+    yield from _nights_cut_short(pattern, holidays.count_as)
     if holidays.years[-1] < _FAR_YEAR:
         yield (
             f"holidays of {holidays.country} are known until the end of {holidays.years[-1]}: "
@@ -91,9 +92,29 @@ def _holiday_advice(schedule: WeeklySchedule, holidays: PublicHolidays) -> Itera
         )
 
 
-def _two_days(pattern: Pattern, weekday: int, counts_as: int) -> list[Interval]:
-    """Return the open times of a date that counts as some weekday, and of the ordinary date after it."""
-    following = (weekday + 1) % 7
+def _nights_cut_short(pattern: Pattern, count_as: int) -> Iterator[str]:
+    """Yield the advice on nights whose morning is written as part of the next day, and so is lost on a holiday."""
+    cut: dict[Interval, list[str]] = {}
+    for weekday in range(7):
+        night = _around_midnight(_two_days(pattern, weekday))
+        if night is None or night[1] >= DAY + NOON:
+            continue
+        if _around_midnight(_two_days(pattern, weekday, second_as=count_as)) is None:
+            cut.setdefault((max(night[0], NOON), night[1] - DAY), []).append(DAYS[weekday])
+    for (start, end), days in cut.items():
+        yield (
+            "holidays ends the night before a holiday at midnight, because its morning is written as part of the next "
+            f'day; add the window {{days: [{", ".join(days)}], start: "{format_time(start)}", '
+            f'end: "{format_time(end)}"}}'
+        )
+
+
+def _two_days(
+    pattern: Pattern, weekday: int, *, first_as: int | None = None, second_as: int | None = None
+) -> list[Interval]:
+    """Return the open times of a date and of the one after it, each of which may count as another weekday."""
+    counts_as = weekday if first_as is None else first_as
+    following = (weekday + 1) % 7 if second_as is None else second_as
     first = (*pattern.windows_as(counts_as, (weekday - 1) % 7), *pattern.weekly_hours(counts_as))
     second = (*pattern.windows_as(following, counts_as), *pattern.weekly_hours(following))
     return merge((*first, *((start + DAY, end + DAY) for start, end in second)))

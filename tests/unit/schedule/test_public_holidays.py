@@ -4,6 +4,7 @@ from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 import pytest
+import yaml
 
 from fivespot.schedule import ScheduleError, Timeline, read_schedule
 from fivespot.schedule.advice import advice_on
@@ -82,14 +83,20 @@ def test_a_schedule_that_no_holiday_closes_has_no_next_change(year) -> None:
         {"windows": WEEKNIGHTS},
         {"windows": [*WEEKNIGHTS, {"days": ["sat-sun"], "start": "00:00", "end": "24:00"}]},
         {"windows": [], "daysOfWeek": ["mon-fri"], "hoursOfDay": ["19-6"]},
+        {
+            "windows": [
+                {"days": ["mon-fri"], "start": "19:00", "end": "24:00"},
+                {"days": ["tue-sat"], "start": "00:00", "end": "07:00"},
+            ]
+        },
     ],
 )
 def test_a_night_that_a_holiday_takes_is_named_with_a_window_that_keeps_it(rules) -> None:
-    (advice,) = advice_on(schedule(**rules))
-    assert '{days: [sun], start: "19:00", end: "07:00"}' in advice
-    mended = schedule(**rules | {"windows": [*rules["windows"], {"days": ["sun"], "start": "19:00", "end": "07:00"}]})
+    added = [yaml.safe_load(each[each.index("{") : each.index("}") + 1]) for each in advice_on(schedule(**rules))]
+    mended = schedule(**rules | {"windows": [*rules["windows"], *added]})
     assert advice_on(mended) == []
-    assert changes(mended, EPIPHANY)[-1] == "-Thu 07:00"
+    found = changes(mended, EPIPHANY)
+    assert (found[-1], "-Wed 00:00" in found) == ("-Thu 07:00", False)
 
 
 @pytest.mark.parametrize("windows", [OFFICE, [{"from": "mon 06:00", "until": "fri 21:00"}]])
