@@ -19,6 +19,7 @@ from fivespot.contract.late import (
     NOT_READY_IN_TIME,
     late_reason,
 )
+from fivespot.lending.bookings import booking_terms
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import HOLD, PAUSE, STOP, Drain, Want
 from fivespot.lending.status import read_instant
@@ -254,8 +255,11 @@ def _drain_start(snapshot: Snapshot, plan: Plan, deadline: Deadline, close: date
         return start
     if (hold := snapshot.own_pause) is None or snapshot.ruling().freezes != (HOLD,):
         return None
-    # A booking outranks a hold.
-    ends = min(hold.until or latest, latest) if deadline.booked else hold.until
+    ends = hold.until
+    if snapshot.booking is not None:
+        # A booking outranks a hold, also one that has kept the machine past an earlier close.
+        booked = booking_terms(snapshot.spec.handback).latest_start(snapshot.booking.start, drain)
+        ends = min(ends or booked, booked)
     return ends and max(start, ends)
 
 

@@ -138,6 +138,15 @@ async def test_a_booking_outranks_a_hold_and_its_cancellation_lends_the_server_a
         assert await diary.up(25.1, 45) == [True, True]
 
 
+async def test_a_booking_is_shown_as_the_end_of_a_hold_that_outlasts_the_close(fivespot_cluster):
+    async with lent(fivespot_cluster, handback={"deadline": "15m"}) as (rig, diary):
+        await diary.annotate({"cluster.x-k8s.io/paused": ""})
+        rig.active(False)
+        await diary.book(50, 60)
+        assert rig.status["handbackStart"] == rfc3339(diary.at(38))
+        assert await diary.up(37.9, 38.1) == [True, False]
+
+
 async def test_a_pause_that_keeps_a_booked_server_is_announced_and_counted_once(fivespot_cluster):
     async with lent(fivespot_cluster) as (rig, diary):
         rig.pause_cluster(on=True)
