@@ -9,6 +9,7 @@ from browser.pages import PHONE, expect_at, screenshot, server, violations
 from browser.site import open_site
 from fivespot.lending.bookings import new_reclaim
 from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.runtime import Key
 from fivespot.ui import TokenViewers
 from support.ui_fleet import HOURS, body, machine, november, weekdays
 
@@ -94,3 +95,40 @@ def test_without_actions_an_owner_reads_their_own_time_and_the_timeline_has_the_
     expect(page.locator("#owner button")).to_have_count(0)
     assert "not-hers" not in page.content()
     assert violations(page) == []
+
+
+def test_a_server_is_not_called_the_owners_while_it_is_lent_under_another_name(site, visit):
+    hers, at = {"owners": {"users": ["ana"]}}, {"createAfterSeconds": 60, "deleteAfterSeconds": 60}
+    site.call(site.client.create, HOURS, body(HOURS, "default/days", weekdays("Europe/Berlin", "09:00", "17:00")))
+    for each in (
+        machine("default/old-name", HOURS, "nights", at, hostID="serial-4", enabled=False, **hers),
+        machine("default/new-name", HOURS, "nights", at, hostID="serial-4", handback={"deadline": "0s"}),
+        machine("default/by-day", HOURS, "days", at, hostID="serial-5", **hers),
+        machine("default/by-night", HOURS, "nights", at, hostID="serial-5", handback={"deadline": "0s"}),
+        machine("default/alone", HOURS, "days", at, hostID="serial-6", **hers),
+    ):
+        site.call(site.client.create, SCHEDULED_MACHINES, each)
+    site.skip_to(november(24, 21, 5))
+    site.start_ui(act_as=lambda *_: nullcontext(site.client))
+    page = visit(site.address("view=mine"), timezone_id="Europe/Berlin")
+    renamed = server(page, "old-name")
+    expect(renamed).to_contain_text("Lent until 07:00 tomorrow")
+    expect(server(page, "by-day")).to_contain_text("Lent until 07:00 tomorrow")
+    expect(server(page, "alone")).to_contain_text("YoursIt will be lent again at 09:00 tomorrow.")
+
+    for name in ("old-name", "by-day"):
+        server(page, name).get_by_role("button", name="Take it back now").click()
+        page.get_by_role("dialog").get_by_role("button", name="Take it back").click()
+        expect(server(page, name).get_by_role("button", name="Undo")).to_have_count(1)
+    site.skip_to(november(24, 21, 15))
+    expect(renamed).to_contain_text("YoursIt will be lent again at 19:00 tomorrow.")
+    expect(server(page, "by-day")).to_contain_text("YoursIt will be lent again at 09:00 tomorrow.")
+
+
+def test_a_return_that_is_at_risk_is_not_promised(site, visit):
+    schedule = site.call(site.client.get, HOURS, Key("default", "nights"))
+    site.call(lambda: site.client.delete(HOURS, schedule.key, uid=schedule.head.uid))
+    site.skip_to(november(24, 21, 5))
+    site.start_ui()
+    page = visit(site.address("view=mine"), timezone_id="Europe/Berlin")
+    expect(server(page, "desk-1")).to_contain_text("LentIt should be back by 07:00 tomorrow, but may be late.")

@@ -12,6 +12,7 @@ from .limits.restrictions import Restrictions
 from .observe.booking import reported_booking
 from .observe.others import reported_others
 from .observe.protocols import Inputs, NamedKind, ObjectReader
+from .observe.servers import server_named
 from .observe.snapshot import Answers, Snapshot
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SpecView, read_duration, read_handback, read_spec
@@ -48,4 +49,5 @@ __all__ = [
     "replay_decision",
     "reported_booking",
     "reported_others",
+    "server_named",
 ]

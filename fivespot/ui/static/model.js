@@ -65,8 +65,25 @@ export function link(rows) {
     row.parent = schedules.get(id);
     row.parent.machines.push(row);
   }
+  linkServers([...rows.values()].filter(isLendable));
   for (const schedule of schedules.values()) schedule.machines.sort((a, b) => compare(a.name, b.name));
   return [...schedules.values()].sort((a, b) => compare(a.namespace, b.namespace) || compare(a.name, b.name));
+}
+
+/** Set `otherNames` of each machine that has owners: the rows that name the same server. */
+function linkServers(machines) {
+  const index = new Map();
+  for (const machine of machines) {
+    for (const key of machine.server_keys ?? []) {
+      const id = `${machine.namespace}/${key}`;
+      if (!index.has(id)) index.set(id, []);
+      index.get(id).push(machine);
+    }
+  }
+  for (const machine of machines.filter(({ owners }) => owners)) {
+    const found = (machine.server_searches ?? []).flatMap((key) => index.get(`${machine.namespace}/${key}`) ?? []);
+    machine.otherNames = found.filter((each) => each !== machine);
+  }
 }
 
 function placeholder(id) {
@@ -84,10 +101,15 @@ export function assess(schedules, now) {
     for (const machine of schedule.machines) {
       machine.troubles = machineTroubles(machine, followsSchedule(machine) ? isActive(schedule) : undefined, now);
       machine.problem = machine.troubles[0];
-      const change = machineChange(machine, schedule, now);
-      machine.change = change?.up && !canStart(machine) ? null : change;
+      machine.change = nextChange(machine, now);
     }
   }
+}
+
+/** When a machine comes or goes next: {at, up}; null if that is not known. */
+export function nextChange(machine, now) {
+  const change = machineChange(machine, machine.parent, now);
+  return change?.up && !canStart(machine) ? null : change;
 }
 
 function scheduleChange(schedule, now) {

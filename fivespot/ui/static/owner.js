@@ -2,7 +2,7 @@
 
 import { $, h, patch, sentence } from "./dom.js";
 import { compare, reclaimsAhead } from "./model.js";
-import { days, nextOpening, spanInWords, spansOf, standing } from "./standing.js";
+import { days, holder, nextOpening, spanInWords, spansOf, standing } from "./standing.js";
 import { DAY, duration } from "./time.js";
 
 const WEEKDAYS = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
@@ -50,7 +50,8 @@ function card({ server, state: { tone, title, note } }, viewer, view) {
   };
   const kept = reclaimsAhead(server, view.now);
   // Nothing makes a drain that has begun any faster.
-  const takeable = server.wanted || server.lent;
+  const { wanted, lent } = holder(server, view.now);
+  const takeable = wanted || lent;
   return h(
     `li.card.server.${tone}`,
     { "data-id": server.id },
@@ -129,7 +130,8 @@ function open(server, describe) {
 }
 
 function preview() {
-  const { server, spans } = choice;
+  const { spans } = choice;
+  const server = holder(choice.server, shown.view.now);
   const wait = `Work that runs on it gets up to ${duration(server.drain)} to end, and then it is cleaned up.`;
   patch(
     $("choice-result"),

@@ -1,6 +1,6 @@
 // What an owner is told of a server, and the times that their choices stand for. Pure.
 
-import { followsSchedule, isActive, isReclaimed, lendings, reclaimsAhead, shutdown } from "./model.js";
+import { followsSchedule, isActive, isReclaimed, lendings, nextChange, reclaimsAhead, shutdown } from "./model.js";
 import { problemOf } from "./problems.js";
 import { foresight } from "./segments.js";
 import { DAY, HOUR } from "./time.js";
@@ -11,10 +11,43 @@ const ASK = "Please tell the people who run the cluster.";
 export const owns = ({ user, groups }, { owners }) =>
   Boolean(owners?.users.includes(user) || owners?.groups.some((group) => groups.includes(group)));
 
+/** The rows of all names of a server, its own first. A reclaim under one name holds for all, so each gets them all. */
+function namesOf(server, now) {
+  if (!server.otherNames?.length) return [server];
+  const names = [server, ...server.otherNames];
+  const reclaims = names.flatMap((each) => reclaimsAhead(each, now));
+  const reclaimed = reclaims.some(({ start = now }) => start <= now);
+  return names.map((each) => ({
+    ...each,
+    reclaims,
+    cause: reclaimed && each.cause === "ServerTakenBack" ? "Reclaimed" : each.cause,
+  }));
+}
+
+/** The row under whose name the cluster has the server, or is about to; its own if it is back under every name. */
+export function holder(server, now) {
+  const names = namesOf(server, now);
+  const away = names.filter(({ back }) => !back);
+  const wanted = away.filter((each) => each.wanted);
+  return [...wanted, ...away].find(({ lent }) => lent) ?? wanted[0] ?? away[0] ?? names[0];
+}
+
+/** The names under which a server may be lent; its own if all are disabled. */
+function enabledNames(server, now) {
+  const names = namesOf(server, now);
+  const enabled = names.filter(({ disabled }) => !disabled);
+  return enabled.length ? enabled : [names[0]];
+}
+
+const openTimes = (server, now) => enabledNames(server, now).flatMap(({ parent }) => foresight(parent, now).windows);
+
 /** The coming times in which a server is lent, and how far they are known. */
 function coming(server, now) {
-  const { windows, end } = foresight(server.parent, now);
-  return { times: lendings(server, windows, end, now).filter(({ used }) => used), end };
+  const found = enabledNames(server, now).map((name) => {
+    const { windows, end } = foresight(name.parent, now);
+    return { times: lendings(name, windows, end, now).filter(({ used }) => used), end };
+  });
+  return { times: found.flatMap(({ times }) => times), end: Math.min(...found.map(({ end }) => end)) };
 }
 
 /** When a server that is lent will be back: {at, promised}; null if that is not known. */
@@ -33,19 +66,21 @@ function dueBack(server, now) {
 }
 
 function nextLending(server, { zone, now }) {
-  if (server.change?.up) return `It will be lent again ${zone.plainly(server.change.at, now, "at")}.`;
-  if (reclaimsAhead(server, now).some(({ start = now, until }) => start <= now && !until)) {
+  const names = namesOf(server, now);
+  if (reclaimsAhead(names[0], now).some(({ start = now, until }) => start <= now && !until)) {
     return "It is not lent for as long as it is kept.";
   }
-  if (server.paused || (server.cause && !isReclaimed(server))) {
-    return "Lending is turned off for the time being.";
-  }
-  return "It is not known when it will be lent next.";
+  const lending = names.filter((each) => !each.disabled && !each.paused && (!each.cause || isReclaimed(each)));
+  if (!lending.length) return "Lending is turned off for the time being.";
+  const changes = lending.map((each) => nextChange(each, now));
+  if (!changes.every((change) => change?.up)) return "It is not known when it will be lent next.";
+  return `It will be lent again ${zone.plainly(Math.min(...changes.map(({ at }) => at)), now, "at")}.`;
 }
 
 /** The state of a server in plain words: {tone, title, note, urgency}. */
-export function standing(server, view) {
+export function standing(owned, view) {
   const { zone, now } = view;
+  const server = holder(owned, now);
   const due = server.back ? null : dueBack(server, now);
   if (due?.promised ? due.at < now : server.late && !server.wanted && !server.back) {
     const at = zone.plainly(due?.promised ? due.at : server.late_since, now, "at");
@@ -54,8 +89,11 @@ export function standing(server, view) {
   if (server.state === "unknown" || problemOf(server, "stale")) {
     return { tone: "off", title: "Not known", note: `The cluster does not report on it. ${ASK}`, urgency: 1 };
   }
-  if (server.back) return { tone: "up", title: "Yours", note: nextLending(server, view), urgency: 2 };
+  if (server.back) return { tone: "up", title: "Yours", note: nextLending(owned, view), urgency: 2 };
   const when = due?.at > now && !server.paused && `${due.promised ? "" : "about "}${zone.plainly(due.at, now)}`;
+  if (when && (server.state === "error" || server.problems?.some(({ code }) => code === "HandbackAtRisk"))) {
+    return { tone: "grace", title: "Lent", note: `It should be back by ${when}, but may be late. ${ASK}`, urgency: 1 };
+  }
   if (!server.wanted && !server.paused) {
     const note = when ? `It will be yours by ${when}.` : "It is being cleaned up.";
     return { tone: "grace", title: "On its way back", note, urgency: 2 };
@@ -66,7 +104,8 @@ export function standing(server, view) {
 
 /** The end for a server that is taken back now: when the present lending is over and the next would begin. */
 export function nextOpening(server, now) {
-  return foresight(server.parent, now).windows.find(([opens]) => opens > now)?.[0];
+  const coming = openTimes(server, now).filter(([opens]) => opens > now);
+  return coming.length ? Math.min(...coming.map(([opens]) => opens)) : undefined;
 }
 
 /** The days that can be chosen, from today on: {start, end, lent, kept, remark}. */
@@ -96,7 +135,7 @@ export function spansOf(server, chosen, night, now) {
     if (runs.at(-1)?.until === start) runs.at(-1).until = end;
     else runs.push({ start, until: end });
   }
-  const { windows } = foresight(server.parent, now);
+  const windows = openTimes(server, now);
   return runs.map(({ start, until }) => {
     const close = night && windows.find(([opens, closes]) => opens <= until && until < closes)?.[1];
     return { ...(start > now && { start }), until: close ? Math.min(close, until + 12 * HOUR) : until };

@@ -6,19 +6,21 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import lru_cache, partial
+from hashlib import blake2b
 from typing import Any, Final, Literal
 
 import msgspec
 
 from fivespot.api import ConditionType, names
 from fivespot.contract.reclaim import Reclaim, reclaim_in_force
-from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace
+from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace, server_named
 from fivespot.forecast.lending import ShutdownTerms
 from fivespot.lending.bookings import MAX_RECLAIMS, booking_terms, list_reclaims
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.health import Code, Health, State, health_of
 from fivespot.lending.kinds import MACHINES, Children, LendableKind
 from fivespot.lending.owners import owners_of
+from fivespot.lending.servers import Server
 from fivespot.lending.status import Status, read_instant
 from fivespot.runtime import Key, Object
 from fivespot.runtime.errors import ProtocolError
@@ -84,7 +86,7 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES, now: datetime = _ANY
     times = Status(None) if cause and status.in_schedule and not _goes_for_booking(status) else status
     reference = spec.schedule if isinstance(spec.schedule, dict) else {}
     row = (
-        _machine(spec, status, _reclaims(head.annotations, status, now))
+        _machine(spec, status, _reclaims(head.annotations, status, now), server_named(obj))
         if kind.children is Children.MACHINE
         else _capacity(kind, status)
     )
@@ -129,7 +131,9 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES, now: datetime = _ANY
     )
 
 
-def _machine(spec: _Spec, status: Status, reclaims: tuple[RowReclaim, ...]) -> Callable[..., MachineRow]:
+def _machine(
+    spec: _Spec, status: Status, reclaims: tuple[RowReclaim, ...], server: Server | None
+) -> Callable[..., MachineRow]:
     terms = ShutdownTerms(
         read_duration(spec.graceful_shutdown_timeout),
         read_duration(spec.node_drain_timeout),
@@ -144,7 +148,13 @@ def _machine(spec: _Spec, status: Status, reclaims: tuple[RowReclaim, ...]) -> C
         reclaims=reclaims,
         booking_lead=-_offsets(replace(terms, handback=booking_terms(terms.handback)))[0] if reclaims else 0,
         owners=owners_of({"owners": spec.owners}) or None,
+        server_keys=_digests(server.keys) if server else (),
+        server_searches=_digests(server.searches) if server else (),
     )
+
+
+def _digests(values: tuple[str, ...]) -> tuple[str, ...]:
+    return tuple(share(blake2b(each.encode(), digest_size=6).hexdigest()) for each in values)
 
 
 def _reclaims(annotations: Mapping[str, str], status: Status, now: datetime) -> tuple[RowReclaim, ...]:
