@@ -105,7 +105,7 @@ reasons:
   Booked: A booking of the server is about to begin, so the machine is handed back, or not created.
   ReclaimMalformed: The value of a named reclaim cannot be read, so it begins now or has no end. A Warning.
   AnnouncementFailed: The labels of `spec.handback.announce` cannot be written, so `minutes-left` may be too high. The write is retried.
-  ReclaimUnmet: A reclaim ended before the machine was gone, so its owner never had the server.
+  ReclaimUnmet: A reclaim ended before the machine was gone, so its owner never had the server; or a named one is lost because its object is deleted.
   ReclaimEnded: A reclaim has expired or was removed.
   Reclaimed: Somebody has taken the machine back for a time. The message says who, why and until when.
   NoTemplateHash: The Machine was created by 5-Spot, so its template is unknown.

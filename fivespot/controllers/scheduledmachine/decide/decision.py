@@ -100,7 +100,7 @@ def _want(snapshot: Snapshot, verdict: EffectiveVerdict) -> Want:
 
 
 def _follow_reclaims(snapshot: Snapshot, plan: Plan) -> Plan:
-    """B13.4, B13.5: wake when a reclaim or the hand-back for one begins or ends, and report a malformed one."""
+    """B13.4, B13.5: wake when a reclaim or the hand-back for one begins or ends, and report those that fail."""
     own = list_reclaims(snapshot.head.annotations, snapshot.now)
     booking, other = snapshot.booking, snapshot.others.taken_back
     changes = [other.until if other else None, *(at for each in own for at in (each.start, each.until))]
@@ -112,6 +112,10 @@ def _follow_reclaims(snapshot: Snapshot, plan: Plan) -> Plan:
         event = EventNote(
             reason=Reason.RECLAIM_MALFORMED, message=message, warning=True, once=f"{each.key}/{each.problem}"
         )
+        plan = replace(plan, events=(*plan.events, event))
+    for each in [each for each in own if each.name][:MAX_RECLAIMS] if snapshot.head.deleting else ():
+        message = f"the deletion of this object ends a reclaim, so tell its author or make it again: {each}"
+        event = EventNote(reason=Reason.RECLAIM_UNMET, message=message, warning=True, once=each.key)
         plan = replace(plan, events=(*plan.events, event))
     return plan
 

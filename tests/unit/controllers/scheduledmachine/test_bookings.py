@@ -147,6 +147,16 @@ async def test_a_booking_is_shown_as_the_end_of_a_hold_that_outlasts_the_close(f
         assert await diary.up(37.9, 38.1) == [True, False]
 
 
+@pytest.mark.parametrize("on", [True, False], ids=["lent", "back"])
+async def test_a_booking_that_is_deleted_with_its_object_gets_a_warning(fivespot_cluster, on):
+    async with lent(fivespot_cluster, on=on) as (rig, diary):
+        await diary.book(300, 360, user="cy")
+        rig.delete()
+        await diary.until(5)
+        [warning] = rig.events("ReclaimUnmet")
+        assert (rig.find(), f"by cy from {rfc3339(diary.at(300))}" in warning["note"]) == (None, True)
+
+
 async def test_a_pause_that_keeps_a_booked_server_is_announced_and_counted_once(fivespot_cluster):
     async with lent(fivespot_cluster) as (rig, diary):
         rig.pause_cluster(on=True)
