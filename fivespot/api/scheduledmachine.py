@@ -218,6 +218,10 @@ class HandbackSpec(ApiModel):
     """What happens to an announced close while the schedule gives no verdict. Keep, the default: the machine stays, and
     is reported as at risk and then as late. HandBack: the drain begins at the planned time all the same, and the
     machine stays down until there is a verdict."""
+    announce: bool | None = None
+    """True labels the Machine, and through Cluster API its Node, with the time until the drain begins:
+    5spot.node.cluster.x-k8s.io/minutes-left, and 5spot.node.cluster.x-k8s.io/until in Unix seconds. A Job asks for
+    the time that it needs in a node affinity. The labels are absent while no drain is announced."""
 
 
 class EmergencyReclaimSpec(ApiModel):
@@ -239,6 +243,18 @@ ReadyTimeout = Annotated[
 
 
 HostID = Annotated[str, Field(min_length=1, max_length=253)]
+
+
+_OwnerNames = Annotated[list[Annotated[str, Field(min_length=1, max_length=512)]], Field(max_length=32)]
+
+
+class Owners(ApiModel):
+    """The people to whom a server belongs, named as `kubectl auth whoami` shows them."""
+
+    users: _OwnerNames | None = None
+    """Names of users, such as oidc:ana@example.com."""
+    groups: _OwnerNames | None = None
+    """Names of groups, all of whose members are owners."""
 
 
 class ScheduledMachineSpec(ApiModel):
@@ -265,6 +281,8 @@ class ScheduledMachineSpec(ApiModel):
     """Identity of the server, such as its serial number. ScheduledMachines of a namespace with the same hostID take
     turns, and a reclaim or kill switch on one keeps all of them down. Without it, the address and port in
     infrastructureSpec identify the server; pools and selectors have neither, and need a hostID."""
+    owners: Owners | None = None
+    """The server's owners. They see it on their page of the web UI, and the owner's role lets them reclaim it."""
     machine_template: MachineTemplate | None = None
     """Labels, annotations and version of the Machine."""
     priority: Annotated[int, Field(ge=0, le=255)] = 50

@@ -89,7 +89,7 @@ class Sources:
             self._feed.remove(lending_id(kind, change.key))
         else:
             scope = Scope(change.head.namespace, share(kind.resource.qualified))
-            self._feed.put(scope, self._timed(lending_row(change.object, kind)), self._now())
+            self._feed.put(scope, self._timed(lending_row(change.object, kind, self._clock.now())), self._now())
 
     def _timed(self, row: MachineRow) -> MachineRow:
         return row_at(row, self._feed.get(f"{row.namespace}/{row.schedule}"), self._clock.now())

@@ -249,6 +249,27 @@ spec:
                 type: string
                 maxLength: 253
                 minLength: 1
+              owners:
+                description: The server's owners. They see it on their page of the web UI, and the owner's role
+                  lets them reclaim it.
+                type: object
+                properties:
+                  users:
+                    description: Names of users, such as oidc:ana@example.com.
+                    type: array
+                    items:
+                      type: string
+                      maxLength: 512
+                      minLength: 1
+                    maxItems: 32
+                  groups:
+                    description: Names of groups, all of whose members are owners.
+                    type: array
+                    items:
+                      type: string
+                      maxLength: 512
+                      minLength: 1
+                    maxItems: 32
               machineTemplate:
                 description: Labels, annotations and version of the Machine.
                 type: object
@@ -405,6 +426,12 @@ spec:
                     enum:
                     - Keep
                     - HandBack
+                  announce:
+                    description: 'True labels the Machine, and through Cluster API its Node, with the time until
+                      the drain begins: 5spot.node.cluster.x-k8s.io/minutes-left, and 5spot.node.cluster.x-k8s.io/until
+                      in Unix seconds. A Job asks for the time that it needs in a node affinity. The labels are
+                      absent while no drain is announced.'
+                    type: boolean
                 required:
                 - deadline
               readyTimeout:
@@ -732,8 +759,8 @@ spec:
                 format: date-time
                 maxLength: 64
               handbackStart:
-                description: Time at which the drain for that close begins, or began. Absent while a hold without
-                  an end is in its way.
+                description: Time at which the drain for that close or a booking begins, or began. Absent under
+                  a hold without an end.
                 type: string
                 format: date-time
                 maxLength: 64
@@ -742,6 +769,19 @@ spec:
                 type: string
                 format: date-time
                 maxLength: 64
+              bookedFrom:
+                description: Start of the server's first booking that is in force or still to come.
+                type: string
+                format: date-time
+                maxLength: 64
+              bookedUntil:
+                description: End of that booking, if it has one.
+                type: string
+                format: date-time
+                maxLength: 64
+              bookedOn:
+                description: The ScheduledMachine that has that booking, if it is another name of the server.
+                type: string
               spotSchedule:
                 description: The schedule's verdict.
                 type: object
@@ -880,6 +920,16 @@ spec:
                         type: string
                         format: date-time
                         maxLength: 64
+                      readyUntil:
+                        description: Time at which it last ceased to be ready.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      due:
+                        description: Time from which its hand-back is late.
+                        type: string
+                        format: date-time
+                        maxLength: 64
                   periods:
                     description: 'Up to 14 past periods, one a line: the time wanted; the seconds from then until
                       ready, unwanted and gone, or a dash for never; late-start and late-handback where they apply.'
@@ -889,6 +939,25 @@ spec:
                       starts, hand-backs, late hand-backs, and the seconds of the longest start and of the longest
                       teardown.'
                     type: string
+                  detail:
+                    description: How late hand-backs were, and the periods that a report needs for longer.
+                    type: object
+                    properties:
+                      since:
+                        description: Time from which periods is complete.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      periods:
+                        description: 'Periods that were late or near the turn of a month, one a line: the time wanted
+                          in Unix seconds; the seconds from then until ready, until no longer ready, and until back
+                          (if late: due), or a dash for never; s for a late start; h and the seconds late, if known,
+                          for a late hand-back.'
+                        type: string
+                      months:
+                        description: 'Up to 13 months in UTC, one a line: the month, the seconds late of the latest
+                          hand-back and of all together, and the number of these hand-backs.'
+                        type: string
               kataHash:
                 description: Hash of the Kata configuration that the next machine gets.
                 type: string
@@ -959,10 +1028,6 @@ spec:
     - name: Late
       type: string
       jsonPath: .status.conditions[?(@.type=="Late")].reason
-      priority: 1
-    - name: Launchable
-      type: string
-      jsonPath: .status.conditions[?(@.type=="Launchable")].status
       priority: 1
     - name: Message
       type: string

@@ -26,7 +26,7 @@ MUTANTS = {
     "forgets the close": ("deadline/erased", 3, (handback, "_unconfirmed_close", lambda s: None)),
     "warns nobody": ("deadline/at_risk", 3, (late, "_without_verdict", lambda s, terms, close, found: found)),
     "is never late": ("deadline/untold", 3, (late, "_going", lambda s, plan, found: found)),
-    "overlooks an outage": ("deadline/uncounted", 7, (late, "_missed", lambda s, close: None)),
+    "overlooks an outage": ("deadline/uncounted", 33, (late, "_missed", lambda s, close: None)),
     "always keeps": ("deadline/kept", 17, (handback, "_has_failed", lambda s: False)),
     "claims no server": ("server/doubled", 4, (servers.ServerUsers, "claim", lambda *_: None)),
     "stops one name": ("server/lent_against_owner", 1, ignored(taken_back=False)),
@@ -34,14 +34,21 @@ MUTANTS = {
     "gives no grace": ("back/lost", 4, ruled(grace=False)),
     "never freezes": ("order/created", 29, ruled(freezes=())),
     "ignores a reclaim": ("order/obeyed", 1, ignored(reclaimed=False)),
+    "ignores a booking": ("booking/kept", 3, ignored(booked=False)),
+    "sets no deadline for a booking": ("booking/announced", 3, (late, "_shown_deadline", lambda *_: None)),
     "never drains": ("order/drained", 3, (Handback, "cut_off", lambda terms, close, started, drain: started)),
 }
 
 
-@pytest.mark.contract("A6", "B11.7", "B11.8", "B15.2", "B15.3", "B16.1", "B16.3", "D11")
+@pytest.mark.contract("A6", "B11.7", "B11.8", "B13.5", "B15.2", "B15.3", "B16.1", "B16.3", "D11")
 @pytest.mark.parametrize("seed", first(2, sorted({seed for _, seed, _ in MUTANTS.values()}), others=pytest.mark.costly))
 def test_the_guarantees_hold_through_the_events_of_a_day(seed):
     LifeDay(seed).play()
+
+
+@pytest.mark.contract("A3")
+def test_a_new_leader_may_wait_for_a_silent_provider_before_a_hand_back_that_is_overdue():
+    LifeDay(70724, bookings=False).play()
 
 
 @pytest.mark.parametrize("name", first(1, MUTANTS, others=pytest.mark.long))

@@ -9,8 +9,10 @@ from .decide.down import deletion_limit, grace_period
 from .decide.plan import Plan
 from .limits.policy_check import PolicyCheck
 from .limits.restrictions import Restrictions
+from .observe.booking import reported_booking
 from .observe.others import reported_others
 from .observe.protocols import Inputs, NamedKind, ObjectReader
+from .observe.servers import server_named
 from .observe.snapshot import Answers, Snapshot
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SpecView, read_duration, read_handback, read_spec
@@ -45,5 +47,7 @@ __all__ = [
     "read_spec",
     "read_stored_status",
     "replay_decision",
+    "reported_booking",
     "reported_others",
+    "server_named",
 ]

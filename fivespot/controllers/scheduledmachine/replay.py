@@ -21,6 +21,7 @@ from .decide.down import is_limited
 from .decide.launchable import launch_inputs
 from .decide.plan import CreateChildren, DeleteMachine, Plan
 from .evaluation import MachineEvaluation, evaluate
+from .observe.booking import reported_booking
 from .observe.live_lookup import LiveLookup
 from .observe.others import reported_others
 from .observe.protocols import Inputs
@@ -91,6 +92,7 @@ def _snapshot(
         timings=Timings(),
         shortest_grace=read_shortest_grace(stored.raw),
         others=reported_others(stored),
+        booking=reported_booking(head.annotations, stored.raw, clock.now()),
     )
     if stored.launch_check is not None and stored.raw.get("observedGeneration") == head.generation:
         # The controller's dry runs count, although it may see other details of the definitions than this user.

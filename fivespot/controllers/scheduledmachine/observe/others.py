@@ -12,6 +12,7 @@ from fivespot.lending.controls import Want
 from fivespot.lending.status import text_at
 from fivespot.runtime import find_condition
 
+from .booking import Booking
 from .stored_status import StoredStatus
 
 
@@ -42,6 +43,7 @@ class Others(msgspec.Struct, frozen=True):
     in_use: str = ""
     has_machine: bool = False
     running: str = ""
+    booking: Booking | None = None
 
 
 ALONE: Final = Others()

@@ -57,6 +57,8 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
         status["lastNode"] = (machine is not None and machine.node) or snapshot.stored.raw.get("lastNode")
     if snapshot.stored.blocks_server(CAUSES[plan.want]):
         status |= {"blocksServer": True, "stoppedOn": _stopped_on(snapshot)}
+    if (booking := snapshot.booking) is not None:
+        status |= booking.to_status()
     if refused := plan.refused if plan.phase is Phase.ERROR else check and check.refused:
         status["refusal"] = refused._asdict()
     if plan.want is Want.TAKEN_BACK and snapshot.others.taken_back is not None:

@@ -301,6 +301,27 @@ spec:
                         type: string
                         maxLength: 253
                         minLength: 1
+                      owners:
+                        description: The server's owners. They see it on their page of the web UI, and the owner's
+                          role lets them reclaim it.
+                        type: object
+                        properties:
+                          users:
+                            description: Names of users, such as oidc:ana@example.com.
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 512
+                              minLength: 1
+                            maxItems: 32
+                          groups:
+                            description: Names of groups, all of whose members are owners.
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 512
+                              minLength: 1
+                            maxItems: 32
                       machineTemplate:
                         description: Labels, annotations and version of the Machine.
                         type: object
@@ -460,6 +481,12 @@ spec:
                             enum:
                             - Keep
                             - HandBack
+                          announce:
+                            description: 'True labels the Machine, and through Cluster API its Node, with the time
+                              until the drain begins: 5spot.node.cluster.x-k8s.io/minutes-left, and 5spot.node.cluster.x-k8s.io/until
+                              in Unix seconds. A Job asks for the time that it needs in a node affinity. The labels
+                              are absent while no drain is announced.'
+                            type: boolean
                         required:
                         - deadline
                       readyTimeout:
@@ -648,6 +675,26 @@ spec:
                       type: string
                       maxLength: 253
                       minLength: 1
+                    owners:
+                      description: Replaces the template's owners.
+                      type: object
+                      properties:
+                        users:
+                          description: Names of users, such as oidc:ana@example.com.
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 512
+                            minLength: 1
+                          maxItems: 32
+                        groups:
+                          description: Names of groups, all of whose members are owners.
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 512
+                            minLength: 1
+                          maxItems: 32
                     labels:
                       description: Labels of the ScheduledMachine, over those of the template. Keys with a reserved
                         prefix are ignored.
@@ -821,7 +868,8 @@ spec:
                         format: date-time
                         maxLength: 64
                       months:
-                        description: Up to 13 months, in the format of a ScheduledMachine's status.history.months.
+                        description: Up to 13 months, in the format of a ScheduledMachine's status.history.months,
+                          followed by the numbers of status.history.detail.months.
                         type: string
                       name:
                         description: Name of the ScheduledMachine, if they are of one.
@@ -840,7 +888,8 @@ spec:
                           format: date-time
                           maxLength: 64
                         months:
-                          description: Up to 13 months, in the format of a ScheduledMachine's status.history.months.
+                          description: Up to 13 months, in the format of a ScheduledMachine's status.history.months,
+                            followed by the numbers of status.history.detail.months.
                           type: string
                         name:
                           description: Name of the ScheduledMachine, if they are of one.
