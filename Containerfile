@@ -1,5 +1,5 @@
 # The manager's image: Debian's Python and the locked wheels in one layer, without a shell or a package manager.
-# Nothing of the target architecture is executed, so cross-building needs no emulator. See docs/operate/image.md.
+# Nothing of the target architecture is executed, so cross-building needs no emulator. See docs/operate/install.md.
 ARG BASE=debian:trixie-slim@sha256:3a39a0592364683e6bab97937b72cad5a8fa6dcbbee90edb3bb48c7f8e94f258
 
 FROM --platform=$BUILDPLATFORM $BASE AS build

@@ -2,7 +2,7 @@
 # It needs a Cluster "prod" and a Secret with the private key, labelled so that clusterctl move takes it along:
 #   kubectl create secret generic desk-1-ssh --from-file=value=KEYFILE
 #   kubectl label secret desk-1-ssh clusterctl.cluster.x-k8s.io/move=
-# Read the traps in docs/reference/machine-providers.md.
+# Read the traps in docs/reference/cluster-api.md.
 apiVersion: spotschedules.5spot.finos.org/v1alpha1
 kind: TimeBasedSpotSchedule
 metadata:

@@ -1,6 +1,6 @@
 # An EC2 instance for the working day: Cluster API 1.11 and its AWS provider 2.11, or newer.
 # It needs a Cluster "prod" on AWS that runs the cloud controller manager, and the instance profile below.
-# Read the traps in docs/reference/machine-providers.md.
+# Read the traps in docs/reference/cluster-api.md.
 apiVersion: spotschedules.5spot.finos.org/v1alpha1
 kind: TimeBasedSpotSchedule
 metadata:

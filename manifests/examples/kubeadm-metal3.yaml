@@ -1,6 +1,6 @@
 # A bare-metal server that is installed anew for each weekend: Cluster API 1.11 and its Metal3 provider 1.13, or newer.
 # It needs a Cluster "prod" and, in the same namespace, an available BareMetalHost with the label below.
-# METAL3 OVERWRITES THE HOST'S DISK. Read the traps in docs/reference/machine-providers.md.
+# METAL3 OVERWRITES THE HOST'S DISK. Read the traps in docs/reference/cluster-api.md.
 apiVersion: spotschedules.5spot.finos.org/v1alpha1
 kind: TimeBasedSpotSchedule
 metadata:

@@ -71,7 +71,7 @@ def test_a_page_works_in_an_empty_namespace(environment: Environment, page: str)
     follow(page, environment, environment.namespace("page", cluster=None))
 
 
-@pytest.mark.parametrize("page", ["schedules/manualschedule.md", "schedules/overrides.md"])
+@pytest.mark.parametrize("page", ["schedules/combining.md", "schedules/overrides.md"])
 def test_a_page_works_on_its_first_example(environment: Environment, page: str) -> None:
     namespace = environment.namespace("page", cluster=None)
     example = json.dumps(manifests_of(DOCS / page)[0])

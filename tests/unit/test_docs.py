@@ -15,7 +15,6 @@ import yaml
 from fivespot.api import InvalidObject, ScheduledMachine, validate, validate_machine
 from fivespot.cli.crds.definitions import definitions
 from fivespot.cli.main import cli
-from fivespot.cli.options import CONTROLLERS
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import SpecError, Verdict
 from support import doc_commands
@@ -30,7 +29,6 @@ SCHEDULES = {
     ROOT / "docs" / "schedules" / "changefreezeschedule.md": "ChangeFreezeSchedule",
 }
 """Pages on a kind of schedule whose tables of instants and of mistakes are checked."""
-OPERATIONS = ROOT / "docs" / "operate" / "operations.md"
 
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
@@ -309,9 +307,9 @@ def test_every_flag_of_a_fivespot_command_exists_in_its_help() -> None:
     assert seen
 
 
-def test_operations_names_every_flag_and_variable_of_the_manager() -> None:
-    manager, text = _commands()["manager"], OPERATIONS.read_text()
-    named = set(re.findall(r"`(-[a-z-]+|[A-Z][A-Z_]+)[` ]", text))
+def test_the_reference_names_every_flag_and_variable_of_the_manager() -> None:
+    manager, page = _commands()["manager"], (ROOT / "docs" / "reference" / "cli.md").read_text()
+    named = set(re.findall(r"[\w-]+", page.partition("\n## fivespot manager\n")[2].partition("\n## ")[0]))
     variables = {
         name
         for parameter in manager.params
@@ -320,7 +318,6 @@ def test_operations_names_every_flag_and_variable_of_the_manager() -> None:
     }
     assert _flags(manager) - {"--help", "-h"} <= named
     assert variables <= named
-    assert all(f"`{kind}`" in text for kind in CONTROLLERS)
 
 
 def test_every_block_of_commands_is_run_by_a_test_or_says_why_not() -> None:

@@ -22,7 +22,7 @@ ROOT: Final = Path(__file__).parents[2]
 TABLE: Final = Path(__file__).with_name("exchanges.toml")
 DATA: Final = ROOT / "fivespot/schedule/market/exchanges"
 FINGERPRINTS: Final = ROOT / "tests/unit/providers/capitalmarkets/source_fingerprints.json"
-PAGE: Final = ROOT / "docs/schedules/exchange-data.md"
+PAGE: Final = ROOT / "docs/schedules/exchanges.md"
 MARK: Final = "<!-- The rest is written by ./dev exchanges from tools/exchanges/exchanges.toml. -->"
 
 
@@ -114,7 +114,7 @@ def _page(table: dict[str, Any], expected: dict[str, Any]) -> str:
     lines += [
         "\n## Provisional holidays\n",
         f"From {sources.release('holidays')},",
-        "for [`afterHorizon: Sessions`](exchanges.md#continuing-after-the-horizon).",
+        "for [`afterHorizon: Sessions`](#continuing-after-the-horizon).",
         "They were not checked against the exchanges' announcements.",
         "Dates that the source marks as estimated stay open.\n",
         "| Code | Until | Holidays on trading days | Estimated, and left open |",

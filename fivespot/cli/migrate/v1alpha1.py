@@ -48,7 +48,10 @@ def convert(obj: Json) -> Conversion:
         if spec.get(field)
     ]
     if spec.get("nodeTaints"):
-        notes.append("spec.nodeTaints needs Cluster API's feature gate MachineTaintPropagation")
+        notes.append(
+            "spec.nodeTaints needs Cluster API's feature gate MachineTaintPropagation,"
+            " except with a KubeadmConfig or K0sWorkerConfig"
+        )
     if not inline.get("daysOfWeek") or not inline.get("hoursOfDay"):
         notes.append("the schedule is never active, because it lacks daysOfWeek or hoursOfDay")
     return Conversion(hours, machine, tuple(notes))

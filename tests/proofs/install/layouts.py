@@ -46,7 +46,7 @@ def _prove(scratch: Path) -> Facts:
 def _provider_image(project: Path) -> Image:
     run(sys.executable, "-m", "fivespot.cli", "new-provider", "NightShift", "--output", project)
     recipe = (
-        (REPOSITORY / "docs" / "operate" / "image.md").read_text().partition("```dockerfile\n")[2].partition("```")[0]
+        (REPOSITORY / "docs" / "operate" / "install.md").read_text().partition("```dockerfile\n")[2].partition("```")[0]
     )
     (project / "Containerfile").write_text(
         re.sub("FROM .*", f"FROM localhost/fivespot:{native_architecture()}", recipe)

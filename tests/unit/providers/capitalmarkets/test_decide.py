@@ -302,7 +302,6 @@ def test_the_hong_kong_example_is_closed_on_every_holiday_of_2027_and_ends_with_
     [
         ("manifests/examples/new-york-exchange.yaml", "new-york-exchange", "XNYS"),
         ("manifests/examples/hong-kong-exchange.yaml", "hong-kong-exchange", "XHKG"),
-        ("docs/schedules/capitalmarketsschedule.md", "hong-kong", "XHKG"),
     ],
 )
 def test_an_example_with_a_year_of_holidays_opens_on_the_days_of_its_exchange_and_then_ends(

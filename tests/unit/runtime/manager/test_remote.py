@@ -103,6 +103,6 @@ async def test_closing_frees_its_name_and_leaves_no_task(fivespot_cluster, other
 
 
 async def test_the_example_of_the_guide_passes(fivespot_cluster, tmp_path):
-    [(name, text)] = read_page(REPOSITORY / "docs" / "develop" / "clusters.md").files.items()
+    [(name, text)] = read_page(REPOSITORY / "docs" / "develop" / "operators.md", "Further clusters").files.items()
     (tmp_path / name).write_text(text)
     await runpy.run_path(str(tmp_path / name))["test_a_config_map_reaches_the_edge"](fivespot_cluster)
