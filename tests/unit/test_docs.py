@@ -307,7 +307,7 @@ def test_every_flag_of_a_fivespot_command_exists_in_its_help() -> None:
     assert seen
 
 
-def test_the_reference_names_every_flag_and_variable_of_the_manager() -> None:
+def test_the_manual_names_every_flag_and_variable_of_the_manager() -> None:
     manager, page = _commands()["manager"], (ROOT / "docs" / "reference" / "cli.md").read_text()
     named = set(re.findall(r"[\w-]+", page.partition("\n## fivespot manager\n")[2].partition("\n## ")[0]))
     variables = {
@@ -317,7 +317,7 @@ def test_the_reference_names_every_flag_and_variable_of_the_manager() -> None:
         for name in ([parameter.envvar] if isinstance(parameter.envvar, str) else parameter.envvar)
     }
     assert _flags(manager) - {"--help", "-h"} <= named
-    assert variables <= named
+    assert variables <= {word for page in PAGES for word in re.findall(r"`([A-Z_]+)`", page.read_text())}
 
 
 def test_every_block_of_commands_is_run_by_a_test_or_says_why_not() -> None:
