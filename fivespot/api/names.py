@@ -49,6 +49,10 @@ LEADER_LEASE: Final = "5spot-leader"
 
 LABEL_MACHINE: Final = f"{GROUP}/scheduled-machine"
 """On the Machine, bootstrap and infrastructure objects: the ScheduledMachine's name."""
+LABEL_MINUTES_LEFT: Final = "5spot.node.cluster.x-k8s.io/minutes-left"
+"""With ``spec.handback.announce``, on the Machine and its Node: at least so many minutes remain until the drain."""
+LABEL_UNTIL: Final = "5spot.node.cluster.x-k8s.io/until"
+"""Beside it: the start of the drain in Unix seconds."""
 LABEL_CLUSTER: Final = "cluster.x-k8s.io/cluster-name"
 LABEL_AGGREGATE: Final = f"{GROUP}/aggregate-to-controller"
 """A ClusterRole with this label set to "true" adds its rules to the machine controller's."""
@@ -249,9 +253,21 @@ class Reason(StrEnum):
     RECLAIMED = "Reclaimed"
     RECLAIM_ENDED = "ReclaimEnded"
     RECLAIM_UNMET = "ReclaimUnmet"
+    ANNOUNCEMENT_FAILED = "AnnouncementFailed"
     NOT_ADMITTED = "NotAdmitted"
     KATA_UNSUPPORTED = "KataUnsupported"
     KATA_PENDING = "KataPending"
+
+
+class RefusalCode(StrEnum):
+    """`status.refusal.code`: why the API server refused a request for one of a machine's objects."""
+
+    MISSING_RIGHT = "MissingRight"
+    QUOTA = "Quota"
+    ADMISSION_RULE = "AdmissionRule"
+    INVALID_SPEC = "InvalidSpec"
+    NOT_SERVED = "NotServed"
+    CHANGE_REFUSED = "ChangeRefused"
 
 
 class ProviderReason(StrEnum):
@@ -265,3 +281,50 @@ class ProviderReason(StrEnum):
     FROZEN = "Frozen"
     NOT_FROZEN = "NotFrozen"
     FEED_UNREADABLE = "FeedUnreadable"
+
+
+class CapacityPhase(StrEnum):
+    """`status.phase` of a ScheduledCapacity: reported for people; no decision depends on it."""
+
+    PENDING = "Pending"
+    ACTIVE = "Active"
+    HANDING_BACK = "HandingBack"
+    HANDBACK_TIMED_OUT = "HandbackTimedOut"
+    INACTIVE = "Inactive"
+    DISABLED = "Disabled"
+    TERMINATED = "Terminated"
+    ERROR = "Error"
+
+
+class CapacityCondition(StrEnum):
+    """The condition types of a ScheduledCapacity, beside those that it shares with a ScheduledMachine."""
+
+    TARGET_RESOLVED = "TargetResolved"
+    CAPACITY_WRITTEN = "CapacityWritten"
+    HANDBACK_COMPLETE = "HandbackComplete"
+    HOST_GOVERNANCE_CONFLICT = "HostGovernanceConflict"
+    SIZE_KEPT = "SizeKept"
+
+
+class CapacityReason(StrEnum):
+    """The reasons of those conditions."""
+
+    # Those of 5-Spot.
+    TARGET_CRD_NOT_INSTALLED = "TargetCRDNotInstalled"
+    TARGET_NOT_OWNED = "TargetNotOwned"
+    TARGET_GROUP_NOT_ALLOWED = "TargetGroupNotAllowed"
+    TARGET_NOT_WRITABLE = "TargetNotWritable"
+    WAITING_FOR_DRAIN = "WaitingForDrain"
+    HANDBACK_TIMED_OUT = "HandbackTimedOut"
+    NO_DRAIN_SIGNAL = "NoDrainSignalConfigured"
+    ALSO_GOVERNED = "AlsoGovernedByScheduledMachine"
+    SOLE_GOVERNOR = "SoleGovernor"
+    # Ours.
+    TARGET_NOT_FOUND = "TargetNotFound"
+    TARGET_UNREACHABLE = "TargetUnreachable"
+    SCALED_BY_ANOTHER = "ScaledByAnother"
+    WRITTEN = "Written"
+    DRAINED = "Drained"
+    NO_REPLICAS = "NoReplicas"
+    REPLICAS_SHARED = "ReplicasShared"
+    REPLICAS_NOT_SHARED = "ReplicasNotShared"

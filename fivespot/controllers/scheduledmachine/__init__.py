@@ -28,7 +28,6 @@ from .observe.large_objects import abridged
 from .observe.live_lookup import LiveLookup
 from .observe.others import reported_others
 from .observe.ownership import child_is_ours, machine_is_ours
-from .observe.pause import TEXT_BYTES, Pause, read_pause
 from .observe.protocols import Inputs, NamedKind, ObjectReader
 from .observe.redact import conceal
 from .observe.snapshot import Answers, ChildRole, CreationDelay, Question, Refusal, Snapshot
@@ -52,7 +51,6 @@ __all__ = [
     "MACHINE_KIND",
     "POLICIES",
     "SCHEDULED_MACHINES",
-    "TEXT_BYTES",
     "ActivationLimits",
     "Answers",
     "ChildRole",
@@ -71,7 +69,6 @@ __all__ = [
     "NamedKind",
     "ObjectReader",
     "PatchMachine",
-    "Pause",
     "Plan",
     "PolicyCheck",
     "Question",
@@ -102,7 +99,6 @@ __all__ = [
     "read_duration",
     "read_handback",
     "read_machine",
-    "read_pause",
     "read_references",
     "read_shortest_grace",
     "read_spec",

@@ -1,8 +1,4 @@
-"""Runs the strict dry runs behind condition Launchable (contract B10).
-
-They run under a few keys of their own in the controller's queue: a slow webhook then delays neither the machine that is
-checked nor more than these few workers.
-"""
+"""Runs the strict dry runs behind condition Launchable (contract B10), in lanes of their own."""
 
 from __future__ import annotations
 
@@ -13,7 +9,6 @@ from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, Reason
 from fivespot.runtime import (
-    DONE,
     AlreadyExistsError,
     ApiError,
     Condition,
@@ -22,14 +17,13 @@ from fivespot.runtime import (
     ManagerContext,
     Records,
     Resource,
-    Result,
 )
 from fivespot.runtime.errors import BadRequestError
 
 from ..decide.children import build_embedded, build_machine, source_of
 from ..decide.launchable import check_due, launch_inputs
 from ..decide.run import Run
-from ..decide.step_errors import REFUSALS, is_over_quota, refusal, taints_differ, taints_refused
+from ..decide.step_errors import REFUSALS, RefusedStep, is_over_quota, refusal, taints_differ, taints_refused
 from ..observe.informers import MachineInformers
 from ..observe.record import Record
 from ..observe.redact import conceal
@@ -38,6 +32,7 @@ from ..observe.spec import SpecView
 from ..observe.stored_status import LaunchCheck
 from ..observe.world import machine_resource, template_resources
 from .create import together
+from .lanes import Lanes
 
 LANES: Final = (Key("", "launch-check-1"), Key("", "launch-check-2"))
 """The keys under which checks run, one at a time each."""
@@ -62,6 +57,7 @@ class LaunchChecks:
     """The checks that wait, by namespace. Their results go into the records.
 
     :param enqueue: enqueues a lane, or a machine whose check has ended.
+    :ivar lanes: for the reconciler to run.
     """
 
     def __init__(
@@ -75,29 +71,27 @@ class LaunchChecks:
         self._clock = context.clock
         self._dry_run = context.settings.dry_run
         self._informers = informers
-        self._enqueue = enqueue
-        self._waiting: dict[str, dict[Key, _Request]] = {}
-        self._running: set[Key] = set()
+        self.lanes = Lanes(LANES, self._run, enqueue)
         self._records = records
         self._leading_since = self._clock.monotonic()
 
     def begin_term(self) -> None:
         """Go by status again: another leader may have checked since."""
-        self._waiting.clear()
+        self.lanes.clear()
         self._leading_since = self._clock.monotonic()
 
     def schedule(self, run: Run) -> float | None:
         """Queue the machine's check if it is due; otherwise return the seconds until it is, if ever."""
         key, (snapshot, plan) = run.obj.key, run.decided
-        if self._dry_run or key in self._running:
+        if self._dry_run or key in self.lanes.running:
             return None
         last = self._leading_since if run.record.launch_checked is None else run.record.launch_checked
         due = check_due(snapshot, plan, snapshot.now - timedelta(seconds=snapshot.monotonic - last))
         if due is None or due > snapshot.now:
-            self.withdraw(key)
+            self.lanes.withdraw(key)
             return None if due is None else (due - snapshot.now).total_seconds() + 0.001
         occupied = plan.machine is not None or bool(snapshot.ours)
-        self._waiting.setdefault(key.namespace, {})[key] = _Request(
+        request = _Request(
             snapshot.head.uid,
             snapshot.head.generation,
             snapshot.spec,
@@ -106,42 +100,23 @@ class LaunchChecks:
             snapshot.kubernetes_version,
             occupied,
         )
-        for lane in LANES:
-            self._enqueue(lane, 0.0)
+        self.lanes.put(key, request)
         return None
 
-    async def run(self, lane: Key) -> Result:
-        """Run one check, of the namespace whose turn it is."""
-        if not self._waiting:
-            return DONE
-        namespace = next(iter(self._waiting))
-        requests = self._waiting[namespace] = self._waiting.pop(namespace)
-        key, request = next(iter(requests.items()))
-        self.withdraw(key)
-        self._running.add(key)
+    async def _run(self, key: Key, request: _Request) -> None:
         try:
             async with asyncio.timeout(_SECONDS):
-                condition = await self._check(key, request)
+                check = await self._check(key, request)
         except (FivespotError, TimeoutError) as error:
-            condition = _failed(str(error) or f"a dry run was not answered within {_SECONDS:g} s")
-        finally:
-            self._running.discard(key)
+            check = LaunchCheck(
+                request.inputs, _failed(str(error) or f"a dry run was not answered within {_SECONDS:g} s")
+            )
         obj = self._informers.scheduled_machines.get(key)
-        if condition is not None and obj is not None and obj.head.uid == request.uid:
+        if check is not None and obj is not None and obj.head.uid == request.uid:
             record = self._records.of(obj)
-            record.launch_check, record.launch_checked = LaunchCheck(request.inputs, condition), self._clock.monotonic()
-        self._enqueue(key, 0.0)
-        if self._waiting:
-            self._enqueue(lane, 0.0)
-        return DONE
+            record.launch_check, record.launch_checked = check, self._clock.monotonic()
 
-    def withdraw(self, key: Key) -> None:
-        """Take the check of a machine out of the queue."""
-        requests = self._waiting.get(key.namespace)
-        if requests is not None and requests.pop(key, None) is not None and not requests:
-            del self._waiting[key.namespace]
-
-    async def _check(self, key: Key, request: _Request) -> Condition | None:
+    async def _check(self, key: Key, request: _Request) -> LaunchCheck | None:
         """Return the result; None if the spec or the kinds have changed since the request."""
         obj = self._informers.scheduled_machines.get(key)
         machines = machine_resource(self._informers, request.capi_version)
@@ -158,11 +133,12 @@ class LaunchChecks:
         runs = [(role.field, templates[role], built) for role, built in embedded.items()]
         found = await together(self._try(*run, request) for run in (*runs, ("", machines, machine)))
         # A refusal says more than an outage.
-        return min(filter(None, found), key=lambda condition: condition.status != "False", default=_PASSED)
+        passed = LaunchCheck(request.inputs, _PASSED)
+        return min(filter(None, found), key=lambda check: check.condition.status != "False", default=passed)
 
     async def _try(
         self, field: str, resource: Resource, body: Mapping[str, Any], request: _Request
-    ) -> Condition | None:
+    ) -> LaunchCheck | None:
         """Send one dry run, and return what is wrong.
 
         :param field: the template in the spec; "" for the Machine.
@@ -175,17 +151,16 @@ class LaunchChecks:
         except ApiError as error:
             if request.occupied and is_over_quota(error):
                 return None
-            return _refused(field, resource, error, conceal(error, body).message if field else error.message)
+            message = conceal(error, body).message if field else error.message
+            return _refused(request.inputs, field, resource, error, message)
         if not field and taints_differ(body, answer.decode()):
-            return Condition(
-                ConditionType.LAUNCHABLE, "False", Reason.NODE_TAINTS_UNSUPPORTED, taints_refused().message
-            )
+            return _not_launchable(request.inputs, taints_refused())
         return None
 
 
-def _refused(field: str, resource: Resource, error: ApiError, message: str) -> Condition:
+def _refused(inputs: str, field: str, resource: Resource, error: ApiError, message: str) -> LaunchCheck:
     if not isinstance(error, REFUSALS):
-        return _failed(f"{error.request}: {message}")
+        return LaunchCheck(inputs, _failed(f"{error.request}: {message}"))
     refused = refusal(error, Reason.DRY_RUN_REFUSED, message)
     if isinstance(error, BadRequestError) and _STRICT in error.message:
         # The server names fields here and quotes no value.
@@ -198,8 +173,13 @@ def _refused(field: str, resource: Resource, error: ApiError, message: str) -> C
                 f"{where}: {resource.kind} ({resource.api_version}) has {unknown}; the machine is created without it: "
                 f"correct the name, see kubectl explain {resource.plural}.spec --api-version={resource.api_version}"
             )
-            return Condition(ConditionType.LAUNCHABLE, "False", Reason.UNKNOWN_FIELDS, text)
-    return Condition(ConditionType.LAUNCHABLE, "False", refused.reason, refused.message)
+            refused = RefusedStep(Reason.UNKNOWN_FIELDS, text, stalled=False)
+    return _not_launchable(inputs, refused)
+
+
+def _not_launchable(inputs: str, refused: RefusedStep) -> LaunchCheck:
+    condition = Condition(ConditionType.LAUNCHABLE, "False", refused.reason, refused.message)
+    return LaunchCheck(inputs, condition, refused.request)
 
 
 def _failed(message: str) -> Condition:

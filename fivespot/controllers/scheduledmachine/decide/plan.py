@@ -9,6 +9,7 @@ import msgspec
 from fivespot.api import Phase
 from fivespot.contract import EffectiveVerdict
 from fivespot.lending.controls import Want
+from fivespot.lending.status import RefusedRequest
 from fivespot.runtime import Head
 from fivespot.runtime.telemetry import EventNote
 
@@ -24,11 +25,13 @@ class CreateChildren(msgspec.Struct, frozen=True):
     :param roles: the children to create; the others exist and are reused.
     :param rehearse: send the Machine with ``dryRun=All`` before anything else (it has taints).
     :param machine: the Machine, if an earlier attempt got that far.
+    :param labels: of the Machine, beside those of its template.
     """
 
     roles: tuple[ChildRole, ...]
     rehearse: bool
     machine: MachineView | None = None
+    labels: tuple[tuple[str, str], ...] = ()
 
 
 class CreateReleasingMachine(msgspec.Struct, frozen=True):
@@ -120,6 +123,7 @@ class Plan(msgspec.Struct, frozen=True):
     :param repeated: the failure was reported before, perhaps with another message.
     :param undecided: nothing could be concluded about the machine; status keeps its last known state.
     :param why_waiting: the reason why a quiet plan waits.
+    :param refused: the request whose refusal phase Error reports.
     """
 
     want: Want
@@ -149,3 +153,4 @@ class Plan(msgspec.Struct, frozen=True):
     repeated: bool = False
     undecided: bool = False
     why_waiting: str = ""
+    refused: RefusedRequest | None = None
