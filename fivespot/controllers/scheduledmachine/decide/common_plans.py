@@ -6,11 +6,11 @@ from datetime import datetime, timedelta
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import EffectiveVerdict
+from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
 from fivespot.runtime import find_condition
 from fivespot.runtime.objects import replace
 
-from ..observe.cluster_api import Known
 from ..observe.snapshot import Child, ChildRole, Question, Refusal, Snapshot
 from ..observe.stored_status import StoredStatus
 from .launchable import spec_problems
@@ -179,7 +179,7 @@ def is_our_status(stored: StoredStatus) -> bool:
     ready = find_condition(stored.raw.get("conditions"), ConditionType.READY) or {}
     if ready.get("reason") == Reason.RECONCILE_FAILED:
         return False
-    # The status as written counts: ``stored.schedule`` may be that of one which could not be.
+    # Read from the raw status, because ``stored.schedule`` may come from a status whose write failed.
     shown = stored.raw.get("spotSchedule")
     reference = shown.get("reference") if isinstance(shown, dict) else None
     return stored.phase not in ("", Phase.ERROR) and isinstance(reference, dict) and bool(reference)

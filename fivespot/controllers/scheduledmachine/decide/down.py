@@ -7,12 +7,12 @@ from datetime import datetime, timedelta
 from fivespot.api import Phase, Reason
 from fivespot.contract import EffectiveVerdict, Unreadable, Unresolved
 from fivespot.contract.reclaim import EMERGENCY_DRAIN
+from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import CAUSES, Drain, Want
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.runtime.telemetry import EventNote
 
-from ..observe.cluster_api import Known, MachineView
 from ..observe.instants import whole_second
 from ..observe.snapshot import ChildRole, Question, Snapshot
 from .adoption import left_alone
@@ -137,7 +137,7 @@ def grace_end(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, begun: 
     if (deadline := deadline_of(snapshot, verdict)) is None:
         return usual
     latest = deadline.terms.latest_start(deadline.close, snapshot.spec.drain_timeout)
-    # B11.3: grace gives way first, but never the administrator's.
+    # B11.3: a deadline shortens the grace period, but not below the administrator's shortest grace.
     return max(min(usual, latest), begun + snapshot.shortest_grace)
 
 
@@ -279,7 +279,7 @@ def _settled(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
         if refused is not None:
             return refused
     cause = CAUSES[want]
-    # When a reclaim ends, a disabled machine stays down.
+    # A disabled machine shows Disabled during a reclaim too, because it stays down when the reclaim ends.
     reclaimed = want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED)
     phase = Phase.DISABLED if reclaimed and not snapshot.spec.enabled else cause.rests_in
     unknown = want is Want.INACTIVE and not verdict.known

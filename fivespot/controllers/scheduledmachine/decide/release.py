@@ -10,11 +10,11 @@ from __future__ import annotations
 from datetime import timedelta
 
 from fivespot.api import Reason
+from fivespot.lending.child_kinds import BACK_OFF
+from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace
 
-from ..observe.child_kinds import BACK_OFF
-from ..observe.cluster_api import Known, MachineView
 from ..observe.snapshot import Child, ChildRole, Snapshot
 from .common_plans import child_in, known_refusal, unprepared, waking
 from .plan import CreateReleasingMachine, DeleteMachine, PatchMachine, Plan
@@ -38,7 +38,7 @@ def with_release(snapshot: Snapshot, plan: Plan) -> Plan:
     """Add a Machine to a plan that only waits for leftovers, once an infrastructure object is not released."""
     stuck, wait = _stuck_child(snapshot), timedelta(seconds=snapshot.timings.release_wait)
     if plan.steps:
-        # Our own deletion causes no run.
+        # The controller ignores the watch event of its own deletion, so it has to wake itself.
         return waking(plan, snapshot.now + wait)
     if stuck is None or snapshot.world.machine is not None or snapshot.paused or snapshot.stopped:
         return plan
