@@ -31,7 +31,7 @@ from .comparison.proof import comparison
 from .controller_runtime import controller_runtime
 from .freezes import freezes
 from .fuzz.proof import fuzz
-from .install import IMAGE, INSTALL, UPGRADE
+from .install import DEPLOYED, IMAGE, INSTALL, UPGRADE
 from .load_balancer import load_balancer
 from .mutation.proof import mutation
 from .proof import REPORTS, REPOSITORY, Budget, Proof, Result, current_commit
@@ -199,6 +199,7 @@ PROOFS = (
     IMAGE,
     INSTALL,
     UPGRADE,
+    DEPLOYED,
 )
 
 

@@ -36,6 +36,7 @@ def apiserver_command(
     port: int,
     audit_log: Path,
     audit_policy: Mapping[str, Any] | None,
+    default_accounts: bool,
 ) -> list[str]:
     """Return the command line of kube-apiserver. Without an audit policy there is no audit log."""
     command = [
@@ -56,12 +57,13 @@ def apiserver_command(
         f"--service-account-key-file={credentials.service_account_key}",
         f"--service-account-signing-key-file={credentials.service_account_key}",
         "--service-cluster-ip-range=10.0.0.0/24",
-        # No controller creates the "default" ServiceAccount here, so the plugin would reject every Pod.
-        "--disable-admission-plugins=ServiceAccount",
         # Tests of load measure the product, not the server's fairness.
         "--max-requests-inflight=3000",
         "--max-mutating-requests-inflight=1000",
     ]
+    if not default_accounts:
+        # Without the ServiceAccount "default" the plugin would reject every Pod.
+        command.append("--disable-admission-plugins=ServiceAccount")
     if audit_policy is not None:
         policy = folder / "audit-policy.json"
         policy.write_text(json.dumps(audit_policy))

@@ -23,6 +23,9 @@ MARK = "# A throw-away control plane of fivespot"
 _MASTERS = "system:masters"
 _USERS = {ADMIN: _MASTERS, CONTROLLER_MANAGER: _MASTERS, CLUSTER_API: "", WORKLOAD: _MASTERS, PROVIDERS: _MASTERS}
 
+SERVICE_ADDRESS = "10.0.0.1"
+"""The address of the Service ``kubernetes``, which exists only inside test hosts."""
+
 
 @dataclass
 class Credentials:
@@ -42,7 +45,7 @@ class Credentials:
         self.token_file = self.folder / "tokens.csv"
         self._ca.cert_pem.write_to_path(self.ca_file)
         self._ca.private_key_pem.write_to_path(self.ca_key_file)
-        serving = self._ca.issue_cert("127.0.0.1", "localhost")
+        serving = self._ca.issue_cert("127.0.0.1", "localhost", SERVICE_ADDRESS)
         serving.private_key_pem.write_to_path(self.key_file)
         for blob in serving.cert_chain_pems:
             blob.write_to_path(self.cert_file, append=True)

@@ -167,6 +167,7 @@ class ControlPlane:
             port=secure,
             audit_log=self.audit_log.path,
             audit_policy=POLICY if self._with_audit else None,
+            default_accounts="serviceaccount-controller" in self._controllers,
         )
         command += self._apiserver_arguments
         self._apiserver = self._child("kube-apiserver", command)

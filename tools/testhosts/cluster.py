@@ -46,15 +46,22 @@ class HostCluster:
 
     Args:
         agent: install the agent of emergency reclaim too.
+        installed: whether fivespot's manifests are applied; if not, the cluster knows nothing of fivespot.
         shared: further folders that the hosts can read; :meth:`on_host` says where.
     """
 
     def __init__(
-        self, hosts: int = 1, *, agent: bool = False, shared: Sequence[Path] = (), say: Say = say_to_stderr
+        self,
+        hosts: int = 1,
+        *,
+        agent: bool = False,
+        installed: bool = True,
+        shared: Sequence[Path] = (),
+        say: Say = say_to_stderr,
     ) -> None:
-        self._count, self._agent, self._say = hosts, agent, say
+        self._count, self._agent, self._installed, self._say = hosts, agent, installed, say
         self._shared = (*(SHARED if agent else ()), *shared)
-        crds = [*read_crds(MANIFESTS / "crds"), *SIMULATED.definitions(), provider.definition()]
+        crds = [*(read_crds(MANIFESTS / "crds") if installed else ()), *SIMULATED.definitions(), provider.definition()]
         self.plane = JoinableControlPlane(crds=crds, say=say)
         self.hosts: list[Host] = []
 
@@ -68,9 +75,10 @@ class HostCluster:
             self._provider = self._provider_process(programs)
             self._provider.start()
             stack.callback(self._provider.kill)
-            install(plane)
-            # The manager runs as a process; a host would try to pull the image of its Pods.
-            plane.kubectl("scale", "deployment", "--all", "--replicas=0", "--namespace", SYSTEM_NAMESPACE)
+            if self._installed:
+                install(plane)
+                # The manager runs as a process; a host would try to pull the image of its Pods.
+                plane.kubectl("scale", "deployment", "--all", "--replicas=0", "--namespace", SYSTEM_NAMESPACE)
             if self._agent:
                 deploy_agent(plane)
             for number in range(1, self._count + 1):

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Self
 
+from controlplane.credentials import SERVICE_ADDRESS
 from controlplane.process import Child, Watchdog, await_ready
 
 from .network import LOOPBACK, Relay, connected, socket_in
@@ -25,7 +26,8 @@ class Host:
 
     Args:
         key: the private key with which root logs in.
-        api_port: the one port of this machine's loopback that the host reaches, on its own loopback.
+        api_port: the one port of this machine's loopback that the host reaches: on its own loopback, and for Pods as
+            the Service ``kubernetes``.
         folder: gets the host's log, ``NAME.log``, which holds that of containerd and the kubelet.
         shared: folders of this machine that it can read, as ``/opt/shared/0`` and so on.
     """
@@ -72,9 +74,9 @@ class Host:
             self._network = Path(f"/proc/{self.child.pid}/ns/net")
             inward = Relay(socket.socket(), (LOOPBACK, 0), lambda _: self.connect(_SSH_PORT))
             stack.callback(inward.close)
-            api = (LOOPBACK, self._api_port)
-            outward = Relay(socket_in(self._network), api, lambda _: connected(socket.socket(), self._api_port))
-            stack.callback(outward.close)
+            for api in ((LOOPBACK, self._api_port), (SERVICE_ADDRESS, 443)):
+                outward = Relay(socket_in(self._network), api, lambda _: connected(socket.socket(), self._api_port))
+                stack.callback(outward.close)
             self.ssh_port = inward.port
             """The port of its sshd on this machine's loopback."""
             self._stack = stack.pop_all()

@@ -23,10 +23,10 @@ _RUN = "date +%s.%N >/tmp/started; exec"
 
 
 class Owner:
-    """Of the first host of a cluster, whose ScheduledMachine has the host's name."""
+    """Of one host, by default the first, whose ScheduledMachine has the host's name."""
 
-    def __init__(self, cluster: HostCluster) -> None:
-        self._plane, self._host = cluster.plane, cluster.hosts[0]
+    def __init__(self, cluster: HostCluster, host: int = 0) -> None:
+        self._plane, self._host = cluster.plane, cluster.hosts[host]
         self._host.run(f"cp /bin/sleep /tmp/{PROGRAM}; mkfifo /tmp/go")
 
     @property

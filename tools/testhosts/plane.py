@@ -19,6 +19,8 @@ _CONTROLLERS = (
     "certificatesigningrequest-signing-controller",
     "node-lifecycle-controller",
     "pod-garbage-collector-controller",
+    "serviceaccount-controller",
+    "root-ca-certificate-publisher-controller",
     "daemonset-controller",
     "deployment-controller",
     "replicaset-controller",
@@ -55,6 +57,7 @@ class JoinableControlPlane(ControlPlane):
             "--kubelet-preferred-address-types=InternalIP",
         ]
         self._manager.command += [
+            f"--root-ca-file={self.ca_file}",
             f"--cluster-signing-cert-file={self.ca_file}",
             f"--cluster-signing-key-file={self.credentials.ca_key_file}",
         ]

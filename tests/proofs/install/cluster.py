@@ -9,7 +9,7 @@ import os
 import ssl
 import tempfile
 import traceback
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Self
 
@@ -18,7 +18,7 @@ from controlplane.server import CLUSTER_API_CONTROLLERS
 from fivespot import __version__
 from harness import MANIFESTS, SYSTEM_NAMESPACE
 from harness.providers import ProviderKind
-from proofs.proof import Budget, Result
+from proofs.proof import REPOSITORY, Budget, Result
 from release.chart import CHART
 from release.programs import HELM, ReleaseError, require, run, say
 from support.environment import Environment, ProvidersProcess
@@ -33,13 +33,13 @@ DEFAULT_IMAGE = f"fivespot:{__version__}"
 SCHEDULES = "spotschedules.5spot.finos.org/v1alpha1"
 
 
-def steps(script: Callable[[Path], Facts]) -> Callable[[Budget], Result]:
+def steps(script: Callable[[Path], Facts], programs: Sequence[str] = ("buildah", "runc")) -> Callable[[Budget], Result]:
     """Make a proof of a script that gets a scratch folder and yields a fact after each step that held."""
 
     def prove(_: Budget) -> Result:
         facts: list[tuple[str, str]] = []
         try:
-            require("buildah", "runc")
+            require(*programs)
             if os.geteuid():
                 raise ReleaseError("runc needs root to run a container as another user")
             with tempfile.TemporaryDirectory(prefix="fivespot-proof-") as scratch:
@@ -108,12 +108,25 @@ class BareCluster(Environment):
         return {**typed, "name": name}
 
     def forbidden(self) -> list[str]:
-        """Return the requests of ServiceAccounts that were forbidden so far, except for the proofs' own dry runs."""
-        return [
-            f"{event['user']['username']}: {event['verb']} {event['requestURI']}"
-            for event in select(self.plane.audit(), code=403)
-            if event["user"]["username"].startswith("system:serviceaccount:") and "dryRun" not in event["requestURI"]
-        ]
+        return forbidden(self.plane)
+
+
+def forbidden(plane: ControlPlane) -> list[str]:
+    """Return the requests of ServiceAccounts that were forbidden so far, except for the proofs' own dry runs."""
+    return [
+        f"{event['user']['username']}: {event['verb']} {event['requestURI']}"
+        for event in select(plane.audit(), code=403)
+        if event["user"]["username"].startswith("system:serviceaccount:") and "dryRun" not in event["requestURI"]
+    ]
+
+
+def source_of(release: str, scratch: Path) -> Path:
+    """Return the tree of a commit."""
+    source = scratch / "source"
+    source.mkdir()
+    run("git", "-C", REPOSITORY, "archive", f"--output={scratch / 'source.tar'}", release)
+    run("tar", "--extract", "--file", scratch / "source.tar", "--directory", source)
+    return source
 
 
 class SwitchedMachine(Rig):

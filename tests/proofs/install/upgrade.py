@@ -12,10 +12,9 @@ from harness import MANIFESTS, SYSTEM_NAMESPACE
 from harness.wait import eventually
 from proofs.proof import REPOSITORY, Proof
 from release.image import build, native_architecture
-from release.programs import run
 
 from .attacks import attempt, create_tenants
-from .cluster import SCHEDULES, BareCluster, Facts, SwitchedMachine, steps
+from .cluster import SCHEDULES, BareCluster, Facts, SwitchedMachine, source_of, steps
 from .pod import Unpacked
 
 _RELEASE = "e6f5733"
@@ -153,10 +152,8 @@ def _uninstall(cluster: BareCluster, fleet: _Fleet) -> Facts:
 
 def _old_source(scratch: Path) -> Path:
     """Return the tree of 0.1.0 with today's Containerfile, because its own needs a registry."""
-    source = scratch / "source"
-    (source / "tools" / "release").mkdir(parents=True)
-    run("git", "-C", REPOSITORY, "archive", f"--output={scratch / 'source.tar'}", _RELEASE)
-    run("tar", "--extract", "--file", scratch / "source.tar", "--directory", source)
+    source = source_of(_RELEASE, scratch)
+    (source / "tools" / "release").mkdir(parents=True, exist_ok=True)
     for name in _RECIPE:
         shutil.copy2(REPOSITORY / name, source / name)
     return source
