@@ -16,7 +16,7 @@ from .observe.snapshot import Answers, Snapshot
 from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SpecView, read_duration, read_handback, read_spec
 from .observe.stored_status import read_shortest_grace, read_stored_status
-from .replay import replay
+from .replay import replay_decision
 from .report.steps import describe_step
 from .settings import ActivationLimits, MachineSettings
 from .timings import Timings
@@ -45,7 +45,7 @@ __all__ = [
     "read_shortest_grace",
     "read_spec",
     "read_stored_status",
-    "replay",
+    "replay_decision",
     "reported_booking",
     "reported_others",
 ]
