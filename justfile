@@ -142,7 +142,7 @@ image *ARGS:
 reference:
     @python -m docsite.reference
 
-# Write the dashboard, the alerts and docs/reference/metrics.md from tools/monitoring/metrics.yaml
+# Write the dashboard, the alerts and docs/metrics.md from tools/monitoring/metrics.yaml
 monitoring: && manifests
     @python -m monitoring
 

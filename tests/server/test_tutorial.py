@@ -1,13 +1,16 @@
-"""The tutorial and the demo's own suggestions work as written, with the real kubectl."""
+"""The tutorial, the guide for forty servers and the demo's own suggestions work as written, with the real kubectl."""
 
 from __future__ import annotations
 
+import csv
 import os
 import re
 import subprocess
 import sys
 from collections.abc import Iterator
+from datetime import datetime
 from pathlib import Path
+from zoneinfo import ZoneInfo
 
 import pytest
 
@@ -39,6 +42,16 @@ def test_the_tutorial_works_from_top_to_bottom(demo: str, tmp_path: Path) -> Non
     # The hours of its report differ from run to run.
     report = shell("fivespot report -l rack=r1 --month all", user).stdout
     assert re.search(r"worker-1 +\S+ +1 +0 +0 +100 %", report), report
+
+
+def test_forty_servers_are_lent_booked_and_reported(demo: str, tmp_path: Path) -> None:
+    user = shell_environment(tmp_path, build(kubernetes_version()).kubectl, tmp_path / "demo.kubeconfig")
+    replay("guides/forty-servers.md", user)
+    owners = list(csv.DictReader((tmp_path / "month.csv").read_text().splitlines()))
+    assert len(owners) == 40
+    assert {(row["activations"], row["lateHandbacks"]) for row in owners} == {("1", "0")}
+    booked = shell("kubectl get sm lab-7 -o jsonpath={.status.bookedFrom}", user).stdout
+    assert f"{datetime.fromisoformat(booked).astimezone(ZoneInfo('Europe/Berlin')):%a %H:%M}" == "Thu 18:00"
 
 
 def test_the_example_of_the_readme_works(demo: str, tmp_path: Path) -> None:

@@ -21,7 +21,6 @@ install.md: operate/install.md
 kubectl-plugin.md: guides/kubectl-plugin.md
 machine-providers.md: reference/cluster-api.md
 manualschedule.md: schedules/combining.md
-metrics.md: reference/metrics.md
 migrating-from-5-spot.md: guides/migrating-from-5-spot.md
 migrating-from-other-tools.md: guides/migrating-from-other-tools.md
 mirroredschedule.md: schedules/combining.md

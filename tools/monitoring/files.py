@@ -23,7 +23,7 @@ def generated_files() -> dict[Path, str]:
         manifests / "prometheus-rule.yaml": _yaml(prometheus_rule()),
         # Not a Kubernetes object, so not named *.yaml.
         manifests / "fivespot.rules": _yaml(rule_file()),
-        ROOT / "docs" / "reference" / "metrics.md": _page(),
+        ROOT / "docs" / "metrics.md": _page(),
     }
 
 
@@ -37,7 +37,7 @@ def _page() -> str:
         "",
         f"<!-- {_NOTICE} -->",
         "",
-        "The manager serves these at `/metrics`; [Monitoring](../operate/monitoring.md) sets that up. Gauges",
+        "The manager serves these at `/metrics`; [Monitoring](operate/monitoring.md) sets that up. Gauges",
         "marked *leader* are not exported by a standby, so a sum over replicas counts nothing twice.",
     ]
     for heading, metrics in sections().items():
@@ -46,7 +46,7 @@ def _page() -> str:
             type_ = metric.type + (", leader" if metric.leader else "")
             labels = ", ".join(f"`{label}`" for label in metric.labels)
             alerts = "".join(
-                f" Alert: [{each.name}](../operate/runbooks.md#{each.name.lower()})." for each in metric.alerts
+                f" Alert: [{each.name}](operate/runbooks.md#{each.name.lower()})." for each in metric.alerts
             )
             lines.append(f"| `{metric.name}` | {type_} | {labels} | {metric.text(metric.meaning)}{alerts} |")
     return "\n".join(lines) + "\n"

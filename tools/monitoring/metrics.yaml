@@ -124,7 +124,7 @@ Fleet:
 
   - name: fivespot_stopped
     type: gauge
-    meaning: Whether an administrator has [stopped everything](../operate/operations.md#limits-and-the-stop).
+    meaning: Whether an administrator has [stopped everything](operate/operations.md#limits-and-the-stop).
     panels:
       - {title: Stopped by an administrator, style: problem, unit: bool_yes_no, queries: {stopped: max($metric)}}
     alerts:
@@ -138,7 +138,7 @@ Fleet:
   - name: fivespot_admission_policy_bound
     type: gauge
     labels: [policy]
-    meaning: Whether each [admission policy](../operate/operations.md#admission-policy) is in force.
+    meaning: Whether each [admission policy](operate/operations.md#admission-policy) is in force.
     alerts:
       - name: FivespotAdmissionPolicyMissing
         expr: min by (job, namespace, policy) ($metric) == 0
@@ -591,7 +591,7 @@ Watches and API requests:
   - name: fivespot_cluster_reachable
     type: gauge
     labels: [cluster]
-    meaning: 1 while a [workload cluster](../operate/workload-clusters.md) that the manager is connected to can be read.
+    meaning: 1 while a [workload cluster](operate/workload-clusters.md) that the manager is connected to can be read.
     panels:
       - {title: Unreachable workload clusters, style: problem, queries: {clusters: sum(1 - $metric)}}
 

@@ -119,15 +119,15 @@ def first_example(kind: str) -> dict:
 
 def test_the_example_of_the_readme_and_every_kind_of_schedule_work_in_it(tmp_path: Path) -> None:
     readme = (ROOT / "README.md").read_text()
-    example = next(block for block in re.findall(r"```yaml\n(.*?)```", readme, re.DOTALL) if "worker-1" in block)
+    example = next(block for block in re.findall(r"```yaml\n(.*?)```", readme, re.DOTALL) if "lab-1" in block)
     with demo(tmp_path, "--headless", "--speed", "600") as running:
         config = Path(read_until(running, r"export KUBECONFIG=(\S+)")[1])
         url = yaml.safe_load(config.read_text())["clusters"][0]["cluster"]["server"]
         others = [first_example(kind) for kind in SHIPPED]
-        nights, worker = yaml.safe_load_all(example)
+        nights, lab = yaml.safe_load_all(example)
         # The demo starts in the morning.
         nights["spec"]["overrides"] = [{"name": "today", "active": True, "until": "forever"}]
-        for body in (*others, grant(others[0], "team-a"), nights, worker):
+        for body in (*others, grant(others[0], "team-a"), nights, lab):
             path = (
                 f"{url}/apis/{body['apiVersion']}/namespaces/default/{body['kind'].lower()}s/{body['metadata']['name']}"
             )
@@ -139,7 +139,7 @@ def test_the_example_of_the_readme_and_every_kind_of_schedule_work_in_it(tmp_pat
             )
             with urlopen(request, timeout=HANG_SECONDS):
                 pass
-        read_until(running, r"ScheduledMachine/worker-1 +Active \(MachineReady\)")
+        read_until(running, r"ScheduledMachine/lab-1 +Active \(MachineReady\)")
         for body in others:
             path = f"{url}/apis/{body['apiVersion']}/namespaces/default/{body['kind'].lower()}s/example"
             with urlopen(path, timeout=HANG_SECONDS) as answer:
