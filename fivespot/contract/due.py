@@ -1,4 +1,4 @@
-"""The due rule: nothing is begun on a verdict whose announced change is due, for a short time (A3).
+"""The due rule: nothing is begun on a verdict whose announced change is due, for a short time (A3.1).
 
 Statuses are written one after the other. Whatever else happens at the instant of a change, such as the end of a hold
 or of an override, finds the old verdict still standing.

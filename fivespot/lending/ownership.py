@@ -1,4 +1,4 @@
-"""Ownership of objects (contract B2.2). Everything that is not ours is foreign and never touched."""
+"""Ownership of objects (contract B2.2, B2.9). Everything that is not ours is foreign and never touched."""
 
 from __future__ import annotations
 

@@ -25,7 +25,7 @@ def test_a_lost_machine_is_reported_and_replaced_once_its_objects_are_deleted(en
     phases.a_lost_machine_is_reported_and_replaced_once_its_objects_are_deleted(environment)
 
 
-@pytest.mark.contract("B1.6", "B7.1")
+@pytest.mark.contract("B1.24", "B7.1")
 def test_a_machine_whose_objects_are_deleted_before_provisioning_is_replaced(environment: Environment) -> None:
     """Cluster API waits for them for ever, and nobody else recreates them."""
     rig = Rig.on(environment, environment.namespace("unbegun"))

@@ -14,7 +14,7 @@ from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.rig import MACHINES, Rig
 
-pytestmark = [pytest.mark.server, pytest.mark.first, pytest.mark.contract("B8.4")]
+pytestmark = [pytest.mark.server, pytest.mark.first, pytest.mark.contract("B8.4", "B8.7")]
 
 MANIFESTS = Path(__file__).resolve().parents[2] / "manifests"
 BINDING = ("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicyBinding", "scheduledmachine-validation")

@@ -18,7 +18,7 @@ __all__ = ["Life", "Notes", "judge"]
 
 _MINUTE = 60
 _DUE = 30
-"""Seconds for which a change that a schedule announced is waited for (A3)."""
+"""Seconds for which a change that a schedule announced is waited for (A3.1)."""
 _LOOK = 20
 """Seconds between two of Cluster API's checks of a drain."""
 

@@ -21,7 +21,7 @@ __all__ = ["judge"]
 
 _MINUTE = 60
 _DUE = 30
-"""Seconds for which a change that a schedule announced is waited for (A3)."""
+"""Seconds for which a change that a schedule announced is waited for (A3.1)."""
 _EMERGENCY_DRAIN = 60
 _URGENT = ("kill", "emergency")
 _STOPS = (*_URGENT, "reclaim")
@@ -224,7 +224,7 @@ class _Member:
     def kept(self):
         """The drain begins as planned, with ``HandBack`` whatever the schedule does. The machine stays down."""
         hands_back = self.when(lambda seen: seen.hands_back)
-        # A3: a new leader gives a silent provider time to speak, since the two may have been down together.
+        # A3.1: a new leader gives a silent provider time to speak, since the two may have been down together.
         new_leader = Spans((begin, begin + _DUE) for begin, _ in Spans.where(self.notes.attended)) & self.broken
         for lending, close, binding in self.promises():
             due, undecided = binding & Spans([(close - self.lead, inf)]), new_leader & Spans([(close, inf)])

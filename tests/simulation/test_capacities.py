@@ -181,7 +181,7 @@ async def test_only_an_activation_opens_a_period():
         assert counted(rig)[0] == (1, 1, 0)
 
 
-@pytest.mark.contract("E4")
+@pytest.mark.contract("E4.1")
 async def test_changes_that_are_hours_apart_are_all_corrected_and_a_rival_stays_left_alone():
     async with running(scaling(killSwitch=True)) as rig:
         for pause, expected in (*[(4000, 0)] * 4, (POLL, 0), (POLL, 0), (9000, 2)):
@@ -346,7 +346,7 @@ async def test_a_topology_without_replicas_is_no_conflict_unless_it_sets_the_ran
         assert replicas_of(rig.named("theirs")) == 2
 
 
-@pytest.mark.contract("E4")
+@pytest.mark.contract("E4.1")
 async def test_another_writer_is_corrected_twice_and_then_left_alone_until_the_verdict_changes():
     async with running() as rig:
         for expected in (5, 5, 3, 3):
@@ -360,7 +360,7 @@ async def test_another_writer_is_corrected_twice_and_then_left_alone_until_the_v
         assert (replicas_of(rig), shown(rig)) == (0, ("Inactive", "ScheduleInactive"))
 
 
-@pytest.mark.contract("E4")
+@pytest.mark.contract("E4.1")
 async def test_a_correction_that_fails_does_not_count():
     async with running() as rig:
         for refusals in ([], [Rule(Fail(403), verb="patch", resource="machinepools/scale", times=1)]):
@@ -472,7 +472,7 @@ async def test_an_owned_target_follows_its_template_waits_for_its_counter_and_go
         assert rig.child(VM_POOLS) is None
 
 
-@pytest.mark.contract("E2")
+@pytest.mark.contract("E2.1")
 @pytest.mark.parametrize(
     ("recorded", "controlled", "adopted"),
     [("earlier", False, True), ("own", False, False), (None, False, False), ("earlier", True, False)],
@@ -492,7 +492,7 @@ async def test_a_restored_target_is_adopted_and_one_that_was_let_go_is_not(recor
         assert rig.status["phase"] == ("Terminated" if adopted else "Pending")
 
 
-@pytest.mark.contract("E2")
+@pytest.mark.contract("E2.1")
 async def test_a_target_of_an_earlier_release_gets_the_uid_by_which_it_is_known_after_a_restore():
     async with running(owning()) as rig:
         before = rig.of(VM_POOLS).get()["metadata"]["annotations"]
@@ -525,7 +525,7 @@ async def test_a_late_write_of_an_owned_target_does_not_reach_an_object_that_som
         assert (rig.of(VM_POOLS, "own").get(), shown(rig.named("own"))) == (theirs, ("Pending", "TargetNotOwned"))
 
 
-@pytest.mark.contract("E2")
+@pytest.mark.contract("E2", "E2.1")
 @pytest.mark.parametrize(
     ("capacity", "reason"),
     [

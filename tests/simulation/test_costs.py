@@ -115,7 +115,7 @@ async def test_provisioning_and_deletion_without_delay_cost_no_intermediate_stat
         assert machine.settle() == {"DELETE machines": 1, "PATCH scheduledmachines status": 3}
 
 
-@pytest.mark.contract("B5.2")
+@pytest.mark.contract("B5.7")
 async def test_the_state_of_a_machine_being_provisioned_is_mirrored_at_most_once_a_second_and_completely(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:

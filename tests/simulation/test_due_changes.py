@@ -52,7 +52,7 @@ async def machines_at(system, seconds):
     return await counts(system)
 
 
-@pytest.mark.contract("A3")
+@pytest.mark.contract("A3.1")
 @pytest.mark.parametrize("kept", [True, False])
 def test_grace_that_ends_at_an_opening_waits_for_it_but_not_for_a_stopped_provider(kept):
     async def run():
@@ -67,7 +67,7 @@ def test_grace_that_ends_at_an_opening_waits_for_it_but_not_for_a_stopped_provid
     run_virtual(run())
 
 
-@pytest.mark.contract("A3")
+@pytest.mark.contract("A3.1")
 def test_a_hold_that_ends_at_a_closing_creates_nothing():
     async def run():
         async with lent(active=True, nextTransitionTime=ONE) as system:
@@ -83,7 +83,7 @@ def test_a_hold_that_ends_at_a_closing_creates_nothing():
     run_virtual(run())
 
 
-@pytest.mark.contract("A3")
+@pytest.mark.contract("A3.1")
 def test_the_kill_switch_does_not_wait():
     async def run():
         async with lent(active=True, nextTransitionTime=ONE) as system, system.manager():
@@ -94,7 +94,7 @@ def test_the_kill_switch_does_not_wait():
     run_virtual(run())
 
 
-@pytest.mark.contract("A3")
+@pytest.mark.contract("A3.1")
 def test_a_provider_that_keeps_announcing_the_present_blocks_nothing():
     async def run():
         async with lent(active=False) as system, system.manager():

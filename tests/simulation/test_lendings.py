@@ -330,7 +330,7 @@ async def test_a_machine_that_cannot_be_adopted_is_never_called_back(night, lack
     assert await night.reason("a", "Late") == "HandbackOverdue"
 
 
-@pytest.mark.contract("B1.6")
+@pytest.mark.contract("B1.24")
 async def test_a_machine_that_lost_its_bootstrap_object_is_replaced_after_its_timeout(managed):
     await managed.lend("a", readyTimeout="15m")
     await managed.at("00:10")

@@ -182,7 +182,7 @@ async def test_a_stop_stays_with_its_server_when_the_names_are_swapped(rig):
     assert (lent(rig), trouble(rig)) == ({"a": 2, "b": 1}, {})
 
 
-@pytest.mark.contract("D5", "D6")
+@pytest.mark.contract("D5.1", "D6")
 async def test_a_host_that_waits_for_its_server_holds_no_turn(rig):
     rig.create(hosts=[at("old", 1)], maxStarting=1, template=template(gracefulShutdownTimeout="10m"))
     await asyncio.sleep(120)

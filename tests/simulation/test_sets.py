@@ -306,7 +306,7 @@ async def test_hosts_start_a_few_at_a_time_by_priority_at_every_opening(fivespot
         assert rig.probe.most_starting == 6
 
 
-@pytest.mark.contract("D5", "D6")
+@pytest.mark.contract("D5", "D5.1", "D6")
 @pytest.mark.parametrize(("failure", "within"), [("Invalid", 200), ("Fail", 400), ("Never", 900)])
 async def test_a_host_that_fails_does_not_hold_the_others_up(rig, failure, within):
     broken = {"name": "a", "priority": 200, "infrastructure": {"create": failure}}
@@ -338,7 +338,7 @@ async def test_hosts_whose_creation_keeps_failing_take_turns_slowly_and_recover_
     assert (rig.status["ready"], rig.probe.most_starting) == (4, 1)
 
 
-@pytest.mark.contract("D6")
+@pytest.mark.contract("D6.1")
 async def test_a_refused_edit_is_reported_without_its_values_and_does_not_block_the_kill_switch(rig):
     class RefuseEdits:
         async def apply(self, request, handler):
@@ -360,7 +360,7 @@ async def test_a_refused_edit_is_reported_without_its_values_and_does_not_block_
     assert (trouble(rig), rig.condition("Ready").get("status")) == ({}, "True")
 
 
-@pytest.mark.contract("D6")
+@pytest.mark.contract("D6.1")
 async def test_a_write_that_a_webhook_undoes_is_reported_and_not_repeated_at_once(rig):
     class KeepEnabled:
         sent = 0
@@ -377,7 +377,7 @@ async def test_a_write_that_a_webhook_undoes_is_reported_and_not_repeated_at_onc
     assert (0 < webhook.sent < 5, trouble(rig)) == (True, {"a": "MemberRefused"})
 
 
-@pytest.mark.contract("D5")
+@pytest.mark.contract("D5.1")
 async def test_a_host_that_has_used_up_its_own_activations_gives_up_its_turn(fivespot_cluster):
     async with running_lab(fivespot_cluster, activations=ActivationLimits(per_machine=1)) as rig:
         rig.create(hosts=hosts("a"), maxStarting=1)
@@ -412,7 +412,7 @@ async def test_a_host_keeps_its_turn_while_the_activations_of_the_namespace_are_
         assert rig.probe.created == ["a", "b"]
 
 
-@pytest.mark.contract("D5")
+@pytest.mark.contract("D5.1")
 async def test_a_host_that_hangs_keeps_its_turn_for_the_managers_ready_timeout(fivespot_cluster):
     async with running_lab(fivespot_cluster, ready_timeout=timedelta(minutes=5)) as rig:
         rig.create(hosts=[{"name": "a", "infrastructure": {"create": "Never"}}, *hosts("b")], maxStarting=1)

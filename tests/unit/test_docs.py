@@ -132,6 +132,13 @@ def test_links_within_the_repository_resolve(page: Path) -> None:
     assert not broken
 
 
+def test_every_test_that_a_page_names_exists() -> None:
+    sources = "".join(file.read_text() for file in (ROOT / "tests").rglob("test_*.py"))
+    named = {name for page in PAGES for name in re.findall(r"(?:`|::)(test_\w+)`", _prose(page))}
+    assert named
+    assert named <= set(re.findall(r"def (test_\w+)\(", sources))
+
+
 # YAML ------------------------------------------------------------------------------------------------------------
 
 

@@ -32,7 +32,7 @@ class Snapshot:
     """What is true at the instant of a decision.
 
     :param stored: the status.
-    :param due_wait: seconds for which a change that the schedule announced is still awaited (A3).
+    :param due_wait: seconds for which a change that the schedule announced is still awaited (A3.1).
     :param rival: an older ScheduledCapacity with the same target.
     :param node_machine: the ScheduledMachine that has ``spec.nodeName``; "" for none, None while that is not known.
     :param stopped: the administrator's stop.

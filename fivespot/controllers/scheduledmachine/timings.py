@@ -24,9 +24,9 @@ class Timings:
 
     unresolved_recheck: float = UNRESOLVED_RETRY  # A8: a rate alert needs an evaluation per minute
     unresolved_jitter: float = UNRESOLVED_RETRY_JITTER  # A8: +-20 %, so that thousands do not coincide
-    display_interval: float = 300.0  # A3: for a change of displayed values alone
-    edit_interval: float = 10.0  # A3: as above, once the schedule was edited
-    mirror_interval: float = 1.0  # B5.2: for a change of values mirrored from a Machine in transition alone
+    display_interval: float = 300.0  # A3.2: for a change of displayed values alone
+    edit_interval: float = 10.0  # A3.2: as above, once the schedule was edited
+    mirror_interval: float = 1.0  # B5.7: for a change of values mirrored from a Machine in transition alone
     recreation: float = 2.0  # A8: how long a schedule may be missing while it is recreated
     unreadable_limit: float = UNREADABLE_PATIENCE  # A15: a restart writes nothing
     outage_limit: float = 45.0  # B8.5: a watch that is broken for longer is reported, within another clock_check
@@ -48,7 +48,7 @@ class Timings:
     restore_wait: float = 120.0  # B16.2: for the Machine of a ScheduledMachine that was restored before it
     release_wait: float = 10.0  # B9.2: for a provider to release a leftover without a Machine
     stall_limit: float = 90.0  # B9.3: before a provider's complaint is read
-    teardown_limit: float = 900.0  # B9.3: for a silent provider to remove a machine that it has provisioned
+    teardown_limit: float = 900.0  # B9.5: for a silent provider to remove a machine that it has provisioned
     launch_lead: float = 3600.0  # B10.2: how long before an announced opening the dry runs are repeated
     launch_retry: float = 600.0  # B10.2: between dry runs that did not pass
 

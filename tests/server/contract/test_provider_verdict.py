@@ -91,7 +91,7 @@ def test_what_is_shown_of_a_provider_is_its_ready_condition_generation_and_insta
     assert writes(control_plane, since, rig.namespace), "the log would show a write"
 
 
-@pytest.mark.contract("A3")
+@pytest.mark.contract("A3.2")
 def test_a_change_of_shown_values_alone_waits_for_the_next_real_change(
     rig: Rig, manager: ManagerProcess, control_plane: ControlPlane
 ) -> None:

@@ -12,7 +12,7 @@ from support import eventually
 from support.machines import SCHEDULE, schedule
 from support.rig import Rig
 
-pytestmark = pytest.mark.contract("B8.4")
+pytestmark = pytest.mark.contract("B8.4", "B8.8")
 
 Kubectl = Callable[..., str]
 

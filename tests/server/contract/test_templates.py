@@ -149,7 +149,7 @@ def test_version_and_failure_domain_are_copied_to_the_machine(rig: Rig) -> None:
     assert (spec["version"], spec["failureDomain"]) == ("v1.34.2", "zone-b")
 
 
-@pytest.mark.contract("B2.4")
+@pytest.mark.contract("B2.10")
 @pytest.mark.parametrize(
     "edit",
     [
@@ -188,7 +188,7 @@ def test_an_edit_while_active_waits_for_the_next_activation(rig: Rig, control_pl
     assert drain == (420 if "nodeDrainTimeout" in edit else 300)
 
 
-@pytest.mark.contract("B2.4")
+@pytest.mark.contract("B2.10")
 def test_an_edit_that_is_taken_back_leaves_the_machine_up_to_date(rig: Rig) -> None:
     rig.create()
     rig.active(True)

@@ -25,7 +25,7 @@ RESOLUTION_ERRORS = "fivespot_spot_schedule_resolution_errors_total"
 
 
 @pytest.mark.long
-@pytest.mark.contract("A3", "A8")
+@pytest.mark.contract("A3.2", "A8")
 def test_shown_values_are_written_once_in_a_while_and_the_unresolved_counted_without_a_write(
     own_control_plane: Callable[..., ControlPlane],
 ) -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from fivespot.contract import Display, Resolved, Unreadable, Unresolved, due_wait
 
-pytestmark = pytest.mark.contract("A3")
+pytestmark = pytest.mark.contract("A3.1")
 
 NOON = datetime(2026, 1, 5, 12, tzinfo=UTC)
 DUE = Resolved(True, Display(last_transition_time="2026-01-05T08:00:00Z"), NOON)

@@ -89,7 +89,7 @@ def test_a_window_in_which_nothing_was_created_has_no_hand_back() -> None:
     assert totals(stored) == {"2027-01": Totals(activations=1, late_starts=1)}
 
 
-@pytest.mark.contract("B14.1")
+@pytest.mark.contract("B14.8")
 @pytest.mark.parametrize(
     ("late", "deadline", "expected"),
     [

@@ -35,13 +35,13 @@ def test_a_machine_is_ours_by_its_controller_and_by_nothing_else() -> None:
     assert not machine_is_ours(replace(copied, owners=(plain,)), UID)
 
 
-@pytest.mark.contract("B2.2")
+@pytest.mark.contract("B2.9")
 @pytest.mark.parametrize("marks", [{}, MARK, {names.ANNOTATION_UID: "theirs"}])
 def test_what_our_machine_controls_is_ours(marks: dict[str, str]) -> None:
     assert ours(child(controller("Machine", "m-1"), marks=marks), machine())
 
 
-@pytest.mark.contract("B2.2")
+@pytest.mark.contract("B2.9")
 def test_what_carries_our_uid_and_has_no_controller_is_ours() -> None:
     assert ours(child(marks=MARK), None)
     assert ours(child(PLAIN_OWNER, marks=MARK), None)
@@ -49,13 +49,13 @@ def test_what_carries_our_uid_and_has_no_controller_is_ours() -> None:
     assert not ours(child(labels=LABEL), None)
 
 
-@pytest.mark.contract("B2.2")
+@pytest.mark.contract("B2.9")
 def test_what_carries_our_uid_and_belongs_to_a_machine_of_our_name_is_ours_though_that_is_gone() -> None:
     assert ours(child(controller("Machine", "gone"), marks=MARK), None)
     assert ours(child(controller("Machine", "gone"), marks=MARK), machine(uid="m-2"))
 
 
-@pytest.mark.contract("B2.2")
+@pytest.mark.contract("B2.9")
 @pytest.mark.parametrize(
     "owner",
     [
@@ -69,7 +69,7 @@ def test_what_another_controller_holds_is_foreign_though_it_carries_our_uid(owne
     assert not ours(child(owner, marks=MARK, labels=LABEL), machine())
 
 
-@pytest.mark.contract("B2.2")
+@pytest.mark.contract("B2.9")
 def test_an_object_of_5_spot_is_ours_if_our_machine_refers_to_it() -> None:
     assert ours(child(labels=LABEL), machine())
     assert not ours(child(labels=LABEL), machine(), GroupKind(KIND.group, "Another"))
@@ -80,7 +80,7 @@ def test_an_object_of_5_spot_is_ours_if_our_machine_refers_to_it() -> None:
     assert not ours(child(controller("Machine", "other", name="another"), labels=LABEL), machine())
 
 
-@pytest.mark.contract("B2.2")
+@pytest.mark.contract("B2.9")
 def test_an_object_with_the_uid_of_an_earlier_owner_is_ours_only_while_our_machine_refers_to_it() -> None:
     restored = child(labels=LABEL, marks={names.ANNOTATION_UID: "theirs"})
     assert ours(restored, machine())
@@ -89,7 +89,7 @@ def test_an_object_with_the_uid_of_an_earlier_owner_is_ours_only_while_our_machi
     assert not ours(restored, None)
 
 
-@pytest.mark.contract("B2.2")
+@pytest.mark.contract("B2.9")
 def test_a_bootstrap_object_is_judged_alike() -> None:
     assert ours(child(labels=LABEL), machine(), BOOTSTRAP.group_kind)
 

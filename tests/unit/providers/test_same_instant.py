@@ -63,7 +63,7 @@ async def test_an_override_at_a_slow_change_two_levels_down_causes_no_flip(sched
     assert after["nextTransitionTime"] == before["nextTransitionTime"] == closes
 
 
-@pytest.mark.contract("C14")
+@pytest.mark.contract("C14", "C14.1")
 @pytest.mark.parametrize("kind", FOLLOWERS)
 async def test_a_stopped_provider_delays_the_end_of_an_override_and_not_its_start(schedules, kind):
     await schedules.create(DAY, it := on_top(kind, DAY))

@@ -149,7 +149,7 @@ def _wait_when_unreadable(snapshot: Snapshot, plan: Plan) -> Plan:
 
 
 def _await_due_change(snapshot: Snapshot, plan: Plan) -> Plan:
-    """A3: begin no creation or deletion on a verdict that is about to be replaced, as when a hold ends with it."""
+    """A3.1: begin no creation or deletion on a verdict that is about to be replaced, as when a hold ends with it."""
     if snapshot.due_wait <= 0 or plan.want not in (Want.ACTIVE, Want.INACTIVE):
         return plan
     begins = CreateChildren if plan.want is Want.ACTIVE else DeleteMachine
@@ -211,7 +211,7 @@ def _respect_pause(snapshot: Snapshot, plan: Plan) -> Plan:
 
 
 def _respect_stop(snapshot: Snapshot, plan: Plan) -> Plan:
-    """B8.4: while everything is stopped, create and delete nothing; only killSwitch acts."""
+    """B8.7: while everything is stopped, create and delete nothing; only killSwitch acts."""
     if not snapshot.stopped or STOP not in snapshot.ruling().freezes:
         return plan
     postponed = [step for step in plan.steps if not isinstance(step, PatchMachine)]

@@ -31,7 +31,7 @@ def lost_taints(snapshot: Snapshot, machine: MachineView) -> bool:
 
 
 def missing_objects(snapshot: Snapshot, machine: MachineView) -> list[ChildRole]:
-    """B1.6: return the objects that the Machine cannot start without and that do not exist. When a name is reused at
+    """B1.24: return the objects that the Machine cannot start without and that do not exist. When a name is reused at
     once, Cluster API may adopt the new objects for the previous Machine as long as it has not seen that one go, and
     they are deleted with it.
     """

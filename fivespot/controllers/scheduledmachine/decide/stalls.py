@@ -1,4 +1,4 @@
-"""Decides when a bootstrap or infrastructure provider needs a person's help (contract B9.3). Pure.
+"""Decides when a bootstrap or infrastructure provider needs a person's help (contract B9.3, B9.5). Pure.
 
 The caches hold only the metadata of its objects, so its complaint is read from the API server, once the wait is long.
 """

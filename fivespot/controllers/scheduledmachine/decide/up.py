@@ -92,7 +92,7 @@ def _present(snapshot: Snapshot, verdict: EffectiveVerdict, machine: MachineView
         plan = while_starting(snapshot, plan, machine)
         if plan.reason != Reason.PROVISIONING_STALLED or made_from in (None, snapshot.spec.template_hash):
             return plan
-    # B2.4: the edit may be the correction, and a machine that never started has nothing to lose.
+    # B2.10: the edit may be the correction, and a machine that never started has nothing to lose.
     return replacing(
         snapshot,
         verdict,

@@ -1,4 +1,4 @@
-"""Tells changes of status that can wait from those that cannot (contract A3, B5.2). Pure."""
+"""Tells changes of status that can wait from those that cannot (contract A3.2, B5.7). Pure."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ _TELLING: Final = (ConditionType.READY, ConditionType.RECONCILING)
 
 
 def schedule_text_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
-    """A3: whether only displayed values of the provider differ, which are written at most every few minutes."""
+    """A3.2: whether only displayed values of the provider differ, which are written at most every few minutes."""
     # Compared first because most changes differ here; the rest is more expensive.
     same = old.get("phase") == new.get("phase") and old.get("message") == new.get("message")
     return same and _without_display(old) == _without_display(new)
 
 
 def schedule_edited(snapshot: Snapshot, old: Mapping[str, Any]) -> bool:
-    """A3: whether the shown values are those of an edited schedule, whose controller has seen the edit."""
+    """A3.2: whether the shown values are those of an edited schedule, whose controller has seen the edit."""
     display = getattr(snapshot.world.resolution, "display", None)
     if not isinstance(display, Display) or display.observed_generation != display.generation:
         return False
@@ -40,7 +40,7 @@ def text_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
 
 
 def machine_progress_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
-    """B5.2: whether only values mirrored from a Machine in transition differ, which Cluster API changes in quick
+    """B5.7: whether only values mirrored from a Machine in transition differ, which Cluster API changes in quick
     succession.
 
     This excludes the fields that people and tools wait for: the phase, reasons, the status of conditions other than

@@ -84,7 +84,7 @@ def _deadline_events(snapshot: Snapshot, plan: Plan) -> Iterator[EventNote]:
 
 
 def switch_events(snapshot: Snapshot, plan: Plan, written: Object) -> Iterator[EventNote]:
-    """B8.4: yield an event for each switch or reclaim that began or ceased to decide, with who set it.
+    """B8.8: yield an event for each switch or reclaim that began or ceased to decide, with who set it.
 
     :param written: the server's answer to the status write; caches do not keep who wrote a field.
     """

@@ -215,7 +215,7 @@ class Reporter:
         return written
 
     def _interval(self, snapshot: Snapshot, plan: Plan, new: dict[str, Any]) -> float:
-        """A3, B5.2: seconds between writes that change displayed values alone; 0 for any other change."""
+        """A3.2, B5.7: seconds between writes that change displayed values alone; 0 for any other change."""
         old = snapshot.stored.raw
         if schedule_text_only(old, new):
             return self._timings.edit_interval if schedule_edited(snapshot, old) else self._timings.display_interval

@@ -21,7 +21,7 @@ def annotation(rig: Rig) -> object:
     return rig.get()["metadata"].get("annotations", {}).get(names.ANNOTATION_PAUSED)
 
 
-@pytest.mark.contract("B6.2")
+@pytest.mark.contract("B6.5")
 def test_a_hold_keeps_a_machine_past_its_schedule_and_ends_by_itself(rig: Rig) -> None:
     [result] = rig.json("hold web --for 2m --reason 'heap dump'")
     rig.of(SWITCHES, "hours").edit(enabled=False)
@@ -67,7 +67,7 @@ def test_nothing_is_written_in_a_dry_run_or_after_a_mistake(rig: Rig) -> None:
     assert annotation(rig) is None
 
 
-@pytest.mark.contract("B6.2")
+@pytest.mark.contract("B6.5")
 @pytest.mark.parametrize(
     "value",
     ["", "true", "null", '{"until":5}', '{"until":"soon"}', "2020-01-01T00:00:00Z", '{"a":' + "[" * 9000],

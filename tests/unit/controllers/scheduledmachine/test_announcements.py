@@ -43,7 +43,7 @@ def message(rig: Rig) -> str:
     return str(rig.status["spotSchedule"]["message"])
 
 
-@pytest.mark.contract("A3")
+@pytest.mark.contract("A3.2")
 async def test_an_edited_schedule_is_shown_within_seconds_and_with_one_write(fivespot_cluster: EmbeddedCluster) -> None:
     async with scheduled(fivespot_cluster, **LATE) as (rig, written):
         assert "21:47" in message(rig)
@@ -57,7 +57,7 @@ async def test_an_edited_schedule_is_shown_within_seconds_and_with_one_write(fiv
         assert len(written.sent) == 2
 
 
-@pytest.mark.contract("A3")
+@pytest.mark.contract("A3.2")
 async def test_edits_in_quick_succession_cause_a_write_every_ten_seconds(fivespot_cluster: EmbeddedCluster) -> None:
     async with scheduled(fivespot_cluster, **LATE) as (rig, written):
         for number in range(120):

@@ -300,7 +300,7 @@ async def test_a_deletion_is_overdue_when_the_wall_clock_says_so_though_it_was_s
         assert rig.child(_scheduled_machines()) is None
 
 
-@pytest.mark.contract("B6.2")
+@pytest.mark.contract("B6.5")
 @pytest.mark.usefixtures("fivespot_cluster")
 async def test_a_hold_ends_when_the_wall_clock_says_so_though_it_was_set_forward(clock: SetClock) -> None:
     async with with_clock(clock, on=False) as rig:
@@ -452,7 +452,7 @@ async def test_nothing_is_deleted_under_a_machine_whose_owner_reference_was_take
             assert "no longer controlled" in rig.status["message"]
 
 
-@pytest.mark.contract("B8.3")
+@pytest.mark.contract("B8.6")
 async def test_deletions_in_two_namespaces_take_turns_under_the_limit(fivespot_cluster: EmbeddedCluster) -> None:
     settings = {"max_deletions_per_minute": 1}
     async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as rig:

@@ -13,16 +13,17 @@ from fivespot.controllers.scheduledmachine.timings import Timings
 from support.contract_page import rule_texts
 
 STATED_BY = {
-    "A3": ("display_interval", "edit_interval"),
+    "A3.2": ("display_interval", "edit_interval"),
     "A8": ("unresolved_recheck", "recreation"),
     "A15": ("unreadable_limit",),
     "B1.7": ("refusal_base", "refusal_cap"),
     "B1.22": ("reference_grace",),
     "B3.3": ("deletion_limit",),
-    "B5.2": ("mirror_interval",),
+    "B5.7": ("mirror_interval",),
     "B7.1": ("replacement_base", "replacement_cap", "replacement_reset"),
     "B9.2": ("release_wait",),
-    "B9.3": ("stall_limit", "teardown_limit"),
+    "B9.3": ("stall_limit",),
+    "B9.5": ("stall_limit", "teardown_limit"),
     "B10.2": ("launch_lead", "launch_retry"),
     "B16.2": ("restore_wait",),
 }

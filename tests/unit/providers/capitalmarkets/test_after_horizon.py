@@ -16,7 +16,7 @@ from fivespot.schedule.market.catalog import Catalog
 from fivespot.schedule.market.exchange import read_exchange
 from fivespot.schedule.market.provisional import provisional_holidays
 
-pytestmark = pytest.mark.contract("C2")
+pytestmark = pytest.mark.contract("C2.2")
 
 instant = datetime.fromisoformat
 SESSIONS = {"afterHorizon": "Sessions"}

@@ -23,7 +23,7 @@ from fivespot.schedule.market.catalog import ALIASES, Catalog
 from fivespot.schedule.market.exchange import format_hours
 from unit.cli.timeline.samples import manual, schedule, shown, write
 
-pytestmark = pytest.mark.contract("C2")
+pytestmark = pytest.mark.contract("C2.1")
 
 SOURCE = json.loads(Path(__file__).with_name("source_fingerprints.json").read_text())
 TABLE = tomllib.loads((Path(__file__).parents[4] / "tools/exchanges/exchanges.toml").read_text("utf-8"))["exchange"]

@@ -15,7 +15,7 @@ from fivespot.schedule.market.catalog import Catalog
 from fivespot.schedule.market.exchange import read_exchange
 from unit.providers.sdk.stage import Stage, on_stage
 
-pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("C2")]
+pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("C2.1")]
 
 KIND = PROVIDER.resource
 SPEC = {"exchange": "TEST"}

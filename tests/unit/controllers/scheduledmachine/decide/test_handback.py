@@ -65,7 +65,7 @@ def test_the_machine_is_deleted_early_with_its_whole_drain_and_no_patch():
     assert plan.wake == minute(58)
 
 
-@pytest.mark.contract("B11.2")
+@pytest.mark.contract("B11.9")
 @pytest.mark.parametrize(
     "resolution",
     [

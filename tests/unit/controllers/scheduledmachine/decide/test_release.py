@@ -127,7 +127,7 @@ async def test_an_infrastructure_object_that_never_had_a_machine_is_released(fiv
         assert patches.sent == [], "the provider removes its own finalizer"
 
 
-@pytest.mark.contract("B9.3")
+@pytest.mark.contract("B9.3", "B9.5")
 async def test_a_provider_that_needs_a_person_is_reported_within_two_minutes_and_no_longer(fivespot_cluster):
     async with one_machine(fivespot_cluster, **AT_ONCE, **infrastructure(credentials=False)) as rig:
         for reason, command in (("ProvisioningStalled", "describe"), ("DeletionStalled", "edit")):
@@ -144,7 +144,7 @@ async def test_a_provider_that_needs_a_person_is_reported_within_two_minutes_and
         assert rig.condition("Stalled") == {}
 
 
-@pytest.mark.contract("B9.3", "B2.4")
+@pytest.mark.contract("B9.3", "B2.10")
 async def test_an_edit_replaces_a_machine_that_is_stalled_before_it_started(fivespot_cluster):
     async with one_machine(fivespot_cluster, **bootstrap(needsVersion=True), **infrastructure()) as rig:
         await asyncio.sleep(55)
@@ -154,7 +154,7 @@ async def test_an_edit_replaces_a_machine_that_is_stalled_before_it_started(five
         assert rig.status["ready"] is True
 
 
-@pytest.mark.contract("B9.3")
+@pytest.mark.contract("B9.3", "B9.5")
 async def test_a_slow_provider_is_not_stalled(fivespot_cluster):
     slow = infrastructure(createAfterSeconds=300, deleteAfterSeconds=300)
     async with one_machine(fivespot_cluster, **AT_ONCE, **slow) as rig:

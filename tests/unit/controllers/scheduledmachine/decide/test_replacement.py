@@ -108,7 +108,7 @@ def test_a_backoff_without_a_time_holds_nothing() -> None:
 BOOTSTRAP, INFRASTRUCTURE = adopted()
 
 
-@pytest.mark.contract("B1.6")
+@pytest.mark.contract("B1.24")
 @pytest.mark.parametrize(
     ("phase", "children", "named"),
     [
@@ -172,13 +172,13 @@ def test_a_machine_that_runs_or_may_yet_begin_is_left_alone(changes: dict[str, A
     assert plan.phase == "Active"
 
 
-@pytest.mark.contract("A15", "B1.6")
+@pytest.mark.contract("A15", "B1.24")
 def test_nothing_is_deleted_that_could_not_be_made_again_now() -> None:
     s = snapshot(BLIND, machine=machine(phase="Pending"), children=(), unreadable_for=90.0)
     assert not decide(s).steps
 
 
-@pytest.mark.contract("B1.6")
+@pytest.mark.contract("B1.24")
 def test_a_refused_deletion_of_such_a_machine_is_not_repeated_before_it_is_due() -> None:
     s = snapshot(UP, machine=machine(phase="Pending"), children=(), refusal=refusal())
     assert (decide(s).steps, decide(s).phase) == ((), "Error")

@@ -112,7 +112,7 @@ def test_a_label_that_may_not_be_put_back_is_not_tried_at_every_event() -> None:
     assert (plan.phase, plan.steps) == (Phase.ERROR, ())
 
 
-@pytest.mark.contract("B2.4")
+@pytest.mark.contract("B2.10")
 def test_a_template_edited_while_active_changes_nothing_but_the_report() -> None:
     plan, stored = judged(snapshot(UP, machine=ready_machine(), spec=spec(template_hash="f" * 16)))
     assert (plan.steps, plan.settled) == ((), True)

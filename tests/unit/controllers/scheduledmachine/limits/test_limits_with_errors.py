@@ -33,7 +33,7 @@ async def add_two(rig: Rig) -> None:
     await asyncio.sleep(5)
 
 
-@pytest.mark.contract("B8.3")
+@pytest.mark.contract("B8.6")
 @pytest.mark.parametrize("code", [500, 502, 503])
 async def test_a_deletion_that_took_effect_despite_an_error_uses_its_turn(
     fivespot_cluster: EmbeddedCluster, code: int
@@ -47,7 +47,7 @@ async def test_a_deletion_that_took_effect_despite_an_error_uses_its_turn(
         assert await counts(rig.system) == 2
 
 
-@pytest.mark.contract("B8.3")
+@pytest.mark.contract("B8.6")
 async def test_the_next_leader_counts_the_deletion_of_the_last_one(fivespot_cluster: EmbeddedCluster) -> None:
     settings = {"max_deletions_per_minute": 1}
     async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as rig:
@@ -103,7 +103,7 @@ async def test_the_activation_of_a_refused_machine_goes_to_one_that_waits(fivesp
         assert await counts(rig.system) == 1
 
 
-@pytest.mark.contract("B8.3")
+@pytest.mark.contract("B8.6")
 @pytest.mark.parametrize(("verb", "resource"), [("delete", "machines"), ("patch", "scheduledmachines/status")])
 async def test_a_machine_whose_requests_hang_does_not_keep_the_only_turn(
     fivespot_cluster: EmbeddedCluster, verb: str, resource: str

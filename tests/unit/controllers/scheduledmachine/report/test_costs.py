@@ -64,7 +64,7 @@ def mirrors(first: MachineView, second: MachineView) -> bool:
     return machine_progress_only(old, new)
 
 
-@pytest.mark.contract("B5.2")
+@pytest.mark.contract("B5.7")
 def test_what_cluster_api_reports_of_a_machine_on_its_way_may_wait() -> None:
     begun = machine(ready_reason="NotReady", ready_message="* NodeHealthy: waiting")
     for further in (
@@ -76,7 +76,7 @@ def test_what_cluster_api_reports_of_a_machine_on_its_way_may_wait() -> None:
         assert mirrors(begun, further)
 
 
-@pytest.mark.contract("B5.2")
+@pytest.mark.contract("B5.7")
 def test_that_a_machine_is_ready_and_that_it_no_longer_is_waits_for_nothing() -> None:
     assert not mirrors(machine(), ready_machine())
     assert not mirrors(ready_machine(), ready_machine(ready=False))

@@ -87,7 +87,7 @@ async def test_a_lost_history_causes_no_write_and_begins_with_the_next_change(fi
         assert counted(rig.running)[1:5] == (1, 0, 1, 0)
 
 
-@pytest.mark.contract("B14.1", "B14.4")
+@pytest.mark.contract("B14.8", "B14.4")
 async def test_a_slow_provider_makes_a_late_start_and_a_late_hand_back(fivespot_cluster) -> None:
     async with one_machine(fivespot_cluster, on=False, readyTimeout="1m", handback={"deadline": "4m"}) as rig:
         rig.edit(infrastructureSpec={"spec": {"createAfterSeconds": 200, "deleteAfterSeconds": 400}})

@@ -167,7 +167,7 @@ async def test_a_plan_that_knows_nothing_yet_leaves_status_alone_and_comes_back(
 # Writes that wait ----------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.contract("B5.2")
+@pytest.mark.contract("B5.7")
 async def test_progress_of_a_machine_is_mirrored_once_a_second_and_never_lost() -> None:
     def starting(waits_for: str, stored: StoredStatus) -> Snapshot:
         return snapshot(UP, machine=machine(ready_message=waits_for), stored=stored)
@@ -187,7 +187,7 @@ async def test_progress_of_a_machine_is_mirrored_once_a_second_and_never_lost() 
     assert "infrastructure" in json.dumps(reports.server.patches[1][0])
 
 
-@pytest.mark.contract("B5.2")
+@pytest.mark.contract("B5.7")
 async def test_a_machine_that_becomes_ready_is_reported_at_once() -> None:
     reports = Reports()
     starting = snapshot(UP, machine=machine(), stored=stored_status(phase="Active"))
