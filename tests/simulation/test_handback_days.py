@@ -40,7 +40,7 @@ MUTANTS = {
 }
 
 
-@pytest.mark.parametrize("name", first(1, MUTANTS, others=pytest.mark.long))
+@pytest.mark.parametrize("name", first(1, MUTANTS, others=pytest.mark.costly))
 def test_the_rules_detect_a_mutant(name, monkeypatch):
     rule, seed, change = MUTANTS[name]
     monkeypatch.setattr(*change)

@@ -51,7 +51,7 @@ def test_a_new_leader_may_wait_for_a_silent_provider_before_a_hand_back_that_is_
     LifeDay(70724, bookings=False).play()
 
 
-@pytest.mark.parametrize("name", first(1, MUTANTS, others=pytest.mark.long))
+@pytest.mark.parametrize("name", first(1, MUTANTS, others=pytest.mark.costly))
 def test_the_rules_detect_a_mutant(name, monkeypatch):
     broken, seed, change = MUTANTS[name]
     monkeypatch.setattr(*change)
