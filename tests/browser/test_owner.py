@@ -7,8 +7,8 @@ from playwright.sync_api import expect
 
 from browser.pages import PHONE, expect_at, screenshot, server, violations
 from browser.site import open_site
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.lending.bookings import new_reclaim
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.ui import TokenViewers
 from support.ui_fleet import HOURS, body, machine, november, weekdays
 

@@ -12,8 +12,8 @@ from aiohttp.test_utils import make_mocked_request
 
 from fivespot.api import scheduledmachine
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, read_reclaims
-from fivespot.controllers.scheduledmachine import SCHEDULED_MACHINES
 from fivespot.lending.bookings import new_reclaim
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key
 from fivespot.testing.faults import Fail, Rule
 from fivespot.ui import TokenViewers
