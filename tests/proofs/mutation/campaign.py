@@ -12,6 +12,7 @@ import zlib
 from collections import Counter, defaultdict
 from collections.abc import Generator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cache
 from itertools import groupby
 from pathlib import Path
 from typing import Final
@@ -26,8 +27,21 @@ from .switchboard import Switchboard
 
 __all__ = ["Fate", "run_campaign"]
 
-_EFFORTS: Final = (0.5, 2.0, 8.0, float("inf"))
-"""Seconds of tests for one mutant, round by round: most are killed at once, and a survivor must not hold them up."""
+_OWN_FILE, _OWN_FOLDER, _UNITS, _ALL = range(4)
+"""How far a file of tests is from a module."""
+_ROUNDS: Final = (
+    (_OWN_FILE, 1.0),
+    (_OWN_FOLDER, 1.0),
+    (_UNITS, 2.0),
+    (_ALL, 4.0),
+    (_ALL, 12.0),
+    (_ALL, 40.0),
+    (_ALL, float("inf")),
+)
+"""Which tests take part, and for how many seconds with each mutant. Most mutants are killed at once by a test nearby,
+so a run that is cut short has spent its time where it counts."""
+_GLANCE: Final = 0.1
+"""Seconds for which the tests of a file meet a mutant as soon as it is known that they reach it."""
 _BASELINE_LIMITS: Final = (3.0, 3.0)
 """Seconds of CPU time and of sleep; a test that needs more is left out."""
 _ALONE: Final = "alone"
@@ -78,7 +92,7 @@ class _Campaign:
         self._baseline = journal.trials[""]
         self._end = end
         self._items: dict[str, pytest.Item] = {}
-        self._reaching: defaultdict[str, list[str]] = defaultdict(list)
+        self._reaching: defaultdict[str, dict[str, None]] = defaultdict(dict)
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_collection(self) -> None:
@@ -88,9 +102,9 @@ class _Campaign:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> Generator[None]:
-        """Put the unit tests first, and the tests of a file together."""
+        """Put the unit tests first and those on a server last, and the tests of a file together."""
         yield
-        items.sort(key=lambda item: ("unit" not in item.path.parts, item.path))
+        items.sort(key=lambda item: ("unit" not in item.path.parts, "server" in item.path.parts, item.path))
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> bool:
@@ -102,14 +116,15 @@ class _Campaign:
         # Otherwise the first collection in each fork copies every page of the process.
         gc.freeze()
         self._try_known_killers()
-        for effort in _EFFORTS:
-            if all(self._killer(mutant.id) for mutant in self._mutants):
-                break
-            # Tests on a server cost most, so they join once the unit tests have had two rounds.
-            self._run_baseline(units_only=effort in _EFFORTS[:2])
-            for mutant in self._mutants:
-                self._attack(mutant, effort)
-            caught = sum(bool(self._killer(mutant.id)) for mutant in self._mutants)
+        for distance, effort in _ROUNDS:
+            for path, tests in groupby(self._items, lambda test: self._items[test].path):
+                if near := [mutant for mutant in self._living() if _distance(mutant, path) <= distance]:
+                    self._run_baseline(list(tests))
+                    for mutant in near:
+                        self._attack(mutant, self._likely(mutant, _GLANCE, path))
+            for mutant in self._living():
+                self._attack(mutant, self._likely(mutant, effort))
+            caught = len(self._mutants) - len(self._living())
             sys.stderr.write(f"{caught} of {len(self._mutants)} caught with {effort:g} s of tests for each\n")
         return True
 
@@ -122,6 +137,9 @@ class _Campaign:
 
     def _killer(self, mutant: str) -> str | None:
         return self._journal.killer(mutant, self._items)
+
+    def _living(self) -> list[Mutant]:
+        return [mutant for mutant in self._mutants if not self._killer(mutant.id)]
 
     def _try_known_killers(self) -> None:
         """Run each mutant's test alone, first without the mutant and then with it."""
@@ -141,24 +159,19 @@ class _Campaign:
     def _run_alone(self, item: pytest.Item, mutant: str, usual: Trial | None) -> Trial:
         return self._forks.run([item], mutant, lambda _: _limits(usual))[0]
 
-    def _run_baseline(self, *, units_only: bool) -> None:
-        """Learn what each test costs and reaches; file by file, so that caches of the product hide little."""
-        self._reaching.clear()
-        for path, group in groupby(self._items, lambda test: self._items[test].path):
-            if units_only and "unit" not in path.parts:
-                continue
-            tests = list(group)
-            while (left := [test for test in tests if test not in self._baseline]) and time.monotonic() < self._end:
-                for test, trial in self._run(left, ""):
-                    self._journal.add("", test, trial)
-            for test in tests:
-                if test in self._baseline and self._baseline[test].outcome == "passed":
-                    for mutant in self._baseline[test].reached:
-                        self._reaching[mutant].append(test)
+    def _run_baseline(self, tests: Sequence[str]) -> None:
+        """Learn what the tests of one file cost and reach; file by file, so that caches of the product hide little."""
+        while (left := [test for test in tests if test not in self._baseline]) and time.monotonic() < self._end:
+            for test, trial in self._run(left, ""):
+                self._journal.add("", test, trial)
+        for test in tests:
+            if test in self._baseline and self._baseline[test].outcome == "passed":
+                for mutant in self._baseline[test].reached:
+                    self._reaching[mutant][test] = None
 
-    def _attack(self, mutant: Mutant, effort: float) -> None:
+    def _attack(self, mutant: Mutant, chosen: Sequence[str]) -> None:
         while time.monotonic() < self._end and not self._killer(mutant.id):
-            tests = [test for test in self._likely(mutant, effort) if test not in self._journal.trials[mutant.id]]
+            tests = [test for test in chosen if test not in self._journal.trials[mutant.id]]
             if not tests:
                 return
             for test, trial in self._run(tests, mutant.id):
@@ -172,15 +185,16 @@ class _Campaign:
         [(_, plain)] = self._run([test], "")
         return trial if plain.outcome == "passed" and mutant in plain.reached else Trial("passed")
 
-    def _likely(self, mutant: Mutant, effort: float) -> list[str]:
-        """Choose tests for so many seconds: cheap ones, those of the module itself, and few cases of each first."""
-        own = f"test_{mutant.site.module.rpartition('.')[2]}"
+    def _likely(self, mutant: Mutant, effort: float, file: Path | None = None) -> list[str]:
+        """Choose tests for so many seconds: cheap ones, those near the module, and few cases of each first."""
         cases: Counter[str] = Counter()
         ranks = {}
         for test in self._reaching[mutant.id]:
-            function = self._items[test].nodeid.partition("[")[0]
-            cases[function] += 1
-            ranks[test] = self._cost(test) * cases[function] ** 0.5 * (1 if self._items[test].path.stem == own else 10)
+            item = self._items[test]
+            if file in (None, item.path):
+                function = item.nodeid.partition("[")[0]
+                cases[function] += 1
+                ranks[test] = self._cost(test) * cases[function] ** 0.5 * 3 ** min(_distance(mutant, item.path), _UNITS)
         chosen = []
         for test in sorted(ranks, key=ranks.__getitem__):
             chosen.append(test)
@@ -196,6 +210,17 @@ class _Campaign:
         items = [self._items[test] for test in tests]
         trials = self._forks.run(items, mutant, lambda item: _limits(self._baseline.get(_key(item))))
         return list(zip(tests, trials, strict=False))
+
+
+@cache
+def _distance(mutant: Mutant, file: Path) -> int:
+    """The unit tests mirror the product's folders."""
+    if "unit" not in file.parts:
+        return _ALL
+    *folders, name = mutant.site.module.removeprefix("fivespot.").split(".")
+    if file.parent.parts[-len(folders) - 1 :] != ("unit", *folders):
+        return _UNITS
+    return _OWN_FILE if file.stem == f"test_{name}" else _OWN_FOLDER
 
 
 def _limits(usual: Trial | None) -> tuple[float, float]:

@@ -28,6 +28,7 @@ Strata = Mapping[str, Sequence[Mutant]]
 SAMPLE: Final = 600
 STRATA: Final = {
     "controllers": ["controllers/**/*.py"],
+    "lending": ["lending/*.py"],
     "contract": ["contract/*.py"],
     "sdk": ["providers/sdk/*.py"],
     "schedule": ["schedule/**/*.py"],
@@ -37,7 +38,7 @@ STRATA: Final = {
     "election": [f"runtime/manager/{name}.py" for name in ("candidacy", "election", "lease", "leader_gate")],
     "client": ["runtime/client/*.py"],
 }
-_UNITS: Final = ("contract", "controllers", "providers", "schedule")
+_UNITS: Final = ("contract", "controllers", "lending", "providers", "schedule", "views", "cli/hold", "cli/report")
 _RUNTIME_UNITS: Final = (
     "cache",
     "client",
@@ -50,6 +51,7 @@ _RUNTIME_UNITS: Final = (
 _TESTS: Final = (
     *(f"tests/unit/{name}" for name in _UNITS),
     *(f"tests/unit/runtime/{name}" for name in _RUNTIME_UNITS),
+    "tests/simulation",
     "tests/server/contract",
 )
 _HERE: Final = Path(__file__).parent
