@@ -113,6 +113,7 @@ def _check_kept(file: Path, strata: Strata, modules: Mapping[str, str], budget: 
         ),
     }
     failures = [f"chosen.yaml: {each.site} does not exist" for each in effects if each not in chosen]
+    failures += [f"equivalent.yaml: {name} is not in the sample" for name in equivalent.keys() - {m.id for m in mutants}]
     failures += [
         f"{each.id} {_describe(each)} passes the {fates[each.id].reaching} tests that reach it"
         for each in mutants
