@@ -30,9 +30,10 @@ __all__ = ["Fate", "run_campaign"]
 _OWN_FILE, _OWN_FOLDER, _UNITS, _ALL = range(4)
 """How far a file of tests is from a module."""
 _ROUNDS: Final = (
-    (_OWN_FILE, 1.0),
-    (_OWN_FOLDER, 1.0),
-    (_UNITS, 2.0),
+    (_OWN_FILE, 0.3),
+    (_OWN_FOLDER, 0.5),
+    (_UNITS, 0.5),
+    (_UNITS, 3.0),
     (_ALL, 4.0),
     (_ALL, 12.0),
     (_ALL, 40.0),
@@ -40,8 +41,6 @@ _ROUNDS: Final = (
 )
 """Which tests take part, and for how many seconds with each mutant. Most mutants are killed at once by a test nearby,
 so a run that is cut short has spent its time where it counts."""
-_GLANCE: Final = 0.1
-"""Seconds for which the tests of a file meet a mutant as soon as it is known that they reach it."""
 _BASELINE_LIMITS: Final = (3.0, 3.0)
 """Seconds of CPU time and of sleep; a test that needs more is left out."""
 _ALONE: Final = "alone"
@@ -117,13 +116,7 @@ class _Campaign:
         gc.freeze()
         self._try_known_killers()
         for distance, effort in _ROUNDS:
-            for path, tests in groupby(self._items, lambda test: self._items[test].path):
-                if near := [mutant for mutant in self._living() if _distance(mutant, path) <= distance]:
-                    self._run_baseline(list(tests))
-                    for mutant in near:
-                        self._attack(mutant, self._likely(mutant, _GLANCE, path))
-            for mutant in self._living():
-                self._attack(mutant, self._likely(mutant, effort))
+            self._play_round(distance, effort)
             caught = len(self._mutants) - len(self._living())
             sys.stderr.write(f"{caught} of {len(self._mutants)} caught with {effort:g} s of tests for each\n")
         return True
@@ -137,6 +130,18 @@ class _Campaign:
 
     def _killer(self, mutant: str) -> str | None:
         return self._journal.killer(mutant, self._items)
+
+    def _play_round(self, distance: int, effort: float) -> None:
+        """Go folder by folder, and leave out the files that are near no living mutant."""
+        files = {path: list(tests) for path, tests in groupby(self._items, lambda test: self._items[test].path)}
+        for _, paths in groupby(files, lambda path: path.parent):
+            living, concerned = self._living(), dict[Mutant, None]()
+            for path in paths:
+                if near := [mutant for mutant in living if _distance(mutant, path) <= distance]:
+                    self._run_baseline(files[path])
+                    concerned |= dict.fromkeys(near)
+            for mutant in concerned:
+                self._attack(mutant, self._likely(mutant, distance, effort))
 
     def _living(self) -> list[Mutant]:
         return [mutant for mutant in self._mutants if not self._killer(mutant.id)]
@@ -185,16 +190,16 @@ class _Campaign:
         [(_, plain)] = self._run([test], "")
         return trial if plain.outcome == "passed" and mutant in plain.reached else Trial("passed")
 
-    def _likely(self, mutant: Mutant, effort: float, file: Path | None = None) -> list[str]:
+    def _likely(self, mutant: Mutant, distance: int, effort: float) -> list[str]:
         """Choose tests for so many seconds: cheap ones, those near the module, and few cases of each first."""
         cases: Counter[str] = Counter()
         ranks = {}
         for test in self._reaching[mutant.id]:
             item = self._items[test]
-            if file in (None, item.path):
+            if (far := _distance(mutant, item.path)) <= distance:
                 function = item.nodeid.partition("[")[0]
                 cases[function] += 1
-                ranks[test] = self._cost(test) * cases[function] ** 0.5 * 3 ** min(_distance(mutant, item.path), _UNITS)
+                ranks[test] = self._cost(test) * cases[function] ** 0.5 * 3 ** min(far, _UNITS)
         chosen = []
         for test in sorted(ranks, key=ranks.__getitem__):
             chosen.append(test)
@@ -214,11 +219,11 @@ class _Campaign:
 
 @cache
 def _distance(mutant: Mutant, file: Path) -> int:
-    """The unit tests mirror the product's folders."""
+    """The folder of a module's unit tests has the name of its package in its own: ``changefreeze`` for ``freeze``."""
     if "unit" not in file.parts:
         return _ALL
-    *folders, name = mutant.site.module.removeprefix("fivespot.").split(".")
-    if file.parent.parts[-len(folders) - 1 :] != ("unit", *folders):
+    package, _, name = mutant.site.module.rpartition(".")
+    if package.rpartition(".")[2] not in file.parent.name:
         return _UNITS
     return _OWN_FILE if file.stem == f"test_{name}" else _OWN_FOLDER
 

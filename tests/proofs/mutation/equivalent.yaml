@@ -3,7 +3,7 @@
 "8735e8d761": the next parser refuses an instant without an offset, with the same result
 "c01d1b3a22": the flag is not read without a Lease, and is set anew when one appears
 "4e30e99035": every observation of Cluster API without a version comes with a reason
-"093fc56b33": the time of the last replacement is set only together with a count above zero
+"9ea15fb8f5": the time of the last replacement is set only together with a count above zero
 "6a2bdbd47d": the source of Machines watches the same group before the controller starts
 "05d36b143b": the flag is read only with a reason for doubt, which is empty here
 "28c34973a4": the flag is read only with a reason for doubt, which is empty here
@@ -17,7 +17,6 @@
 "5e252aabae": during a handshake no exchange is active, so only the pending handshake itself gets here
 "63d0ae42ef": a connection that receives data and is not closed has a transport
 "f36f56bcb1": the controller reads the flag only after attaching, which sets it
-"5ea523ee8d": the next operand includes the same check
 "8e1668fa61": a cut that starts at the end leaves the same piece, appended in the loop and not after it
 "60bcfdc0d9": None is replaced on the next line, and an empty list yields nothing either
 "b2b254b496": a shortcut; with the earlier era the remaining days take the exact conversion, which gives the same instants

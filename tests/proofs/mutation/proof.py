@@ -38,7 +38,9 @@ STRATA: Final = {
     "election": [f"runtime/manager/{name}.py" for name in ("candidacy", "election", "lease", "leader_gate")],
     "client": ["runtime/client/*.py"],
 }
-_UNITS: Final = ("contract", "controllers", "lending", "providers", "schedule", "views", "cli/hold", "cli/report")
+_UNITS: Final = ("contract", "controllers", "lending", "providers", "schedule", "views")
+_COMMANDS: Final = ("hold", "report", "why")
+"""Their tests cover the bookings, the history and the replay of a decision."""
 _RUNTIME_UNITS: Final = (
     "cache",
     "client",
@@ -50,6 +52,7 @@ _RUNTIME_UNITS: Final = (
 )
 _TESTS: Final = (
     *(f"tests/unit/{name}" for name in _UNITS),
+    *(f"tests/unit/cli/{name}" for name in _COMMANDS),
     *(f"tests/unit/runtime/{name}" for name in _RUNTIME_UNITS),
     "tests/simulation",
     "tests/server/contract",
@@ -113,7 +116,9 @@ def _check_kept(file: Path, strata: Strata, modules: Mapping[str, str], budget: 
         ),
     }
     failures = [f"chosen.yaml: {each.site} does not exist" for each in effects if each not in chosen]
-    failures += [f"equivalent.yaml: {name} is not in the sample" for name in equivalent.keys() - {m.id for m in mutants}]
+    failures += [
+        f"equivalent.yaml: {name} is not in the sample" for name in equivalent.keys() - {m.id for m in mutants}
+    ]
     failures += [
         f"{each.id} {_describe(each)} passes the {fates[each.id].reaching} tests that reach it"
         for each in mutants
