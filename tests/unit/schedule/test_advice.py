@@ -18,6 +18,7 @@ NOW = datetime(2027, 1, 4, tzinfo=UTC)
 DAY: Json = {"days": ["mon-fri"], "start": "09:30", "end": "16:00"}
 SPLIT: list[Json] = [{"start": "09:00", "end": "11:59"}, {"start": "12:00", "end": "13:00"}]
 SATURDAY, MONDAY = "2027-01-02", "2027-01-04"
+DAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 
 
 def prepared(kind: str, spec: Json) -> PreparedSpec:
@@ -231,3 +232,14 @@ def test_lead_and_lag_times_around_a_window_get_no_advice() -> None:
 )
 def test_a_zone_that_is_not_what_its_name_suggests_gets_advice(kind: str, zone: str, words: str) -> None:
     assert words in "".join(prepared(kind, {"timezone": zone}).advice)
+
+
+@pytest.mark.parametrize("first", range(7))
+@pytest.mark.parametrize(("end", "advised"), [("05:59", 1), ("06:00", 0), ("03:00", 0)])
+def test_a_gap_after_midnight_is_judged_alike_on_every_day_of_the_week(first: int, end: str, advised: int) -> None:
+    day, following = DAYS[first], DAYS[(first + 1) % 7]
+    morning = {"days": [following], "start": "06:00", "end": "08:00"}
+    daily = {"days": [day], "start": "22:00", "end": end}
+    for night in (daily, {"from": f"{day} 22:00", "until": f"{following} {end}"}):
+        advice = prepared("TimeBasedSpotSchedule", week(night, morning)).advice
+        assert [f"{following} {end}" in each for each in advice] == [True] * advised

@@ -5,9 +5,10 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from fivespot.api import names
+from fivespot.api import Reason, names
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
 from fivespot.controllers.scheduledmachineset.decide import Action, Obstacle, Snapshot, Step, decide, is_over
+from fivespot.controllers.scheduledmachineset.events import about_edit, about_patch
 from fivespot.controllers.scheduledmachineset.hosts import read_set
 from fivespot.controllers.scheduledmachineset.member import Applied, Note, read_member
 from fivespot.controllers.scheduledmachineset.writes import creation
@@ -138,3 +139,28 @@ def test_a_host_waits_for_the_member_that_another_set_is_removing():
 )
 def test_a_restriction_lets_stops_pass_and_the_administrators_stop_only_the_kill_switch(shared, stopped, allowed):
     assert steps(wanted("ab", shared), member("a"), restriction="forbidden", stopped=stopped) == allowed
+
+
+@pytest.mark.parametrize(
+    ("spec", "found", "reason"),
+    [
+        (wanted(""), member("a"), Reason.HOSTS_REMOVED),
+        (wanted("", whenRemoved="Keep"), member("a"), Reason.HOSTS_RELEASED),
+        (wanted("a"), leaving("a"), None),
+        (wanted("a", {"priority": 9}), member("a"), None),
+    ],
+)
+def test_a_change_of_a_member_has_an_event_only_if_the_set_gives_it_up(spec, found, reason):
+    before = snapshot(spec, found)
+    [step] = decide(before).steps
+    event = about_patch(before, step)
+    assert (event and event.reason) == reason
+
+
+@pytest.mark.contract("D10")
+@pytest.mark.parametrize(("listed", "warned"), [("abcd", False), ("abc", False), ("abcx", False), ("ab", True)])
+@pytest.mark.parametrize("deleting", [False, True])
+def test_an_edit_is_warned_of_if_it_takes_more_than_a_quarter_of_the_present_hosts(listed, warned, deleting):
+    members = [*map(member, "abcd"), leaving("e"), member("f", deleting=True)]
+    events = about_edit(snapshot(wanted(listed), *members, deleting=deleting))
+    assert [event.reason for event in events] == [Reason.MANY_HOSTS_REMOVED] * (warned and not deleting)

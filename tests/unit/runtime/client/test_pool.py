@@ -127,7 +127,11 @@ async def test_a_watch_is_opened_over_a_new_connection_too() -> None:
         await watch.close()
 
 
-async def test_a_write_is_not_sent_twice_and_its_limit_drops_the_dead_neighbours() -> None:
+async def test_a_write_is_not_sent_twice_and_its_limit_drops_the_dead_neighbours(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """However short the limit is: the length of the silence counts only when a caller gives up."""
+    monkeypatch.setattr("fivespot.runtime.client.http._SUSPECT_AFTER", 3600)
     network = Network()
     async with connected(network) as (transport, wire):
         await network.warm(transport, wire, 3)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import product
+
 from fivespot.runtime import GroupKind, Key
 from fivespot.runtime.reconcile.dependency_index import Dependency, DependencyIndex
 
@@ -45,3 +47,20 @@ def test_reads_of_an_interrupted_run_are_dropped_by_the_next() -> None:
     index.begin(one)
     index.end(one)
     assert not index.kinds()
+
+
+def test_an_object_that_is_forgotten_leaves_nothing_behind_whatever_its_runs_did() -> None:
+    one = Key("ns", "one")
+    calls = [
+        lambda index: index.begin(one),
+        lambda index: index.add(one, dependency("a")),
+        lambda index: index.add(one, dependency("b", OTHER)),
+        lambda index: index.narrow(one, [Key("ns", "a")]),
+        lambda index: index.end(one),
+    ]
+    for history in product(calls, repeat=4):
+        index = DependencyIndex()
+        for call in history:
+            call(index)
+        index.forget(one)
+        assert vars(index) == vars(DependencyIndex())

@@ -126,9 +126,18 @@ def test_a_machine_that_is_held_is_late_for_that_reason(held, s, limit):
 
 
 @pytest.mark.contract("B12.5")
-def test_a_stop_is_not_blamed_for_a_slow_provider():
-    machine = draining(0, deleting_reason="WaitingForInfrastructureDeletion")
-    assert late(later(lent(DOWN, 10, stopped="stopped"), 11, machine=machine)) == "HandbackOverdue"
+@pytest.mark.parametrize("drained", [False, True])
+@pytest.mark.parametrize("cause", ["stop", "hold", "paused Cluster", "paused Machine"])
+def test_after_the_drain_only_a_pause_of_cluster_api_is_blamed(cause, drained):
+    reason = "WaitingForInfrastructureDeletion" if drained else "DrainingNode"
+    s = lent(
+        DOWN, 10, **{"stop": {"stopped": "stopped"}, "hold": {"head": head(annotations={HOLD: ""})}}.get(cause, {})
+    )
+    going = draining(0, deleting_reason=reason)
+    if cause == "paused Machine":
+        going = replace(going, head=replace(going.head, annotations=going.head.annotations | {HOLD: ""}))
+    s = later(s, 11, machine=going, cluster=replace(CLUSTER, paused=cause == "paused Cluster"))
+    assert late(s) == ("HandbackOverdue" if drained and cause in ("stop", "hold") else "HeldPastClose")
 
 
 def series(running):

@@ -1,0 +1,51 @@
+"""The totals of a set's former members count each of them once, wherever the copying stands."""
+
+from datetime import UTC, datetime
+from itertools import product
+
+import pytest
+
+from fivespot.contract.history import MONTHS
+from fivespot.lending.ledger import Account, Ledger, read_ledger
+
+pytestmark = pytest.mark.contract("D11")
+
+# Powers of two, so that a sum tells who was counted and how often.
+SECONDS = {"a": 1, "b": 2, "c": 4}
+ACCOUNTS = {uid: Account(datetime(2026, 3, n, tzinfo=UTC), f"2026-03 {n}\n", uid) for uid, n in SECONDS.items()}
+
+
+def stored(ledger):
+    return read_ledger(ledger.status())
+
+
+@pytest.mark.parametrize("fates", list(product(["leaving", "staying", "gone", "settled"], repeat=3)), ids="-".join)
+def test_a_member_counts_once_from_the_moment_that_its_object_is_gone(fates):
+    def those(*wanted):
+        return {uid for uid, fate in zip(ACCOUNTS, fates, strict=True) if fate in wanted}
+
+    ledger = stored(Ledger().entered(ACCOUNTS)).entered(ACCOUNTS)
+    for _repeated in range(2):
+        ledger = stored(ledger.settled(gone=those("settled"), staying=those("staying")))
+    assert ledger.leaving.keys() == those("leaving", "gone")
+    total, former = ledger.without(those("leaving", "staying")), those("gone", "settled")
+    if not former:
+        assert total is None
+        return
+    assert total.totals()["2026-03"].ready_seconds == sum(SECONDS[uid] for uid in former)
+    assert total.since == min(ACCOUNTS[uid].since for uid in former)
+
+
+@pytest.mark.parametrize("extra", [0, 2])
+def test_the_totals_begin_with_the_oldest_month_that_is_kept(extra):
+    months = [f"{2020 + number // 12}-{number % 12 + 1:02}" for number in range(MONTHS + extra)]
+    since = datetime(2019, 12, 20, tzinfo=UTC)
+    total = Ledger().entered({"a": Account(since, "".join(f"{month} 1\n" for month in months))}).without(())
+    assert list(total.totals()) == months[extra:]
+    assert total.since == (datetime(2020, 3, 1, tzinfo=UTC) if extra else since)
+
+
+def test_a_full_ledger_takes_no_new_entry_and_still_renews_its_own():
+    full = Ledger().entered({str(number): ACCOUNTS["a"] for number in range(401)})
+    assert len(full.leaving) == 400
+    assert full.entered({"new": ACCOUNTS["b"], "0": ACCOUNTS["c"]}).leaving == {**full.leaving, "0": ACCOUNTS["c"]}
