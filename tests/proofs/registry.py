@@ -89,8 +89,7 @@ def answers(budget: Budget) -> Result:
 
 
 def mutants(budget: Budget) -> Result:
-    """Run every mutant on the day that is known to detect it, and on random days, one of which has to."""
-    missed = _pytest(["tests/simulation", "--long", "-m", "long", "-n", str(budget.jobs)])
+    """Run every mutant on random days; a mutant that no day detects is a failure."""
     seeds = count(budget.seed)
     pairs = ((seed, number) for seed in seeds for number in range(len(MUTANTS)))
     tried: Counter[str] = Counter()
@@ -102,7 +101,7 @@ def mutants(budget: Budget) -> Result:
         (f"`{mutant.__name__}`", f"{detected[mutant.__name__]} of {tried[mutant.__name__]} days detect it")
         for mutant, _, _ in MUTANTS
     ]
-    return Result(facts, [*missed, *(f"`{name}` was never detected" for name in tried if not detected[name])])
+    return Result(facts, [f"`{name}` was never detected" for name in tried if not detected[name]])
 
 
 def order(budget: Budget) -> Result:

@@ -88,7 +88,7 @@ def test_a_deletion_against_the_spec_is_detected(monkeypatch: pytest.MonkeyPatch
     assert any(Invariant.GRACE.value in problem for problem in problems)
 
 
-@pytest.mark.long
+@pytest.mark.costly
 def test_a_hot_loop_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     reconcile = MachineReconciler.reconcile
 

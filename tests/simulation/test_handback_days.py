@@ -15,7 +15,7 @@ from .handback_day import HandbackDay
 
 
 @pytest.mark.contract("B11.2", "B11.3", "B11.4", "B11.5", "B11.6", "B12.4", "B14.1", "B14.3")
-@pytest.mark.parametrize("seed", first(3, [3, 8, 12, 54, 143, 230, 740035], others=pytest.mark.costly))
+@pytest.mark.parametrize("seed", first(3, [3, 8, 12, 54, 143, 230, 740035]))
 def test_machines_are_back_on_time_or_reported_late_and_the_history_counts_them(seed):
     HandbackDay(seed).play()
 
@@ -40,7 +40,7 @@ MUTANTS = {
 }
 
 
-@pytest.mark.parametrize("name", first(1, MUTANTS, others=pytest.mark.costly))
+@pytest.mark.parametrize("name", first(1, MUTANTS))
 def test_the_rules_detect_a_mutant(name, monkeypatch):
     rule, seed, change = MUTANTS[name]
     monkeypatch.setattr(*change)

@@ -41,7 +41,7 @@ MUTANTS = {
 
 
 @pytest.mark.contract("A6", "B11.7", "B11.8", "B13.5", "B15.2", "B15.3", "B16.1", "B16.3", "D11")
-@pytest.mark.parametrize("seed", first(2, sorted({seed for _, seed, _ in MUTANTS.values()}), others=pytest.mark.costly))
+@pytest.mark.parametrize("seed", first(2, sorted({seed for _, seed, _ in MUTANTS.values()})))
 def test_the_guarantees_hold_through_the_events_of_a_day(seed):
     LifeDay(seed).play()
 
@@ -51,7 +51,7 @@ def test_a_new_leader_may_wait_for_a_silent_provider_before_a_hand_back_that_is_
     LifeDay(70724, bookings=False).play()
 
 
-@pytest.mark.parametrize("name", first(1, MUTANTS, others=pytest.mark.costly))
+@pytest.mark.parametrize("name", first(1, MUTANTS))
 def test_the_rules_detect_a_mutant(name, monkeypatch):
     broken, seed, change = MUTANTS[name]
     monkeypatch.setattr(*change)

@@ -13,11 +13,11 @@ from .random_day import RandomDay
 from .runner import TEST_SEEDS, chosen_seeds, kind_of
 
 
-@pytest.mark.parametrize("seed", first(3, TEST_SEEDS, others=pytest.mark.costly))
+@pytest.mark.parametrize("seed", first(3, TEST_SEEDS))
 def test_a_random_day_violates_no_invariant_and_settles(seed: int) -> None:
     RandomDay(seed).play()
 
 
-@pytest.mark.parametrize("seed", first(1, chosen_seeds(), others=pytest.mark.costly))
+@pytest.mark.parametrize("seed", first(1, chosen_seeds()))
 def test_a_day_with_hostile_input_violates_no_invariant_and_settles(seed: int) -> None:
     kind_of(seed)(seed).play()

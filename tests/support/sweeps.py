@@ -7,9 +7,6 @@ from collections.abc import Iterable
 import pytest
 
 
-def first(count: int, cases: Iterable[object], *, others: pytest.MarkDecorator) -> list[object]:
-    """Return values for ``parametrize``, marked from the given number on.
-
-    :param others: ``costly`` leaves them to ``./dev test-real``, and ``long`` to ``./dev prove``.
-    """
-    return [pytest.param(case, marks=() if number < count else others) for number, case in enumerate(cases)]
+def first(count: int, cases: Iterable[object]) -> list[object]:
+    """Return values for ``parametrize``, of which those from the given number on are left to ``./dev test-real``."""
+    return [pytest.param(case, marks=() if n < count else pytest.mark.costly) for n, case in enumerate(cases)]
