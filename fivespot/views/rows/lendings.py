@@ -6,19 +6,21 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import lru_cache, partial
+from hashlib import blake2b
 from typing import Any, Final, Literal
 
 import msgspec
 
 from fivespot.api import ConditionType, names
 from fivespot.contract.reclaim import Reclaim, reclaim_in_force
-from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace
+from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace, server_named
 from fivespot.forecast.lending import ShutdownTerms
 from fivespot.lending.bookings import MAX_RECLAIMS, booking_terms, list_reclaims
-from fivespot.lending.controls import CAUSES, Want
-from fivespot.lending.health import Code, Health, State, health_of
+from fivespot.lending.controls import Want
+from fivespot.lending.health import OUTRANK_SCHEDULE, Code, Health, State, health_of
 from fivespot.lending.kinds import MACHINES, Children, LendableKind
 from fivespot.lending.owners import owners_of
+from fivespot.lending.servers import Server
 from fivespot.lending.status import Status, read_instant
 from fivespot.runtime import Key, Object
 from fivespot.runtime.errors import ProtocolError
@@ -27,7 +29,6 @@ from fivespot.runtime.objects import share
 from .model import CapacityRow, MachineRow, RowProblem, RowReclaim, seconds, stamp, text
 from .past import past
 
-_OUTRANK_SCHEDULE: Final = frozenset(want for want, cause in CAUSES.items() if not cause.by_schedule)
 _LABELS: Final[dict[str, str]] = {
     Want.KILLED: "Kill switch",
     Want.DISABLED: "Disabled",
@@ -74,7 +75,7 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES, now: datetime = _ANY
     health = health_of(status, head.generation)
     failed, late, paused = health.problem(Code.FAILED), health.problem(Code.LATE), health.problem(Code.HELD)
     lateness, obstacle = late or health.problem(Code.AT_RISK), health.problem(Code.NOT_LAUNCHABLE)
-    cause = Want.DELETED if head.deleting else status.decided_by if status.decided_by in _OUTRANK_SCHEDULE else ""
+    cause = Want.DELETED if head.deleting else status.decided_by if status.decided_by in OUTRANK_SCHEDULE else ""
     held = paused or (None if cause else health.problem(Code.NO_VERDICT))
     state: Any = "error" if failed else health.state.value
     reported = health.state is not State.UNKNOWN or bool(health.problems)
@@ -84,7 +85,7 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES, now: datetime = _ANY
     times = Status(None) if cause and status.in_schedule and not _goes_for_booking(status) else status
     reference = spec.schedule if isinstance(spec.schedule, dict) else {}
     row = (
-        _machine(spec, status, _reclaims(head.annotations, status, now))
+        _machine(spec, status, _reclaims(head.annotations, status, now), server_named(obj))
         if kind.children is Children.MACHINE
         else _capacity(kind, status)
     )
@@ -113,7 +114,7 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES, now: datetime = _ANY
         pinned="Paused" if paused and not head.deleting else share(_LABELS.get(cause, cause)),
         obstacle=_shortened(obstacle.message) if obstacle else "",
         message=_shortened(held.message if held and not failed else "" if quiet else status.message),
-        verdict=status.in_schedule,
+        verdict=health.awaited.verdict,
         late=text(late.reason) if late else "",
         late_since=stamp(lateness and lateness.since),
         lateness=_shortened(lateness.message) if lateness else "",
@@ -129,7 +130,9 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES, now: datetime = _ANY
     )
 
 
-def _machine(spec: _Spec, status: Status, reclaims: tuple[RowReclaim, ...]) -> Callable[..., MachineRow]:
+def _machine(
+    spec: _Spec, status: Status, reclaims: tuple[RowReclaim, ...], server: Server | None
+) -> Callable[..., MachineRow]:
     terms = ShutdownTerms(
         read_duration(spec.graceful_shutdown_timeout),
         read_duration(spec.node_drain_timeout),
@@ -144,7 +147,13 @@ def _machine(spec: _Spec, status: Status, reclaims: tuple[RowReclaim, ...]) -> C
         reclaims=reclaims,
         booking_lead=-_offsets(replace(terms, handback=booking_terms(terms.handback)))[0] if reclaims else 0,
         owners=owners_of({"owners": spec.owners}) or None,
+        server_keys=_digests(server.keys) if server else (),
+        server_searches=_digests(server.searches) if server else (),
     )
+
+
+def _digests(values: tuple[str, ...]) -> tuple[str, ...]:
+    return tuple(share(blake2b(each.encode(), digest_size=6).hexdigest()) for each in values)
 
 
 def _reclaims(annotations: Mapping[str, str], status: Status, now: datetime) -> tuple[RowReclaim, ...]:

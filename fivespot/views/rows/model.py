@@ -60,7 +60,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param cause: the control that outranks its schedule, as a value of :class:`~fivespot.lending.controls.Want`.
     :param pinned: that control, or the pause, in words.
     :param obstacle: why it is not launchable.
-    :param verdict: that of its schedule, as the controller last saw it.
+    :param verdict: that of its schedule, as the controller last saw it; None unless the schedule decides.
     :param late: the reason of condition Late, if that is True.
     :param lateness: the message of that condition; without ``late`` it warns of a deadline that will be missed.
     :param handback: with a deadline, the seconds from an announced close to the instants of a
@@ -69,6 +69,8 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param reclaim: by whom, until when and why it is reclaimed; ``reclaim_end`` is None if that has no end.
     :param reclaims: those in force and to come, with the first booking under another name of the server.
     :param booking_lead: the seconds before a booking from which the machine is not wanted.
+    :param server_keys: digests of the server's ``keys``; the page gets nothing of an embedded spec, such as an address.
+    :param server_searches: those of its ``searches``. A row that has one of them as a key names the same server.
     :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
     :param seen: what no status keeps, as far as this process saw it; the feed sets it.
@@ -109,6 +111,8 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     reclaims: tuple[RowReclaim, ...] = ()
     booking_lead: int = 0
     owners: Owners | None = None
+    server_keys: tuple[str, ...] = ()
+    server_searches: tuple[str, ...] = ()
     set: str = ""
     entered: int | None = None
     held_since: int | None = None
