@@ -8,6 +8,7 @@ from datetime import UTC, date, datetime, timedelta, timezone
 from functools import partial
 from typing import Final
 
+from fivespot.contract.quoting import INSTANT, QUOTATION
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import UnknownZone, Zone, load_zone
@@ -17,10 +18,11 @@ _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 _INSTANT: Final = re.compile(
+    f"{QUOTATION}|"
     r"(?:[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d [\w/+-]+(?: \([^)]*\))? = )?"
-    r"(?P<instant>\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ)"
+    f"(?P<instant>{INSTANT})"
 )
-"""An instant in UTC, with the time in another zone before it."""
+"""An instant in UTC, with the time in another zone before it; or a quotation, which is skipped."""
 
 
 def read_zone(name: str, option: str = "--timezone") -> Zone:
@@ -67,7 +69,7 @@ def in_one_zone(text: str, write: Callable[[datetime], str]) -> str:
 
     def shown(found: re.Match[str]) -> str:
         try:
-            return write(datetime.fromisoformat(found["instant"]))
+            return write(datetime.fromisoformat(found["instant"])) if found["instant"] else found[0]
         except (ValueError, OverflowError):
             return found[0]
 

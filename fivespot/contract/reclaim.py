@@ -21,6 +21,7 @@ from typing import ClassVar, Final
 
 import msgspec
 
+from fivespot.contract.quoting import as_typed
 from fivespot.runtime.objects import UNDECODABLE, parse_rfc3339, rfc3339
 
 from .provider import clean
@@ -113,7 +114,7 @@ class Reclaim:
 
     def __str__(self) -> str:
         by = f" by {self.by}" if self.by else ""
-        reason = f": {self.reason}" if self.reason else ""
+        reason = f": {as_typed(self.reason)}" if self.reason else ""
         what = f"booked{by} from {rfc3339(self.start)}" if self.start else f"reclaimed{by}"
         problem = f" (annotation {self.key} {self.problem})" if self.problem else ""
         return f"{what} until {rfc3339(self.until) if self.until else 'further notice'}{reason}{problem}"
@@ -151,7 +152,7 @@ class Emergency(Reclaim):
     def __str__(self) -> str:
         since = f" at {rfc3339(self.since)}" if self.since else ""
         until = "the schedule's next opening" if self.until_opening else "further notice"
-        reason = f": {self.reason}" if self.reason else ""
+        reason = f": {as_typed(self.reason)}" if self.reason else ""
         return f"reclaimed in an emergency{since}, until {rfc3339(self.until) if self.until else until}{reason}"
 
 

@@ -14,6 +14,7 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.contract import clean
+from fivespot.contract.quoting import as_typed
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import UNDECODABLE, rfc3339
 
@@ -49,7 +50,7 @@ class Pause:
 
     def __str__(self) -> str:
         by = f" by {self.by}" if self.by else ""
-        reason = f": {self.reason}" if self.reason else ""
+        reason = f": {as_typed(self.reason)}" if self.reason else ""
         return f"held{by} until {rfc3339(self.until) if self.until else 'released'}{reason}"
 
 

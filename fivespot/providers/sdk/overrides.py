@@ -23,6 +23,7 @@ from typing import Final, Literal, NamedTuple, TypeAlias
 
 from fivespot._deprecated import renamed
 from fivespot.contract import clean
+from fivespot.contract.quoting import as_typed
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.telemetry import EventNote
 
@@ -304,7 +305,7 @@ def _notes(entry: OverrideRecord, before: OverrideRecord | None) -> Iterable[Eve
 
 def _message(entry: OverrideRecord, reason: str, base: Verdict | None) -> str:
     shown = clean(reason, _REASON_BYTES)
-    why = f" ({shown})" if shown else ""
+    why = f" ({as_typed(shown)})" if shown else ""
     says = "active" if entry.active else "inactive"
     beneath = "gives no verdict" if base is None else f"says {'active' if base.active else 'inactive'}"
     return f"{says} by override {entry.name}{why} {_end(entry)}; the schedule itself {beneath}"

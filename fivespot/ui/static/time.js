@@ -7,7 +7,10 @@ export const LOCAL_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 const QUARTER = 15 * MINUTE;
 /** An instant in UTC. Before it there may be the same in the schedule's zone, and a remark. */
-const INSTANT = /(?:\w{3} \d{4}-\d\d-\d\d \d\d:\d\d [\w/+-]+( \([^)]*\))? = )?(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ)/g;
+const INSTANT = /(?:\w{3} \d{4}-\d\d-\d\d \d\d:\d\d [\w/+-]+( \([^)]*\))? = )?(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ)/;
+/** A person's words, as contract/quoting.py marks them. */
+const QUOTATION = /“[^”\n]*”?|«[^»\n]*»?|「[^」\n]*」?/;
+const INSTANT_OR_QUOTATION = new RegExp(`${QUOTATION.source}|${INSTANT.source}`, "g");
 const LONG_DATE = new Intl.DateTimeFormat("en-GB", { timeZone: "UTC", weekday: "long", day: "numeric", month: "long" });
 const zones = new Map();
 
@@ -78,7 +81,7 @@ class Zone {
 
   /** A message with its instants, which controllers write in UTC or in two zones, as times of this zone. */
   text(message = "", now) {
-    return message.replace(INSTANT, (written, remark = "", instant) => {
+    return message.replace(INSTANT_OR_QUOTATION, (written, remark = "", instant) => {
       const at = Date.parse(instant) / 1000;
       return Number.isNaN(at) ? written : this.brief(at, now) + remark;
     });

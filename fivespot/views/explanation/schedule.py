@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass
 from datetime import datetime
 from typing import Any
 
+from fivespot.contract.quoting import as_typed
 from fivespot.lending.kinds import ScheduleId
 from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.runtime import ApiError, ConfigError, Object, Resource
@@ -127,5 +128,5 @@ def _overrides(obj: Object) -> tuple[str, ...]:
         until = text_at(reports.get(name), "endsAt") or text_at(entry, "until") or "nextTransition"
         state = text_at(reports.get(name), "state") or "not reported"
         switch = "on" if value_at(entry, "active") is True else "off"
-        lines.append(f"{name} ({state}): {switch} until {until}" + (f": {reason}" if reason else ""))
+        lines.append(f"{name} ({state}): {switch} until {until}" + (f": {as_typed(reason)}" if reason else ""))
     return tuple(lines)

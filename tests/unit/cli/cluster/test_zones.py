@@ -85,3 +85,25 @@ def test_an_exchange_has_its_own_zone_before_a_controller_has_recorded_it(rig):
     rig.do(Schedules(rig.cluster).create(market))
     override = rig.json("override set capitalmarketsschedule/tokyo --on --until 21:15 --force")["override"]
     assert wall_clock(override["until"], "Asia/Tokyo") == "21:15"
+
+
+@pytest.mark.parametrize(
+    ("command", "views"),
+    [
+        ("hold web", ("why web", "tree web")),
+        (
+            "reclaim web",
+            ("why web", "why --all", "tree web", "timeline web", "reclaim --list", "doctor --check machines"),
+        ),
+        ("override set ms/hours --off", ("why web", "why ms/hours", "override list")),
+    ],
+)
+def test_an_instant_in_a_reason_stays_as_it_was_typed(rig, command, views):
+    reason = "the “disk” failed at 2025-02-03T04:05:06Z"
+    rig.run(f"{command} --for 5h --reason '{reason}'")
+    rig.wait(30)
+    for line in views:
+        shown = " ".join(rig.run(f"{line} -n {rig.namespace} --timezone Asia/Tokyo").output.split())
+        assert reason in shown, line
+        assert "2025-02-03T13" not in shown, line
+        assert offsets(shown.replace(reason, "")) == {"+09:00"}, line
