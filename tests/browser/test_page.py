@@ -79,6 +79,25 @@ def test_a_hold_and_an_override_that_are_over_stay_in_the_history(visit: Visit) 
             expect(page.get_by_role("dialog")).to_contain_text(state)
 
 
+def test_a_missing_verdict_is_not_counted_as_a_hold(visit: Visit) -> None:
+    kept = machine("default/kept", MANUAL, "switch")
+    hold = {"until": "2026-11-28T02:20:00Z", "reason": "down since 2025-02-03T04:05:06Z"}
+    kept["metadata"]["annotations"] = {names.ANNOTATION_PAUSED: json.dumps(hold)}
+    with open_site(NOW) as site:
+        site.call(site.system.add_cluster, "default")
+        site.call(site.client.create, MANUAL, body(MANUAL, "default/switch", {"enabled": False}))
+        for each in (kept, machine("default/lost", MANUAL, "nowhere")):
+            site.call(site.client.create, SCHEDULED_MACHINES, each)
+        site.skip_to(NOW + timedelta(minutes=2))
+        page = visit(site.address("problem=held"), timezone_id="Asia/Tokyo")
+        shown, card = page.locator(".row.machine .name"), page.get_by_label("Needs attention")
+        expect(shown).to_have_text(["lost", "kept"])
+        expect(card).to_contain_text(f"11:20: “{hold['reason']}”")
+        for chip, name in (("Held 1", "kept"), ("No verdict 1", "lost")):
+            card.get_by_role("link", name=chip, exact=True).click()
+            expect(shown).to_have_text([name])
+
+
 def test_hostile_texts_stay_text(visit: Visit) -> None:
     ready = {"type": "Ready", "status": "False", "reason": "__proto__", "message": f"{HOSTILE}\u202e{'W' * 9999}"}
     status = {"active": True, "conditions": [ready], "nextTransitionTime": "0002-01-01T00:00:00Z"}

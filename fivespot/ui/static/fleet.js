@@ -3,7 +3,7 @@
 import { badge, count, counted, dot, h, number, sentence } from "./dom.js";
 import { answers, inWords, rest } from "./headline.js";
 import { compare, LABELS, phases, status } from "./model.js";
-import { problemOf, PROBLEMS, troubleFirst } from "./problems.js";
+import { filterFor, problemOf, PROBLEMS, troubleFirst } from "./problems.js";
 import { href, panelHref } from "./route.js";
 import { DAY, relative } from "./time.js";
 
@@ -102,7 +102,7 @@ function attention(groups, machines, chosen, { zone, now }) {
     "Needs attention",
     h(
       "div.chips",
-      kinds.map(([kind, found]) => chip(chosen, "problem", kind, kind, LABELS[kind], found.length)),
+      kinds.map(([kind, found]) => chip(chosen, "problem", filterFor(kind), kind, LABELS[kind], found.length)),
     ),
     entries.length ? entries : h("p.calm", dot("up"), "Nothing is late, held or in error."),
   );
@@ -117,7 +117,7 @@ export function fleetTable(groups, { zone, now }) {
     const problems = PROBLEMS.map((problem) => {
       const n = withProblem(machines, problem).length;
       const link = {
-        href: href({ view: "", namespace, cluster, problem }),
+        href: href({ view: "", namespace, cluster, problem: filterFor(problem) }),
         "aria-label": `${n} ${problem} in ${namespace}`,
       };
       return h("td.number", n ? h(`a.badge.${problem}`, link, number(n)) : h("span.muted", "0"));

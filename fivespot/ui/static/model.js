@@ -1,7 +1,7 @@
 // Derives what the views show from the rows: groups and next changes. Pure.
 // A capacity has the fields of a machine, and is listed with them.
 
-import { machineTroubles, problemOf, rank, scheduleTroubles } from "./problems.js";
+import { machineTroubles, passes, problemOf, rank, scheduleTroubles } from "./problems.js";
 
 export const LABELS = {
   unknown: "Unknown",
@@ -206,7 +206,7 @@ function changeWithReclaims(machine, outlook, now) {
 export function filtered(schedules, { q = "", namespace, cluster, phase, problem }) {
   const text = q.trim().toLowerCase();
   const named = (row) => !text || row.id.toLowerCase().includes(text);
-  const troubled = (row) => !problem || (problem === "any" ? row.problem : problemOf(row, problem));
+  const troubled = (row) => !problem || passes(row, problem);
   const groups = [];
   for (const schedule of schedules) {
     if (namespace && schedule.namespace !== namespace) continue;

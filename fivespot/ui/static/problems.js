@@ -6,12 +6,12 @@ import { duration, MINUTE } from "./time.js";
 const PATIENCE = MINUTE;
 
 /** The kinds, the most urgent first. */
-export const PROBLEMS = ["late", "error", "stale", "unlaunchable", "warning", "held"];
+export const PROBLEMS = ["late", "error", "stale", "unresolved", "unlaunchable", "warning", "held"];
 /** By the codes of lending/health.py. Any other code counts as its severity says. */
 const KINDS = new Map([
   ["Late", { kind: "late" }],
   ["OutOfDate", { kind: "stale" }],
-  ["NoVerdict", { kind: "held", label: "No verdict" }],
+  ["NoVerdict", { kind: "unresolved" }],
   ["NotLaunchable", { kind: "unlaunchable" }],
   ["HandbackAtRisk", { kind: "warning", label: "Will be late" }],
   ["Held", { kind: "held" }],
@@ -22,8 +22,17 @@ export const rank = (row) => urgency(row?.problem);
 export const troubleFirst = (rows) => rows.toSorted((a, b) => rank(a) - rank(b));
 export const problemOf = (row, kind) => row.troubles.find((each) => each.kind === kind);
 
+/** The value of `problem` in an address for a kind. In addresses that people have kept, `held` stands for two kinds. */
+export const filterFor = (kind) => (kind === "held" ? "hold" : kind);
+const GROUPS = new Map([
+  ["any", PROBLEMS],
+  ["held", ["held", "unresolved"]],
+]);
+export const passes = (row, filter) =>
+  row.troubles.some(({ kind }) => filterFor(kind) === filter || GROUPS.get(filter)?.includes(kind));
+
 export function scheduleTroubles({ state, message, next }, now) {
-  if (state === "unresolved") return [{ kind: "held", label: "No verdict", text: message }];
+  if (state === "unresolved") return [{ kind: "unresolved", text: message }];
   if (!next || now <= next + PATIENCE) return [];
   return [{ kind: "stale", label: "Overdue", text: `its change is ${duration(now - next)} overdue` }];
 }
