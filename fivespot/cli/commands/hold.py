@@ -100,7 +100,9 @@ class _Reclaim(click.Command):
 
 
 @click.command(cls=_Reclaim)
-@click.option("--from", "start", metavar="TIME", help='Book it: it is back at this time, such as "thu 08:00".')
+@click.option(
+    "--from", "start", metavar="TIME", help='Book it: it is back at this time, such as "thu 08:00" or tomorrow.'
+)
 @_terms_options
 @click.option("--now", is_flag=True, help="Skip the grace period, or end one that is running. The node is drained.")
 @click.option("--end", is_flag=True, help="End the reclaims in force. --end=NAME ends one reclaim or booking.")

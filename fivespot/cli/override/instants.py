@@ -2,25 +2,23 @@
 
 from __future__ import annotations
 
-import re
-from datetime import UTC, date, datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
+from fivespot.cli.days import read_day_and_time
 from fivespot.cli.zones import at_reading, local, stamp
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 from fivespot.schedule.durations import whole_seconds
-from fivespot.schedule.grammar import DAYS
 
 if TYPE_CHECKING:  # hold and reclaim need nothing else of the SDK
     from fivespot.providers.sdk.overrides import Until
 
-_TIME: Final = re.compile(r"(?:([a-z]{3}) +)?([01]?[0-9]|2[0-3]):([0-5][0-9])", re.ASCII)
 _LONGEST: Final = timedelta(days=3660)
 _FORMS: Final = (
-    'write a time of day such as 20:00, a weekday and a time such as "fri 20:00", a date such as 2027-03-12 or '
-    '"2027-03-12 20:00", an instant such as 2027-03-12T19:00:00Z'
+    'write a time of day such as 20:00, a day and a time such as "fri 20:00" or "tomorrow 8:00", a date such as '
+    '2027-03-12 or "2027-03-12 20:00", an instant such as 2027-03-12T19:00:00Z'
 )
 
 
@@ -48,7 +46,7 @@ def read_until(text: str, now: datetime, zone: Zone | None, start: datetime | No
         return "nextTransition"
     if written.lower() == "forever":
         return "forever"
-    end = _read("--until", text, start or now, zone)
+    end = _read("--until", text, now, zone, start)
     if start is not None and end <= start:
         raise ConfigError(f"--until {text} is not after --from, which is {_shown(zone, start)}")
     if end <= now:
@@ -72,19 +70,23 @@ def _shown(zone: Zone | None, instant: datetime) -> str:
     return stamp(zone, instant) if zone else rfc3339(instant)
 
 
-def _read(flag: str, text: str, now: datetime, zone: Zone | None) -> datetime:
+def _read(flag: str, text: str, now: datetime, zone: Zone | None, start: datetime | None = None) -> datetime:
     written, given = " ".join(text.split()), f"{flag} {text}"
-    time = _TIME.fullmatch(written.lower())
-    if time is not None and time[1] in (None, *DAYS):
-        return _next_time(time[1], int(time[2]), int(time[3]), now, _required(zone, given))
+    if (words := read_day_and_time(flag, text, end=flag == "--until")) is not None:
+        zone = _required(zone, given)
+        found = words.first(zone, now, start or now, after=True)
+        if words.clock is None and found != words.first(zone, now, now, after=False):
+            remedy = f"leave {flag} out to begin now, or write {local(zone, found).date()}"
+            raise ConfigError(f"{given} can mean today or next week: {remedy}")
+        return found
     try:
         instant = datetime.fromisoformat(written)
         if instant.tzinfo is not None:
             return instant.astimezone(UTC)
         return at_reading(_required(zone, given), instant.replace(microsecond=0))
     except (ValueError, OverflowError):
-        words = ", nextTransition or forever" if flag == "--until" else ""
-        raise ConfigError(f"{flag} {text!r} cannot be read: {_FORMS}{words}") from None
+        others = ", nextTransition or forever" if flag == "--until" else ""
+        raise ConfigError(f"{flag} {text!r} cannot be read: {_FORMS}{others}") from None
 
 
 def _required(zone: Zone | None, given: str) -> Zone:
@@ -94,15 +96,3 @@ def _required(zone: Zone | None, given: str) -> Zone:
             "write an instant with its offset such as 2027-03-12T19:00:00Z"
         )
     return zone
-
-
-def _next_time(day: str | None, hour: int, minute: int, now: datetime, zone: Zone) -> datetime:
-    today: date = local(zone, now).date()
-    for ahead in range(9):
-        on = today + timedelta(days=ahead)
-        if day is not None and DAYS[on.weekday()] != day:
-            continue
-        instant = at_reading(zone, datetime(on.year, on.month, on.day, hour, minute))  # noqa: DTZ001 - a wall clock
-        if instant > now:
-            return instant
-    raise AssertionError("every weekday and time comes within eight days")

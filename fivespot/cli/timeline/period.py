@@ -6,6 +6,7 @@ import re
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
+from fivespot.cli.days import read_day_and_time
 from fivespot.cli.zones import at_reading, local, stamp
 from fivespot.forecast.forecast import Period
 from fivespot.runtime import ConfigError
@@ -15,11 +16,10 @@ from fivespot.schedule.durations import whole_seconds
 LONGEST: Final = timedelta(days=3660)
 """Ten years; more does not make a readable table."""
 
-_CLOCK = re.compile(r"([01][0-9]|2[0-3]):([0-5][0-9])", re.ASCII)
 _RELATIVE = re.compile(r"([+-])(?=[0-9.])(?:([0-9]{1,6})w)?(?:([0-9]{1,6})d)?([0-9.].*)?", re.ASCII)
 _FORMS: Final = (
     "write an instant such as 2027-03-28T01:00:00Z, a local date or time such as 2027-03-28 or 2027-03-28T02:30, a "
-    "time of day such as 17:00, now, or a distance such as +7d or +1h30m (s, m, h, d or w)"
+    'time such as 17:00 or "fri 17:00", now, or a distance such as +7d or +1h30m (s, m, h, d or w)'
 )
 
 
@@ -42,12 +42,12 @@ def read_period(start: str, end: str, zone: Zone, now: datetime) -> Period:
 
 
 def _read(option: str, text: str, zone: Zone, now: datetime, base: datetime) -> datetime:
-    written = text.strip()
+    written, words = text.strip(), read_day_and_time(option, text, end=option == "--to")
     try:
         if written.lower() == "now":
             return now
-        if (clock := _CLOCK.fullmatch(written)) is not None:
-            result = _time_of_day(zone, base, int(clock[1]), int(clock[2]), after=option == "--to")
+        if words is not None:
+            result = words.first(zone, now, base, after=option == "--to")
         elif (found := _RELATIVE.fullmatch(written)) is not None:
             result = _moved(zone, base, found)
         else:
@@ -65,13 +65,6 @@ def _read(option: str, text: str, zone: Zone, now: datetime, base: datetime) -> 
 
 def _out_of_range(option: str, text: str) -> ConfigError:
     return ConfigError(f"{option} {text}: the year must be between 1900 and 9000")
-
-
-def _time_of_day(zone: Zone, base: datetime, hour: int, minute: int, *, after: bool) -> datetime:
-    """Return the instant of a time of day on the date of ``base``; with ``after``, the first one after it."""
-    reading = local(zone, base).replace(hour=hour, minute=minute, second=0, microsecond=0, tzinfo=None)
-    found = at_reading(zone, reading)
-    return found if found > base or not after else at_reading(zone, reading + timedelta(days=1))
 
 
 def _moved(zone: Zone, base: datetime, distance: re.Match[str]) -> datetime:

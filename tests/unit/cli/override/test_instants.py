@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 
-from fivespot.cli.override.instants import read_duration, read_until
+from fivespot.cli.override.instants import read_duration, read_from, read_until
+from fivespot.cli.timeline.period import read_period
 from fivespot.runtime import ConfigError
 from fivespot.schedule import load_zone
 
@@ -48,6 +49,10 @@ def test_other_durations_are_refused(text: str) -> None:
         ("fri 20:00", "2027-03-12T19:00:00Z"),
         ("fri 08:00", "2027-03-19T07:00:00Z"),
         ("Mon 06:15", "2027-03-15T05:15:00Z"),
+        ("Friday 8:00", "2027-03-19T07:00:00Z"),
+        ("tues 8:00", "2027-03-16T07:00:00Z"),
+        ("today 20:00", "2027-03-12T19:00:00Z"),
+        ("Tomorrow  20:00", "2027-03-13T19:00:00Z"),
         ("2027-03-13", "2027-03-12T23:00:00Z"),
         ("2027-03-12 20:00", "2027-03-12T19:00:00Z"),
         ("2027-03-12T20:00:30", "2027-03-12T19:00:30Z"),
@@ -72,7 +77,11 @@ def test_words_in_any_case(text: str, expected: Any) -> None:
     [
         ("2027-03-12 17:30", "is in the past: it is 2027-03-12T17:30:00+01:00"),
         ("2027-03-12T16:30:00Z", "is in the past"),
-        ("tomorrow", "write a time of day such as 20:00"),
+        ("soon", "write a time of day such as 20:00"),
+        ("", "write a time of day"),
+        ("tomorrow", 'add a time, such as "tomorrow 08:00"'),
+        ("Thu", "the start or the end of that day"),
+        ("today 8:00", "is in the past"),
         ("25:00", "write a time of day"),
         ("xyz 20:00", "write a time of day"),
         ("2027-02-30", "write a time of day"),
@@ -95,3 +104,23 @@ def test_a_local_time_needs_a_zone(text: str) -> None:
 def test_a_duration_that_is_too_long_is_called_so(text: str) -> None:
     with pytest.raises(ConfigError, match="more than ten years; write --until forever"):
         read_duration(text)
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [("thu", "2027-03-17T23:00:00Z"), ("tomorrow", "2027-03-12T23:00:00Z"), ("Monday 8:00", "2027-03-15T07:00:00Z")],
+)
+def test_a_booking_and_a_timeline_start_at_the_same_time(text: str, expected: str) -> None:
+    start = read_period(text, "+1d", BERLIN, NOW).start
+    assert read_from(text, NOW, BERLIN) == start == datetime.fromisoformat(expected)
+
+
+def test_a_booking_from_the_present_weekday_is_ambiguous() -> None:
+    with pytest.raises(ConfigError, match="leave --from out to begin now, or write 2027-03-19"):
+        read_from("fri", NOW, BERLIN)
+
+
+def test_a_weekday_counts_from_the_start_and_tomorrow_from_now() -> None:
+    start = read_from("tomorrow", NOW, BERLIN)
+    assert read_until("tomorrow 9:00", NOW, BERLIN, start) == start + timedelta(hours=9)
+    assert read_until("friday 20:00", NOW, BERLIN, start) == start + timedelta(days=6, hours=20)
