@@ -7,11 +7,13 @@ from playwright.sync_api import expect
 
 from browser.pages import PHONE, expect_at, screenshot, server, violations
 from browser.site import open_site
+from fivespot.api import names
 from fivespot.lending.bookings import new_reclaim
 from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.pause import Pause
 from fivespot.runtime import Key
 from fivespot.ui import TokenViewers
-from support.ui_fleet import HOURS, body, machine, november, weekdays
+from support.ui_fleet import HOURS, body, edit, machine, november, weekdays
 
 pytestmark = pytest.mark.contract("B13.7")
 
@@ -132,3 +134,16 @@ def test_a_return_that_is_at_risk_is_not_promised(site, visit):
     site.start_ui()
     page = visit(site.address("view=mine"), timezone_id="Europe/Berlin")
     expect(server(page, "desk-1")).to_contain_text("LentIt should be back by 07:00 tomorrow, but may be late.")
+
+
+def test_a_held_server_that_is_back_is_lent_again_after_the_end_of_the_hold(site, visit):
+    site.skip_to(november(25, 10))
+    for name, until in (("desk-1", november(25, 21)), ("desk-2", november(26, 9)), ("desk-3", None)):
+        hold = {"metadata": {"annotations": {names.ANNOTATION_PAUSED: Pause("ops", until).encode()}}}
+        site.call(edit, site.client, SCHEDULED_MACHINES, f"default/{name}", hold)
+    site.skip_to(november(25, 10, 5))
+    site.start_ui()
+    page = visit(site.address("view=mine"), timezone_id="Europe/Berlin")
+    expect(server(page, "desk-1")).to_contain_text("YoursIt will be lent again at 22:00 today.")
+    expect(server(page, "desk-2")).to_contain_text("YoursIt will be lent again at 19:00 tomorrow.")
+    expect(server(page, "desk-3")).to_contain_text("YoursLending is turned off")

@@ -65,8 +65,14 @@ function dueBack(server, now) {
   return ends.filter(Boolean).sort((a, b) => a.at - b.at)[0] ?? null;
 }
 
+/** A hold with an end keeps a server that is back just as a reclaim does. */
+function holdAsReclaim(row) {
+  if (!row.held_until) return row;
+  return { ...row, paused: false, held: false, reclaims: [...(row.reclaims ?? []), { until: row.held_until }] };
+}
+
 function nextLending(server, { zone, now }) {
-  const names = namesOf(server, now);
+  const names = namesOf(server, now).map(holdAsReclaim);
   if (reclaimsAhead(names[0], now).some(({ start = now, until }) => start <= now && !until)) {
     return "It is not lent for as long as it is kept.";
   }

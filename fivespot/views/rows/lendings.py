@@ -20,6 +20,7 @@ from fivespot.lending.controls import Want
 from fivespot.lending.health import OUTRANK_SCHEDULE, Code, Health, State, health_of
 from fivespot.lending.kinds import MACHINES, Children, LendableKind
 from fivespot.lending.owners import owners_of
+from fivespot.lending.pause import read_pause
 from fivespot.lending.servers import Server
 from fivespot.lending.status import Status, read_instant
 from fivespot.runtime import Key, Object
@@ -126,6 +127,7 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES, now: datetime = _ANY
         set=head.labels.get(names.LABEL_SET, ""),
         entered=stamp(failed.since if failed else _entered(status, health)),
         held_since=stamp(held and held.since),
+        held_until=stamp(_end_of_hold(head.annotations, paused.message)) if paused else None,
         past=past(status.raw.get("history")),
     )
 
@@ -150,6 +152,12 @@ def _machine(
         server_keys=_digests(server.keys) if server else (),
         server_searches=_digests(server.searches) if server else (),
     )
+
+
+def _end_of_hold(annotations: Mapping[str, str], reported: str) -> datetime | None:
+    # A hold and the Cluster's pause have one reason. The message describes the hold only if nothing outranks it.
+    hold = read_pause(annotations)
+    return hold.until if hold is not None and str(hold) == reported else None
 
 
 def _digests(values: tuple[str, ...]) -> tuple[str, ...]:

@@ -73,6 +73,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param server_searches: those of its ``searches``. A row that has one of them as a key names the same server.
     :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
+    :param held_until: the end of its hold, unless the stop or the Cluster's pause keeps it too.
     :param seen: what no status keeps, as far as this process saw it; the feed sets it.
     """
 
@@ -116,6 +117,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     set: str = ""
     entered: int | None = None
     held_since: int | None = None
+    held_until: int | None = None
     past: msgspec.Raw = NO_PAST
     seen: tuple[tuple[int, str], ...] = ()
 
