@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Container, Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Final, Protocol
 
 from fivespot.api import ConditionType
-from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
+from fivespot.contract.late import HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME
+from fivespot.contract.quoting import INSTANT
 from fivespot.lending.health import PATIENCE, Code, Problem, Severity, Silent, State
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.status import items_at, read_instant, text_at
@@ -129,7 +131,8 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
             advice = _EXPLAIN
             if each.code is Code.WORKLOAD_ACCESS:
                 advice = f"Emergency reclaim, kata or edits of nodeTaints may not take effect. {advice}"
-            cause = Cause((each.code, causes.of(key.name, each.message)), key)
+            obstacle = _obstacle(machine, each)
+            cause = Cause((each.code, causes.of(key.name, each.message), _in_general(machine, obstacle)), key)
             report(code, _sentence(machine, each), advice, f"fivespot why {key}", cause=cause)
         if machine.pause is not None and machine.pause.until is None:
             advice = "It does not follow its schedule, and uninstalling would hang. If the hold was forgotten:"
@@ -170,7 +173,23 @@ def _worth_reporting(lending: LendingSummary, obj: Object) -> list[Problem]:
 
 
 def _sentence(lending: LendingSummary, problem: Problem) -> str:
-    return f"{lending.path} is {lending.status.phase} ({problem.reason}): {problem_line(problem)}"
+    now = f"; now: {obstacle}" if (obstacle := _obstacle(lending, problem)) else ""
+    return f"{lending.path} is {lending.status.phase} ({problem.reason}): {problem_line(problem)}{now}"
+
+
+def _obstacle(lending: LendingSummary, problem: Problem) -> str:
+    """Return what keeps a late one: its problem names the time that was missed, which all hosts of a schedule share."""
+    if problem.code is not Code.LATE:
+        return ""
+    held = lending.health.problem(Code.HELD)
+    message = held.message if held and problem.reason == HELD_PAST_CLOSE else lending.status.message
+    return "" if message in problem.message else message
+
+
+def _in_general(machine: LendingSummary, message: str) -> str:
+    """Return a message without its instants, and without the names of the host, its node and its objects."""
+    own = "|".join(re.escape(name) for name in (machine.node, machine.key.name) if name)
+    return re.sub(rf"{INSTANT}|(?<![\w.-])(?:{own})(?:-[0-9a-f]{{8}}[\w.-]*)?(?![\w-])", "", message)
 
 
 def _ignored(lending: LendingSummary, obj: Object, now: datetime) -> bool:
@@ -197,7 +216,10 @@ async def _check_others(scope: Scope, lendings: _Lendings, machines: Sequence[Ob
             continue
         for each in (each for each in _worth_reporting(lending, obj) if each is not missed):
             report = result.error if each.severity is Severity.ERROR else result.warning
-            command, cause = f"fivespot why {lending.path}", Cause((kind, each.code, each.message), lending.path)
+            command, cause = (
+                f"fivespot why {lending.path}",
+                Cause((kind, each.code, each.message, _obstacle(lending, each)), lending.path),
+            )
             report("FleetObjectInTrouble", _sentence(lending, each), _EXPLAIN, command, cause=cause)
 
 

@@ -169,3 +169,22 @@ def test_the_timeout_of_the_machine_decides_and_no_command_has_its_own(
     assert opinions(rig, "slow") == {"why": reason, "doctor": codes, "board": bool(reason), "ui": reason or ""}
     assert ("is late" in rig.json("why slow")["headline"]) is bool(reason)
     rig.named("slow").delete()
+
+
+def test_doctor_groups_hosts_that_miss_one_deadline_by_what_keeps_them(rig: Rig) -> None:
+    kind = rig.system.family.machine
+    slow = {"apiVersion": kind.api_version, "kind": kind.kind, "spec": {"deleteAfterSeconds": 900}}
+    for name in ("slow-1", "slow-2"):
+        rig.named(name).create(infrastructureSpec=slow, **DEADLINE)
+    rig.patch(spec=DEADLINE)
+    rig.wait(60)
+    close_in(rig, 5)
+    refusal = Rule(Fail(403), verb="delete", resource="machines", name=rig.status["machineRef"]["name"])
+    rig.cluster.faults.add(refusal)
+    rig.wait(360)
+    [check] = rig.json(f"doctor -n {rig.namespace} --check machines")["checks"]
+    rig.cluster.faults.clear()
+    late = [each for each in check["findings"] if each["code"] == "HandbackLate"]
+    groups = [[path.partition("/")[2] for path in (each["problem"].split()[0], *each["also"])] for each in late]
+    assert groups == [["slow-1", "slow-2"], ["web"]]
+    assert rig.named("slow-1").status["message"] in late[0]["problem"]
