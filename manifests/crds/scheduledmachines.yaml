@@ -1029,6 +1029,10 @@ spec:
       type: string
       jsonPath: .status.conditions[?(@.type=="Late")].reason
       priority: 1
+    - name: Launchable
+      type: string
+      jsonPath: .status.conditions[?(@.type=="Launchable")].status
+      priority: 1
     - name: Message
       type: string
       jsonPath: .status.message
