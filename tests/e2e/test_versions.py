@@ -33,8 +33,9 @@ def test_the_older_api_version_works_throughout_with_its_own_form_of_references(
         events = environment.plane.audit(since=mark)
     sent = select(events, user=MANAGER_USER, resource="machines", namespace=namespace)
     assert {event["objectRef"]["apiVersion"] for event in sent} == {version}
-    # A read of the Machine is sent only where a cache is behind.
-    assert {event["verb"] for event in sent} - {"get"} == {"create", "delete"}
+    # A read of the Machine is sent only where a cache is behind, and a patch only if Cluster API has looked for the
+    # infrastructure object before it was there.
+    assert {event["verb"] for event in sent} - {"get", "patch"} == {"create", "delete"}
     if environment.core_version == "v1beta2":
         group = rig.family.machine.group
         reference = {"apiGroup": group, "kind": rig.family.machine.kind, "name": rig.name}
