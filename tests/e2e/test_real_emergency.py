@@ -78,7 +78,8 @@ def test_a_program_on_the_host_takes_it_out_until_a_person_ends_that():
             owner.leave()
             assert PROGRAM in owner.status["message"]
             assert api.list("v1", "Node") == []
-            until(lambda: api.list("v1", "ConfigMap", "5spot-system") == [], what="the settings are gone")
+            settings = ("v1", "ConfigMap", agent.config_map_name(host.name), agent.NAMESPACE)
+            until(lambda: api.find(*settings) is None, what="the settings are gone")
 
         mark = plane.audit_log.mark()
         with cluster.manager(ACCESS) as manager, logs_kept(cluster, manager):

@@ -186,7 +186,8 @@ def test_a_cluster_with_5_spots_capacities_gets_nothing_of_either_kind_also_wher
         served = [f"--api-versions=5spot.finos.org/v1alpha1/{kind}" for kind in kinds]
         return run(HELM.find(), "template", CHART, f"--kube-version={kubernetes_version()}", *served)
 
-    assert not re.search("scheduledcapacit|5spot-fleet|name: scheduledmachineset", rendered("ScheduledCapacity"))
+    # The owners' policy names the fleet's account among those that it leaves alone, whether that exists or not.
+    assert not re.search("scheduledcapacit|(?<!:)5spot-fleet|name: scheduledmachineset", rendered("ScheduledCapacity"))
     assert rendered("ScheduledCapacity", "ScheduledMachineSet") == rendered()
 
 

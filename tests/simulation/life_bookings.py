@@ -67,7 +67,9 @@ class Bookings:
         for lending, stop in self._met():
             must = Spans([(max(stop.booked, lending.created), min(stop.end, lending.deleted))]) & member.attended
             shown = member.when(lambda seen, stop=stop: seen.deadline is not None and seen.deadline <= stop.begin)
-            if wrong := must.lasted(_MINUTE) - shown:
+            # A restore can lose the close. A machine that goes without one before the booking is due needs no deadline.
+            going = member.when(lambda seen: seen.close is None and seen.phase == "ShuttingDown")
+            if wrong := (must - (going - Spans([self._due(stop)]))).lasted(_MINUTE) - shown:
                 yield f"did not announce the booking of {stop.begin} from {wrong}"
 
     def kept(self):
