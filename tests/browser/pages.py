@@ -28,6 +28,11 @@ def server(page: Page, name: str) -> Locator:
     return page.locator(f'.server[data-id$="/{name}"]')
 
 
+def press(card: Locator, button: str) -> None:
+    """Press a button of a server's card once its forecast, on which the choices depend, has arrived."""
+    card.and_(card.page.locator("[data-foreseen]")).get_by_role("button", name=button).click()
+
+
 def expect_at(page: Page, name: str, instant: datetime, text: str) -> None:
     """Point at an instant of a row until the tooltip has the text."""
     address = f"?zoom=1d&from={int(instant.timestamp()) - _DAY // 2}"

@@ -5,7 +5,7 @@ from contextlib import nullcontext
 import pytest
 from playwright.sync_api import expect
 
-from browser.pages import PHONE, expect_at, screenshot, server, violations
+from browser.pages import PHONE, expect_at, press, screenshot, server, violations
 from browser.site import open_site
 from fivespot.api import names
 from fivespot.lending.bookings import new_reclaim
@@ -53,7 +53,7 @@ def test_an_owner_keeps_a_day_takes_a_server_back_and_undoes_it_on_a_phone(site,
     expect(two).to_contain_text("Kept from 12:00 on Friday until 16:00 on FridayBy ben: <b>new disk")
     expect(two.get_by_role("button", name="Undo")).to_have_count(0)
 
-    one.get_by_role("button", name="Keep it on").click()
+    press(one, "Keep it on")
     expect(dialog.get_by_role("button", name="Keep it")).to_be_disabled()
     dialog.get_by_label("Thursday 26 November").check()
     expect(dialog).to_contain_text("Yours from the start of Thursday until 07:00 on Friday.")
@@ -62,7 +62,7 @@ def test_an_owner_keeps_a_day_takes_a_server_back_and_undoes_it_on_a_phone(site,
     dialog.get_by_role("button", name="Keep it").click()
     expect(one).to_contain_text("Kept from the start of Thursday until 07:00 on Friday")
 
-    two.get_by_role("button", name="Take it back now").click()
+    press(two, "Take it back now")
     dialog.get_by_role("button", name="Take it back").click()
     expect(two).to_contain_text("On its way back")
     site.skip_to(november(24, 21, 10))
@@ -119,7 +119,7 @@ def test_a_server_is_not_called_the_owners_while_it_is_lent_under_another_name(s
     expect(server(page, "alone")).to_contain_text("YoursIt will be lent again at 09:00 tomorrow.")
 
     for name in ("old-name", "by-day"):
-        server(page, name).get_by_role("button", name="Take it back now").click()
+        press(server(page, name), "Take it back now")
         page.get_by_role("dialog").get_by_role("button", name="Take it back").click()
         expect(server(page, name).get_by_role("button", name="Undo")).to_have_count(1)
     site.skip_to(november(24, 21, 15))

@@ -9,7 +9,7 @@ from threading import Thread
 import pytest
 from playwright.sync_api import expect
 
-from browser.pages import PHONE, server
+from browser.pages import PHONE, press, server
 from controlplane import ControlPlane, KubectlFailed
 from fivespot.contract.reclaim import read_reclaims
 from fivespot.lending.bookings import new_reclaim
@@ -102,7 +102,7 @@ def test_an_owner_books_thursday_and_takes_a_server_back_in_their_own_name(lab, 
     expect(server(page, "his")).to_have_count(0)
     expect(server(page, "ours")).to_contain_text("Lent until about")
 
-    hers.get_by_role("button", name="Keep it on").click()
+    press(hers, "Keep it on")
     dialog.get_by_label("Thursday").nth(1).check()
     dialog.get_by_label("following night").uncheck()
     dialog.get_by_role("button", name="Keep it").click()
@@ -111,7 +111,7 @@ def test_an_owner_books_thursday_and_takes_a_server_back_in_their_own_name(lab, 
     [booking] = [each for each in lab.reclaims("hers") if each.is_by(lab.user("ana"))]
     assert (f"{booking.start:%a %H:%M}", booking.until - booking.start) == ("Thu 00:00", timedelta(days=1))
 
-    hers.get_by_role("button", name="Take it back now").click()
+    press(hers, "Take it back now")
     dialog.get_by_label("Until I undo this").check()
     dialog.get_by_role("button", name="Take it back").click()
     expect(hers.locator(".standing")).to_have_text("Yours")

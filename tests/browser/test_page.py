@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import Error, expect
 
-from browser.pages import PHONE, Visit, expect_at, report, row, screenshot, server, violations
+from browser.pages import PHONE, Visit, expect_at, press, report, row, screenshot, server, violations
 from browser.site import Site, open_site
 from fivespot.api import names
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
@@ -374,7 +374,7 @@ def test_the_demo_prints_the_address_of_its_page(visit: Visit) -> None:
             page = visit(next(line.split()[-1] for line in demo.stdout or () if "in a browser" in line))
             expect(row(page, "web-1")).to_contain_text("Up until")
             page.get_by_role("link", name="My servers").click()
-            server(page, "pricing-1").get_by_role("button", name="Keep it on").click()
+            press(server(page, "pricing-1"), "Keep it on")
             page.get_by_role("dialog").get_by_label("Thursday").first.check()
             page.get_by_role("dialog").get_by_role("button", name="Keep it").click()
             expect(server(page, "pricing-1").get_by_role("button", name="Undo")).to_be_visible()

@@ -52,9 +52,11 @@ function card({ server, state: { tone, title, note } }, viewer, view) {
   // Nothing makes a drain that has begun any faster.
   const { wanted, lent } = holder(server, view.now);
   const takeable = wanted || lent;
+  // Forecasts arrive a moment after the rows. Until then the buttons work, with plainer choices.
+  const foreseen = [server, ...(server.otherNames ?? [])].every(({ parent }) => parent?.outlook);
   return h(
     `li.card.server.${tone}`,
-    { "data-id": server.id },
+    { "data-id": server.id, "data-foreseen": foreseen && "true" },
     h("h3", server.name, " ", h("small", server.namespace)),
     h("p.standing", title),
     note && h("p", note),
