@@ -67,6 +67,7 @@ class Lab:
 def plane(module_control_plane):
     plane = module_control_plane(crds=read_crds(MANIFESTS / "crds"))
     install(plane)
+    plane.api.get("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicy", POLICY)
     return plane
 
 
