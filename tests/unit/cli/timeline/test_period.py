@@ -80,7 +80,7 @@ def test_the_local_time_has_the_offset_of_the_moment() -> None:
 @pytest.mark.parametrize(
     ("start", "end", "words"),
     [
-        ("tomorrow", "+1d", "--from: 'tomorrow' is not an instant: write an instant such as"),
+        ("soon", "+1d", "--from: 'soon' is not an instant: write an instant such as"),
         ("now", "7d", "--to: '7d' is not an instant"),
         ("now", "+7y", "--to: '\\+7y' is not an instant"),
         ("2027-02-30", "+1d", "--from: '2027-02-30' is not an instant"),
