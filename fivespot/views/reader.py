@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import NamedTuple, Protocol
 
 from fivespot.api import names
-from fivespot.lending.kinds import OPTIONAL, Children, LendableKind, ScheduleId
+from fivespot.lending.kinds import OPTIONAL, LendableKind, ScheduleId
 from fivespot.runtime import ApiError, Discovery, ForbiddenError, GroupKind, Key, Object, Resource
 from fivespot.runtime.client.discovery import GroupServed
 from fivespot.runtime.errors import KindNotServedError
@@ -37,13 +37,11 @@ class ClusterReader(Protocol):
 
 
 async def optional_lendings(
-    reader: ClusterReader, namespace: str | None, *, sets: bool = True
+    reader: ClusterReader, namespace: str | None
 ) -> tuple[list[tuple[LendableKind, Object]], list[ForbiddenError]]:
     """List the objects of all lendable kinds but machines, and the refusals for kinds that may not be listed."""
     found, refusals = [], []
     for resource, kind in OPTIONAL.items():
-        if kind.children is Children.MEMBERS and not sets:
-            continue
         try:
             if await reader.resource(resource.group_kind) is not None:
                 found += [(kind, obj) for obj in await reader.objects(resource, namespace)]

@@ -36,7 +36,7 @@ def why(**given: Any) -> None:
     fivespot why scap/gpu-pool       a ScheduledCapacity; sms/lab is a set
     fivespot why --node gpu-17       the machine of a node
     fivespot why -l rack=r1          a line for each machine with these labels
-    fivespot why --all --watch       all machines and capacities, as they change
+    fivespot why --all --watch       all machines, as they change
 
     Exit codes: 0 as wanted, 1 not (yet) as wanted, 2 unknown, or the arguments are wrong. Of several machines the
     highest code counts.

@@ -22,8 +22,7 @@ from fivespot.views.explanation.explain import Explanation, explain
 from fivespot.views.explanation.judge import judge
 from fivespot.views.explanation.reported import ReportedExplanation, explain_reported
 from fivespot.views.explanation.schedule import ScheduleExplanation, explain_schedule
-from fivespot.views.reader import optional_lendings
-from fivespot.views.summaries import LendingSummary, summarize, summarize_machine
+from fivespot.views.summaries import summarize, summarize_machine
 
 Answer = Explanation | ScheduleExplanation | ReportedExplanation
 
@@ -51,16 +50,10 @@ class WhyQuery:
         """Whether there is exactly one answer."""
         return bool(self.selection.names or self.selection.node)
 
-    async def ask(
-        self,
-        session: Session,
-        step: Callable[[str], None] = lambda _: None,
-        warn: Callable[[str], None] = lambda _: None,
-    ) -> list[Answer]:
+    async def ask(self, session: Session, step: Callable[[str], None] = lambda _: None) -> list[Answer]:
         """Explain them by the API server's clock.
 
         :param step: receives the progress.
-        :param warn: is told of kinds that are left out, because they may not be listed.
         :raises ConfigError: there is no such object, or it may not be read.
         """
         clock = await server_clock(session.connection)
@@ -76,18 +69,7 @@ class WhyQuery:
             answers.append(explain(await judge(session.snapshot, clock, obj.key, capi_version=self.capi_version)))
             if len(answers) % 100 == 0:
                 step(f"{len(answers)} of {len(machines)} machines")
-        return answers + [
-            await explain_reported(session, each, clock.now()) for each in await self._capacities(session, warn)
-        ]
-
-    async def _capacities(self, session: Session, warn: Callable[[str], None] = lambda _: None) -> list[LendingSummary]:
-        """Return what is lent besides machines, if all is asked for. A set is there by its members."""
-        if self.single or self.selection.selector.requirements:
-            return []
-        found, refusals = await optional_lendings(session, self.selection.namespace(session), sets=False)
-        for refusal in refusals:
-            warn(f"capacities are left out: you may not {refusal.request}")
-        return [summarize(kind, obj) for kind, obj in found]
+        return answers
 
     async def zone(self, session: Session) -> Zone:
         """Return the zone in which the answers are shown. :raises ConfigError: as :meth:`ask` does."""
@@ -95,8 +77,7 @@ class WhyQuery:
             named = await read_target(session, name, also=OPTIONAL_KINDS.values())
             return await zone_for_output(session, [schedule_of(*named)])
         machines = await self.selection.machines(session)
-        lendings = [*(summarize_machine(obj) for obj, _ in machines), *await self._capacities(session)]
-        return await zone_for_output(session, (each.schedule for each in lendings))
+        return await zone_for_output(session, (summarize_machine(obj).schedule for obj, _ in machines))
 
     async def watch(self, session: Session, show: Callable[[Answer], None], warn: Callable[[str], None]) -> None:
         """Show every answer, and then each one that changes, until cancelled.
@@ -111,7 +92,7 @@ class WhyQuery:
             await replace(self, selection=by_name).watch(session, show, warn)
             return
         resource, namespace, selector = SCHEDULED_MACHINE.resource, selection.namespace(session), selection.selector
-        answers = await self.ask(session, warn=warn)
+        answers = await self.ask(session)
         for name in selection.names:
             target, _ = await read_target(session, name, also=OPTIONAL_KINDS.values())
             resource, namespace = target.resource, target.key.namespace
@@ -120,9 +101,8 @@ class WhyQuery:
         shown: set[object] = set()
         failure = ""
         async with Cache(session.client, clock=session.client.clock, rng=system_random()) as cache:
-            for each in {resource, *(capacity.kind.resource for capacity in await self._capacities(session))}:
-                informer = cache.informer(each, namespace=namespace, selector=selector, projection=METADATA)
-                informer.subscribe(lambda _: changed.set())
+            informer = cache.informer(resource, namespace=namespace, selector=selector, projection=METADATA)
+            informer.subscribe(lambda _: changed.set())
             while True:
                 for answer in answers:
                     if _essence(answer) not in shown:

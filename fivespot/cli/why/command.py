@@ -48,7 +48,7 @@ def why(
 
     def show_change(zone: Zone, answer: Answer) -> None:
         if output == "json":
-            click.echo(json.dumps(as_json(answer, in_list=not query.single), ensure_ascii=False))
+            click.echo(json.dumps(as_json(answer), ensure_ascii=False))
         else:
             click.echo(render_change(answer, width=text_width(), zone=zone, brief=not query.single), color=colours())
 
@@ -56,7 +56,7 @@ def why(
         await query.watch(session, partial(show_change, await query.zone(session)), _warn)
 
     async def ask(session: Session) -> tuple[list[Answer], Zone]:
-        return await query.ask(session, step, _warn), await query.zone(session)
+        return await query.ask(session, step), await query.zone(session)
 
     if watch:
         with suppress(KeyboardInterrupt):
@@ -69,7 +69,7 @@ def why(
         # Exit code 1 would say that a machine is not as wanted.
         raise ConfigError(str(error)) from error
     if output == "json":
-        echo_json(as_json(answers[0]) if query.single else [as_json(answer, in_list=True) for answer in answers])
+        echo_json(as_json(answers[0]) if query.single else [as_json(answer) for answer in answers])
     else:
         text = render(answers[0], width=text_width(), zone=zone) if query.single else render_all(answers, zone)
         click.echo(text, nl=False, color=colours())

@@ -16,7 +16,7 @@ from fivespot.cli.zones import in_zone, stamp
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone, load_zone
 from fivespot.views.explanation.coming import Next
-from fivespot.views.explanation.document import beside_machines, to_json
+from fivespot.views.explanation.document import to_json
 from fivespot.views.explanation.explain import Explanation, ScheduleFacts, Statement
 from fivespot.views.explanation.remedies import right_to_read
 from fivespot.views.explanation.reported import ReportedExplanation
@@ -36,10 +36,8 @@ class _Page(NamedTuple):
     zone: Zone
 
 
-def as_json(answer: Answer, *, in_list: bool = False) -> dict[str, Any]:
+def as_json(answer: Answer) -> dict[str, Any]:
     """Convert an answer to plain values."""
-    if in_list and isinstance(answer, ReportedExplanation):
-        return beside_machines(answer)
     return to_json(answer) if isinstance(answer, Explanation) else answer.to_json()
 
 
@@ -58,11 +56,7 @@ def render_all(answers: Sequence[Answer], zone: Zone) -> str:
     """Render a line for each answer, those that need attention last, and a total."""
     fine = [answer for answer in answers if answer.settled is Settled.AS_WANTED]
     others = [answer for answer in answers if answer.settled is not Settled.AS_WANTED]
-    capacities = sum(isinstance(answer, ReportedExplanation) for answer in answers)
-    total = count(len(answers) - capacities, "machine")
-    if capacities:
-        total = f"{len(answers)} ({total}, {capacities} {'capacity' if capacities == 1 else 'capacities'})"
-    lines = [*map(_headline, fine + others), f"{len(fine)} of {total} as wanted"]
+    lines = [*map(_headline, fine + others), f"{len(fine)} of {count(len(answers), 'machine')} as wanted"]
     return in_zone(zone, "\n".join(lines) + "\n")
 
 

@@ -5,13 +5,10 @@ from __future__ import annotations
 from dataclasses import asdict
 from typing import Any
 
-from fivespot.api import ConditionType
 from fivespot.contract.reclaim import Emergency, Reclaim
-from fivespot.lending.health import Code
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.explain import Explanation, Statement
 from fivespot.views.explanation.remedies import right_to_read
-from fivespot.views.explanation.reported import ReportedExplanation
 from fivespot.views.summaries import health_json
 from fivespot.views.wording import stable_word
 
@@ -65,44 +62,6 @@ def to_json(answer: Explanation) -> dict[str, Any]:
             }
             for unread in answer.unread
         ],
-    }
-
-
-def beside_machines(answer: ReportedExplanation) -> dict[str, Any]:
-    """Convert a capacity's answer, with every field of a machine too: scripts read them of each entry of a list."""
-    own, subject = answer.to_json(), answer.subject
-    status, late = subject.status, subject.health.problem(Code.LATE)
-    scheduled, resolved = map(status.condition, (ConditionType.SCHEDULED, ConditionType.SPOT_SCHEDULE_RESOLVED))
-    return {
-        **own,
-        "machine": subject.path,
-        "wanted": {
-            "up": subject.health.wanted if scheduled else None,
-            "decidedBy": scheduled.reason,
-            "because": scheduled.message,
-            "since": scheduled.since and rfc3339(scheduled.since),
-            "precedence": [],
-        },
-        "schedule": {
-            **own["schedule"],
-            "resolved": resolved.is_true if resolved else None,
-            "active": status.in_schedule,
-            "reason": resolved.reason,
-            "message": resolved.message,
-            "since": None,
-            "nextTransition": None,
-        },
-        "state": {"phase": status.phase, "reason": status.reason, "message": status.message, "node": ""},
-        "late": late
-        and {
-            "type": ConditionType.LATE.value,
-            "status": "True",
-            "reason": late.reason,
-            "message": late.message,
-            "since": late.since and rfc3339(late.since),
-        },
-        **dict.fromkeys(("reclaim", "handback", "reported")),
-        **{field: [] for field in ("due", "next", "also", "notRead")},
     }
 
 

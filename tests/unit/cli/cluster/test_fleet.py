@@ -62,22 +62,6 @@ def test_why_explains_a_capacity_and_its_exit_code_says_whether_it_is_as_wanted(
     assert "older ScheduledCapacity web" in answer.stdout.splitlines()[0]
 
 
-def test_why_all_counts_capacities_and_gives_them_the_fields_of_a_machine(lent):
-    answer = lent.run("why --all")
-    assert (answer.exit_code, answer.stdout.splitlines()[-1]) == (1, "2 of 3 (1 machine, 2 capacities) as wanted")
-    found = {each["machine"].partition("/")[2]: each for each in lent.json("why --all")}
-    assert found.keys() == {"web", "scap/web", "scap/rival"}
-    machine, capacity = found["web"], found["scap/web"]
-    assert machine == lent.json("why web")
-    assert capacity.keys() >= machine.keys() | lent.json("why scap/web").keys()
-    assert all(capacity[part].keys() >= machine[part].keys() for part in ("wanted", "schedule", "state"))
-    assert (capacity["wanted"]["up"], capacity["schedule"]["active"], capacity["state"]["phase"]) == (
-        True,
-        True,
-        "Active",
-    )
-
-
 def test_why_of_a_schedule_names_the_capacities_that_use_it(lent):
     users = {each["name"]: each["asWanted"] for each in lent.json("why ms/hours")["usedBy"]}
     assert users == {"scap/web": True, "scap/rival": False}
