@@ -1,4 +1,4 @@
-"""The paused annotation of a ScheduledMachine, whose value may say who set it and when it ends (contract B6.2).
+"""The paused annotation of a ScheduledMachine, whose value may say who set it and when it ends (contract B6.5).
 
 The end is part of the annotation's own value, so that it cannot outlive its pause and cut a later one short.
 """
@@ -14,6 +14,7 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.contract import clean
+from fivespot.contract.quoting import as_typed
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import UNDECODABLE, rfc3339
 
@@ -49,7 +50,7 @@ class Pause:
 
     def __str__(self) -> str:
         by = f" by {self.by}" if self.by else ""
-        reason = f": {self.reason}" if self.reason else ""
+        reason = f": {as_typed(self.reason)}" if self.reason else ""
         return f"held{by} until {rfc3339(self.until) if self.until else 'released'}{reason}"
 
 

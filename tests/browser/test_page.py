@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import Error, expect
 
-from browser.pages import PHONE, Visit, expect_at, report, row, screenshot, server, violations
+from browser.pages import PHONE, Visit, expect_at, press, report, row, screenshot, server, violations
 from browser.site import Site, open_site
 from fivespot.api import names
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
@@ -77,6 +77,25 @@ def test_a_hold_and_an_override_that_are_over_stay_in_the_history(visit: Visit) 
             page = visit(site.address())
             row(page, name).click()
             expect(page.get_by_role("dialog")).to_contain_text(state)
+
+
+def test_a_missing_verdict_is_not_counted_as_a_hold(visit: Visit) -> None:
+    kept = machine("default/kept", MANUAL, "switch")
+    hold = {"until": "2026-11-28T02:20:00Z", "reason": "down since 2025-02-03T04:05:06Z"}
+    kept["metadata"]["annotations"] = {names.ANNOTATION_PAUSED: json.dumps(hold)}
+    with open_site(NOW) as site:
+        site.call(site.system.add_cluster, "default")
+        site.call(site.client.create, MANUAL, body(MANUAL, "default/switch", {"enabled": False}))
+        for each in (kept, machine("default/lost", MANUAL, "nowhere")):
+            site.call(site.client.create, SCHEDULED_MACHINES, each)
+        site.skip_to(NOW + timedelta(minutes=2))
+        page = visit(site.address("problem=held"), timezone_id="Asia/Tokyo")
+        shown, card = page.locator(".row.machine .name"), page.get_by_label("Needs attention")
+        expect(shown).to_have_text(["lost", "kept"])
+        expect(card).to_contain_text(f"11:20: “{hold['reason']}”")
+        for chip, name in (("Held 1", "kept"), ("No verdict 1", "lost")):
+            card.get_by_role("link", name=chip, exact=True).click()
+            expect(shown).to_have_text([name])
 
 
 def test_hostile_texts_stay_text(visit: Visit) -> None:
@@ -355,7 +374,7 @@ def test_the_demo_prints_the_address_of_its_page(visit: Visit) -> None:
             page = visit(next(line.split()[-1] for line in demo.stdout or () if "in a browser" in line))
             expect(row(page, "web-1")).to_contain_text("Up until")
             page.get_by_role("link", name="My servers").click()
-            server(page, "pricing-1").get_by_role("button", name="Keep it on").click()
+            press(server(page, "pricing-1"), "Keep it on")
             page.get_by_role("dialog").get_by_label("Thursday").first.check()
             page.get_by_role("dialog").get_by_role("button", name="Keep it").click()
             expect(server(page, "pricing-1").get_by_role("button", name="Undo")).to_be_visible()
