@@ -21,6 +21,8 @@ one that started last decides; of two that started at once, the one whose name c
 _STATUSES: Final = "The state of each override."
 _SPEC: Final = "The times at which machines should exist."
 _STATUS: Final = "The current verdict, and the time of its next change."
+_NO_SOURCE: Final = {"use_attribute_docstrings": False}
+"""For a generated model, whose source pydantic would otherwise search for in every loaded module."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +40,7 @@ class Kind:
     overrides: bool
 
 
+@lru_cache(maxsize=32)
 def spec_model(spec: type[BaseModel], *, overrides: bool) -> type[BaseModel]:
     """Return the model of the whole ``spec``: the provider's own fields, and those that the kit adds."""
     if not overrides or "overrides" in spec.model_fields:
@@ -48,8 +51,7 @@ def spec_model(spec: type[BaseModel], *, overrides: bool) -> type[BaseModel]:
         __base__=spec,
         __module__=spec.__module__,
         __doc__=spec.__doc__,
-        # The class has no source, and pydantic would search for it in every loaded module.
-        __cls_kwargs__={"use_attribute_docstrings": False},
+        __cls_kwargs__=_NO_SOURCE,
         overrides=(optional, None),
     )
 
@@ -98,12 +100,19 @@ def _root_model(kind: Kind) -> type[BaseModel]:
     status: type[BaseModel] = kind.status
     if kind.overrides and "overrides" not in status.model_fields:
         optional = Annotated[OverrideStatuses | None, Field(description=_STATUSES)]
-        status = create_model(status.__name__, __base__=status, __doc__=status.__doc__, overrides=(optional, None))
+        status = create_model(
+            status.__name__,
+            __base__=status,
+            __doc__=status.__doc__,
+            __cls_kwargs__=_NO_SOURCE,
+            overrides=(optional, None),
+        )
     optional_status: Any = Optional[status]  # noqa: UP045 - a value, which `|` would make for a name only
     return create_model(
         kind.kind,
         __base__=ApiModel,
         __doc__=kind.description,
+        __cls_kwargs__=_NO_SOURCE,
         spec=(kind.spec, Field(description=_SPEC)),
         status=(optional_status, Field(default=None, description=_STATUS)),
     )
