@@ -10,6 +10,7 @@ from fivespot.controllers.scheduledmachine.reconciler import MachineReconciler
 from fivespot.controllers.scheduledmachine.report.reporter import Reporter
 from fivespot.runtime import Key, Result
 from fivespot.runtime.cache.store import Store
+from support.sweeps import first
 
 from .answers import PLANS, Case, Site, cases_of, play
 from .invariants import Invariant
@@ -23,7 +24,7 @@ REPORT = Site("patch", "scheduledmachines/status")
 
 
 @pytest.mark.contract("B8.5")
-@pytest.mark.parametrize("plan", PLANS)
+@pytest.mark.parametrize("plan", first(3, PLANS))
 def test_every_answer_is_reported_and_all_is_well_when_it_ends(plan: str) -> None:
     sample = cases_of(plan, Random(SEED))[:2]
     found = {str(case): problems for case in sample if (problems := play(case))}

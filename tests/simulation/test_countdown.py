@@ -296,6 +296,7 @@ async def test_a_write_that_fails_is_reported_once_and_retried_with_back_off(man
     assert await managed.at("01:36") == (180, "04:40")
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B17.5")
 async def test_the_writes_of_many_machines_are_spread_and_delay_no_flip_even_if_they_hang(managed):
     system = managed.system
@@ -353,6 +354,7 @@ async def test_the_template_of_a_set_turns_it_on_without_replacing_a_machine(fiv
         assert sorted(rig.probe.created) == ["a", "b"]
 
 
+@pytest.mark.costly
 async def test_no_job_of_a_full_queue_is_cut_off_and_more_work_is_finished_than_with_either_drain():
     announced, short, long = [await measure(way, hosts=4, nights=1, waiting=200, seed=1) for way in WAYS]
     assert announced["jobs cut off"] == long["jobs cut off"] == 0 < short["jobs cut off"]

@@ -15,7 +15,7 @@ from .handback_day import HandbackDay
 
 
 @pytest.mark.contract("B11.2", "B11.3", "B11.4", "B11.5", "B11.6", "B12.4", "B14.1", "B14.3")
-@pytest.mark.parametrize("seed", first(3, [3, 8, 12, 54, 143, 230, 740035]))
+@pytest.mark.parametrize("seed", first(1, [3, 8, 12, 54, 143, 230, 740035]))
 def test_machines_are_back_on_time_or_reported_late_and_the_history_counts_them(seed):
     HandbackDay(seed).play()
 

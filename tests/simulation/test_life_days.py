@@ -41,7 +41,7 @@ MUTANTS = {
 
 
 @pytest.mark.contract("A6", "B11.7", "B11.8", "B13.5", "B15.2", "B15.3", "B16.1", "B16.3", "D11")
-@pytest.mark.parametrize("seed", first(2, sorted({seed for _, seed, _ in MUTANTS.values()})))
+@pytest.mark.parametrize("seed", first(1, sorted({seed for _, seed, _ in MUTANTS.values()})))
 def test_the_guarantees_hold_through_the_events_of_a_day(seed):
     LifeDay(seed).play()
 

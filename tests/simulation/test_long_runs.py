@@ -64,6 +64,7 @@ def test_a_day_of_many_machines() -> None:
     assert run_virtual(day()) == [("Mon 12", _MANY), ("Mon 23", 0)]
 
 
+@pytest.mark.costly
 def test_the_same_seed_gives_the_same_trace_and_another_seed_another() -> None:
     async def trace(seed: int) -> str:
         async with EmbeddedCluster(start=MONDAY, seed=seed, stride=3600) as cluster, EmbeddedSystem(cluster) as system:

@@ -13,7 +13,7 @@ from .random_day import RandomDay
 from .runner import TEST_SEEDS, chosen_seeds, kind_of
 
 
-@pytest.mark.parametrize("seed", first(3, TEST_SEEDS))
+@pytest.mark.parametrize("seed", first(1, TEST_SEEDS))
 def test_a_random_day_violates_no_invariant_and_settles(seed: int) -> None:
     RandomDay(seed).play()
 

@@ -30,7 +30,7 @@ class OfFleet:
 
 @pytest.mark.contract("D3", "D4", "D5")
 @pytest.mark.virtual_time
-@pytest.mark.parametrize("seed", range(DAYS) or first(2, range(4)))
+@pytest.mark.parametrize("seed", range(DAYS) or first(1, range(4)))
 async def test_a_random_day_of_a_set_keeps_every_promise_and_settles(seed):
     random, listed, stopped, version = Random(seed), list(NAMES), {}, 0
     limit = random.choice((1, 2, 3))

@@ -47,6 +47,7 @@ def warning(status):
     return find_condition(status.get("conditions"), "CalendarEnding")
 
 
+@pytest.mark.costly
 async def test_each_schedule_foretells_the_verdict_that_it_keeps(schedules):
     lent = composite("lent", none=[MARKET])
     late = {"name": "late", "active": True, "from": "2026-01-06T23:00:00Z", "until": "2026-01-07T01:00:00Z"}

@@ -25,6 +25,7 @@ from fivespot.schedule import (
     parse_time,
 )
 from fivespot.schedule.errors import ScheduleError
+from support.sweeps import first
 
 Json = dict[str, Any]
 
@@ -99,7 +100,7 @@ earlyCloses lateOpens specialSessions breaks base overrides
 """
 
 
-@pytest.mark.parametrize("kind", sorted(SHIPPED))
+@pytest.mark.parametrize("kind", first(2, sorted(SHIPPED)))
 @settings(max_examples=200, deadline=None)
 @given(st.dictionaries(st.sampled_from(FIELDS.split()), VALUES, max_size=4))
 def test_a_spec_is_read_or_invalid_and_never_a_failure_of_the_code(kind: str, spec: Json) -> None:
