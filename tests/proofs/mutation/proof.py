@@ -38,22 +38,12 @@ STRATA: Final = {
     "election": [f"runtime/manager/{name}.py" for name in ("candidacy", "election", "lease", "leader_gate")],
     "client": ["runtime/client/*.py"],
 }
-_UNITS: Final = ("contract", "controllers", "lending", "providers", "schedule", "views")
-_COMMANDS: Final = ("hold", "report", "why")
-"""Their tests cover the bookings, the history and the replay of a decision."""
-_RUNTIME_UNITS: Final = (
-    "cache",
-    "client",
-    "manager",
-    "reconcile",
-    "workqueue",
-    "test_status_writer.py",
-    "test_turn_budget.py",
-)
+_UNITS: Final = ("contract", "controllers", "forecast", "lending", "providers", "runtime", "schedule", "ui", "views")
+_COMMANDS: Final = ("cluster", "doctor", "hold", "override", "report", "timeline", "why")
+"""Their tests cover the bookings, the history, forecasts and the replay of a decision."""
 _TESTS: Final = (
     *(f"tests/unit/{name}" for name in _UNITS),
     *(f"tests/unit/cli/{name}" for name in _COMMANDS),
-    *(f"tests/unit/runtime/{name}" for name in _RUNTIME_UNITS),
     "tests/simulation",
     "tests/server/contract",
 )
@@ -78,7 +68,7 @@ def _measure(strata: Strata, modules: Mapping[str, str], budget: Budget) -> Resu
     fates = _try(dict.fromkeys(sample), modules, budget)
     verdicts = {mutant: _verdict(fates[mutant.id]) for mutant in sample}
     caught, unfinished = sum(bool(fate.killer) for fate in fates.values()), Counter(verdicts.values())["Unfinished"]
-    survivors = [(_describe(each), fates[each.id].reaching) for each in sample if verdicts[each] == "Alive"]
+    survivors = [(_describe(each), fates[each.id].reaching) for each in sample if not fates[each.id].killer]
     facts = [
         ("Mutants", f"{len(sample)} of {sum(map(len, strata.values()))} possible ones"),
         ("Caught", f"{'at least ' if unfinished else ''}{caught} of {len(sample)} ({caught / len(sample):.0%})"),
