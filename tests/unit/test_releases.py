@@ -10,7 +10,7 @@ from functools import cache, partial
 import pytest
 import yaml
 
-from compat import RECORDS, RELEASES, REPOSITORY, operations, python, read_record, schemas
+from compat import RECORDS, RELEASES, REPOSITORY, fleet, operations, python, read_record, schemas
 from compat.public import PUBLIC, documented_names
 from compat.stored import GROUP, resource_of, verdict_of
 from controlplane import read_crds
@@ -87,6 +87,13 @@ def test_every_release_in_the_changelog_is_recorded_and_work_in_progress_has_a_h
 def test_nothing_of_a_release_is_gone_or_has_another_meaning(release: str, part: str) -> None:
     lost = sorted(found(release, part) - ACCEPTED)
     assert not lost, "\n".join([REMEDY, *lost])
+
+
+@pytest.mark.parametrize("release", [each for each in RELEASES if (RECORDS / each / "fleet.json").exists()])
+def test_sets_capacities_reclaims_and_histories_go_on_as_under_the_release_that_stored_them(release: str) -> None:
+    objects = read_record(release, "fleet")
+    later = objects.pop("later")
+    assert run_virtual(fleet.take_over(list(objects.values()))) == later
 
 
 def test_a_release_promises_its_documented_names_and_what_its_programs_import_and_nothing_else() -> None:

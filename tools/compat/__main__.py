@@ -36,6 +36,8 @@ def main() -> None:
         "schemas": schemas.describe(checkout),
         "stored": import_module("compat.stored").record(checkout),
     }
+    if (checkout / "manifests" / "crds" / "scheduledmachinesets.yaml").exists():
+        records["fleet"] = import_module("compat.fleet").record(checkout)
     folder.mkdir(parents=True)
     for name, record in records.items():
         lines = (f"{json.dumps(key)}: {json.dumps(value, separators=(',', ':'))}" for key, value in record.items())

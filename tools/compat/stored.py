@@ -25,6 +25,7 @@ from . import Json
 
 GROUP: Final = "spotschedules.5spot.finos.org"
 NAMESPACE: Final = "stored"
+SCHEDULED_MACHINES: Final = Resource("5spot.finos.org", "v1beta1", "scheduledmachines", "ScheduledMachine")
 _ALWAYS_RUN: Final = ("TimeBasedSpotSchedule", "CapitalMarketsSchedule", "ManualSchedule")
 _LATER: Final = timedelta(hours=34)
 
@@ -59,6 +60,16 @@ def restored(body: Json, uids: dict[str, str]) -> Json:
     return found
 
 
+async def read_stored(system: EmbeddedSystem, *resources: Resource) -> Json:
+    """Return all objects of some kinds by name, in a form that another server accepts."""
+    found = [(kind.kind, each) for kind in resources for each in await system.cluster.client.list(kind)]
+    objects = {f"{kind} {each.key}": each.decode() | {"kind": kind} for kind, each in found}
+    for body in objects.values():
+        for field in ("managedFields", "resourceVersion"):
+            body["metadata"].pop(field, None)
+    return objects
+
+
 async def _record(definitions: list[Json], examples: list[Json]) -> Json:
     schemas = {each["spec"]["names"]["kind"]: each["spec"]["versions"][0]["schema"] for each in definitions}
     providers = shipped_providers()
@@ -74,23 +85,15 @@ async def _record(definitions: list[Json], examples: list[Json]) -> Json:
             with suppress(InvalidError, AlreadyExistsError):
                 await cluster.client.create(resource_of(body), body)
                 if body["metadata"]["name"].startswith("always-"):
-                    machine = _machine(body, system.family.bootstrap, system.family.machine)
+                    machine = machine_on(body, system.family.bootstrap, system.family.machine)
                     await cluster.client.create(resource_of(machine), machine)
         schedules = list(dict.fromkeys(map(resource_of, bodies)))
-        scheduled = Resource("5spot.finos.org", "v1beta1", "scheduledmachines", "ScheduledMachine")
-
-        async def read(*resources: Resource) -> Json:
-            found = [(kind.kind, each) for kind in resources for each in await cluster.client.list(kind)]
-            return {f"{kind} {each.key}": each.decode() | {"kind": kind} for kind, each in found}
-
+        made = (SCHEDULED_MACHINES, MACHINES, system.family.bootstrap, system.family.machine)
         async with system.manager():
             await asyncio.sleep(600)
-            objects = await read(*schedules, scheduled, MACHINES, system.family.bootstrap, system.family.machine)
+            objects = await read_stored(system, *schedules, *made)
             await asyncio.sleep(_LATER.total_seconds())
-            verdicts = {name: verdict_of(body) for name, body in (await read(*schedules)).items()}
-        for body in objects.values():
-            for field in ("managedFields", "resourceVersion"):
-                body["metadata"].pop(field, None)
+            verdicts = {name: verdict_of(body) for name, body in (await read_stored(system, *schedules)).items()}
         return objects | {"later": {"time": cluster.clock.now().isoformat(timespec="seconds"), "verdicts": verdicts}}
 
 
@@ -132,7 +135,8 @@ def _limits(schemas: dict[str, Json]) -> Iterator[Json]:
     yield schedule(weekly, "overridden", windows=windows[3:4], overrides=[override])
 
 
-def _machine(schedule: Json, bootstrap: Resource, infrastructure: Resource) -> Json:
+def machine_on(schedule: Json, bootstrap: Resource, infrastructure: Resource) -> Json:
+    """Return a ScheduledMachine that follows the schedule and has its name."""
     name = schedule["metadata"]["name"]
     spec = {
         "schedule": {"apiVersion": schedule["apiVersion"], "kind": schedule["kind"], "name": name},
