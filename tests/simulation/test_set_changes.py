@@ -20,7 +20,7 @@ from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.faults import Fail, Latency, Reset, Rule
 from support.sweeps import first
 
-from .fleet import SCHEDULED_MACHINES
+from .fleet import SCHEDULED_MACHINES, add_switch
 from .lab import GRACE, change, hosts, manifest, members, running_lab, set_of, template, trouble, warnings
 
 BLOCKS = {
@@ -181,6 +181,33 @@ async def test_a_stop_stays_with_its_server_when_the_names_are_swapped(rig):
     change(rig, "a", killSwitch=False)
     await asyncio.sleep(120)
     assert (lent(rig), trouble(rig)) == ({"a": 2, "b": 1}, {})
+
+
+@pytest.mark.contract("D9.1")
+async def test_a_booked_host_with_a_new_address_follows_the_set_in_all_but_its_server(rig):
+    rig.create(hosts=[at("a", 1) | {"owners": {"users": ["ana"]}}])
+    await asyncio.sleep(120)
+    booking = new_reclaim("ana", rig.cluster.clock.now(), start=rig.cluster.clock.now() + timedelta(days=3))
+    change(rig, "a", annotations={booking.key: booking.encode()})
+    rig.edit(hosts=[at("a", 2) | {"owners": {"users": ["bo"]}}])
+    await asyncio.sleep(10)
+    await add_switch(rig.system, "closed", enabled=False)
+    opened = members(rig)["a"]["spec"]["schedule"]
+    rig.edit(template={"spec": {"schedule": {"name": "closed"}}})
+    await asyncio.sleep(300)
+    assert lent(rig) == {}
+
+    for stopped in (True, False):
+        rig.edit(template={"spec": {"killSwitch": stopped, "enabled": not stopped, "schedule": opened}})
+        await asyncio.sleep(60)
+        spec = members(rig)["a"]["spec"]
+        assert (spec["killSwitch"], spec["enabled"], spec["owners"]) == (stopped, not stopped, {"users": ["ana"]})
+    assert (lent(rig), trouble(rig)) == ({}, {"a": "MemberKept"})
+
+    change(rig, "a", annotations={booking.key: None})
+    await asyncio.sleep(120)
+    assert (lent(rig), trouble(rig), members(rig)["a"]["spec"]["owners"]) == ({"a": 2}, {}, {"users": ["bo"]})
+    assert not warnings(rig, "EditsReplaced")
 
 
 @pytest.mark.contract("D5.1", "D6")

@@ -136,7 +136,7 @@ reasons:
   UnknownFields: A template has a field that its kind does not have. The object is created without it.
   VersionInvalid: The Machine's Kubernetes version is incomplete, or missing where a provider needs one.
   WaitingForDeletion: Objects of the previous machine still have the name.
-  WaitingForTurn: As many hosts of its set are starting as `maxStarting` allows.
+  WaitingForTurn: As many hosts of its set are starting as `maxStarting` allows, or it moves to another server after its bookings.
 
   # Common to schedules
   AnotherWriter: Something else keeps overwriting the object's status.
@@ -166,7 +166,7 @@ reasons:
   HostsSettled: Every host is as wanted.
   ManyHostsRemoved: An edit removes or replaces more than a quarter of the hosts. A Warning.
   MemberEdited: The spec of a member was edited, and differs from the set's.
-  MemberKept: A member would be deleted or moved to another server, and is kept because somebody stopped, held or reclaimed it.
+  MemberKept: A member would be deleted or moved to another server, and is kept because somebody disabled, killed, held, reclaimed or booked it.
   MemberNameTaken: A ScheduledMachine that is no member has the host's name. Also a Warning.
   MemberRefused: A write to a member failed. Also a Warning.
   ServerTakenBack: Another ScheduledMachine of the same server has a reclaim or a kill switch.

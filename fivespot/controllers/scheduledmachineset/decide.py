@@ -14,7 +14,7 @@ import msgspec
 
 from fivespot.lending.servers import server_of
 
-from .hosts import Host, SetSpec
+from .hosts import Host, SetSpec, on_server_of
 from .member import Member, Note
 from .turns import next_change, turns
 
@@ -155,8 +155,14 @@ def is_kept(snapshot: Snapshot, member: Member) -> bool:
 
 
 def is_pinned(snapshot: Snapshot, member: Member) -> bool:
-    """D9: whether a listed member keeps its spec, because the host's would move its stop to another server."""
-    return _moves(snapshot.hosts[member.name], member) and member.claimed(snapshot.now)
+    """D9: whether a listed member keeps its server, because the host's entry would move its stop to another."""
+    return snapshot.lists(member) and _moves(snapshot.hosts[member.name], member) and member.claimed(snapshot.now)
+
+
+def host_for(snapshot: Snapshot, member: Member) -> Host:
+    """Return what a listed member should be. A pinned one follows the set in everything but its server."""
+    host = snapshot.hosts[member.name]
+    return on_server_of(host, member.obj.decode(truncate=True)["spec"]) if is_pinned(snapshot, member) else host
 
 
 def is_over(snapshot: Snapshot, plan: Plan) -> bool:
@@ -190,11 +196,11 @@ def _listed(snapshot: Snapshot, host: Host, *, free: bool) -> Iterator[Step]:
     pinned = is_pinned(snapshot, member)
     # The gate keeps it from starting on its old server between the end of its stop and the update.
     free = free and not pinned and not (member.gated and _moves(host, member))
-    if member.gated == free:
+    if member.gated == free or member.awaits_move != pinned:
         yield Step(Action.TURN if free else Action.GATE, host.name)
-    applied = member.applied
-    current = (applied.revision, member.admission) == (host.revision, snapshot.spec.admission) and not applied.removed
-    if not pinned and (not current or not snapshot.spec.stops.issuperset(applied.stops)):
+    applied, revision = member.applied, host_for(snapshot, member).revision
+    current = (applied.revision, member.admission) == (revision, snapshot.spec.admission) and not applied.removed
+    if not current or not snapshot.spec.stops.issuperset(applied.stops):
         yield Step(Action.UPDATE, host.name)
 
 

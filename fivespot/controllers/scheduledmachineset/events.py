@@ -9,7 +9,7 @@ from fivespot.api import Reason
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry import EventNote
 
-from .decide import Action, Snapshot, Step
+from .decide import Action, Snapshot, Step, host_for
 
 _NAMES_SHOWN: Final = 5
 
@@ -31,7 +31,7 @@ def about_patch(snapshot: Snapshot, step: Step) -> EventNote | None:
         return _RELEASED
     if not snapshot.lists(member):
         return _REMOVED if "enabled" in step.stops else None
-    host = snapshot.hosts[step.name]
+    host = host_for(snapshot, member)
     rewritten = step.action is Action.UPDATE and member.applied.revision != host.revision
     return _REPLACED if rewritten and member.edited and member.spec_hash != host.spec_hash else None
 

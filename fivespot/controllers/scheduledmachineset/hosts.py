@@ -11,13 +11,15 @@ import msgspec
 from fivespot.api import names
 from fivespot.api.scheduledmachineset import PLURAL, VERSION
 from fivespot.lending.servers import server_at
-from fivespot.runtime.objects import Key, Object, Resource
+from fivespot.runtime.objects import Key, Object, Resource, replace
 
 SETS: Final = Resource(names.GROUP, VERSION, PLURAL, names.SET_KIND)
 
 STOPS: Final = {"enabled": False, "killSwitch": True}
 """The fields that stop a machine, with the value that does. The set takes back only a stop that it made itself."""
 
+_OF_THE_SERVER: Final = ("hostID", "owners", "bootstrapSpec", "infrastructureSpec")
+"""The fields of a member's spec that describe its server, and not the terms of the lending."""
 _DEFAULT_PRIORITY: Final = 50
 _canonical = msgspec.json.Encoder(order="deterministic")
 
@@ -119,6 +121,13 @@ def expand(spec: SetSpec, host: Host) -> dict[str, Any]:
         "metadata": {"name": host.name, "labels": dict(host.labels), "annotations": dict(host.annotations)},
         "spec": {**host.spec, **{field: STOPS[field] for field in spec.stops}},
     }
+
+
+def on_server_of(host: Host, spec: Mapping[str, Any]) -> Host:
+    """Return a host with the server of a member's spec in place of its own."""
+    terms = {field: value for field, value in host.spec.items() if field not in _OF_THE_SERVER}
+    mixed = terms | {field: spec[field] for field in _OF_THE_SERVER if field in spec}
+    return replace(host, spec=mixed, spec_hash=digest(mixed), revision=digest([host.revision, names.AWAITS_MOVE]))
 
 
 def stops_of(spec: Mapping[str, Any]) -> frozenset[str]:

@@ -118,6 +118,11 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
         return problem and Note(clean(problem.reason, 64), clean(problem.message, _MESSAGE_BYTES))
 
     @property
+    def awaits_move(self) -> bool:
+        """Whether it is gated because it is kept on its old server."""
+        return self.obj.head.annotations.get(names.ANNOTATION_AWAIT_TURN) == names.AWAITS_MOVE
+
+    @property
     def admission(self) -> str:
         """That of the set which last wrote it. A set that was moved or restored has another."""
         return self.obj.head.annotations.get(names.ANNOTATION_SET_ADMISSION, "")

@@ -127,7 +127,8 @@ def _remarks(snapshot: Snapshot, listed: list[tuple[Host, Member]], kept: list[M
     for _, member in listed:
         if is_pinned(snapshot, member):
             message = (
-                "its entry names another server; it keeps the old one until its reclaim, booking or kill switch ends"
+                "its entry names another server; it keeps the old one, and starts on neither, until its reclaims, "
+                "bookings and kill switch have ended"
             )
             yield member.name, Note(Reason.MEMBER_KEPT, message)
         elif member.edited:
@@ -141,11 +142,12 @@ def _remarks(snapshot: Snapshot, listed: list[tuple[Host, Member]], kept: list[M
             yield member.name, Note(Reason.MEMBER_EDITED, message)
     for member in sorted(kept, key=lambda member: member.name):
         state = "belongs to another Cluster" if member.name in snapshot.hosts else "is off the list"
-        message = (
-            f"it {state}, is down, and is kept because somebody stopped, held or reclaimed it; "
-            f"to forget that: kubectl delete sm {member.name} -n {member.obj.head.namespace}"
-        )
-        yield member.name, Note(Reason.MEMBER_KEPT, message)
+        if member.claimed(snapshot.now):
+            why = "its reclaim, booking or kill switch protects the server under every name; it goes when that ends"
+        else:
+            delete = f"kubectl delete sm {member.name} -n {member.obj.head.namespace}"
+            why = f"somebody disabled or held it; to forget that: {delete}"
+        yield member.name, Note(Reason.MEMBER_KEPT, f"it {state}, is down, and is kept because {why}")
 
 
 def _message(counts: Mapping[str, int], *, unwanted: int) -> str:

@@ -8,7 +8,7 @@ from typing import Any
 from fivespot.api import names
 from fivespot.runtime.objects import merge_diff, replace
 
-from .decide import Action, Snapshot, Step, ends_kill_switch
+from .decide import Action, Snapshot, Step, ends_kill_switch, host_for, is_pinned
 from .hosts import STOPS, Host, SetSpec, expand, may_set, without_stops
 from .member import Applied, Member
 
@@ -40,7 +40,7 @@ def why_not_adopted(spec: SetSpec, found: Member) -> str:
 
 def adoption(spec: SetSpec, step: Step, found: Member) -> dict[str, Any]:
     """Return the patch that makes a ScheduledMachine a member. Its stops stay its own."""
-    change = _update(spec, replace(found, applied=Applied()))
+    change = _update(spec, spec.hosts[found.name], replace(found, applied=Applied()))
     change["metadata"]["annotations"][names.ANNOTATION_AWAIT_TURN] = "" if step.gated else None
     return change
 
@@ -55,7 +55,8 @@ def patch(snapshot: Snapshot, step: Step, member: Member) -> dict[str, Any]:
             spec = {field: STOPS[field] for field in step.stops} | _taking_back(ended)
             return {"metadata": {"annotations": {names.ANNOTATION_SET_APPLIED: applied.encode()}}, "spec": spec}
         case Action.GATE | Action.TURN:
-            value = "" if step.action is Action.GATE else None
+            cause = names.AWAITS_MOVE if is_pinned(snapshot, member) else ""
+            value = cause if step.action is Action.GATE else None
             return {"metadata": {"annotations": {names.ANNOTATION_AWAIT_TURN: value}}}
         case Action.RELEASE:
             # D3: without the record nobody could tell the set's stops from a person's.
@@ -64,15 +65,15 @@ def patch(snapshot: Snapshot, step: Step, member: Member) -> dict[str, Any]:
             spec = _taking_back(ended.intersection(member.applied.stops) - snapshot.spec.stops)
             return {"metadata": {"labels": {names.LABEL_SET: None}, "annotations": marks}, "spec": spec}
         case _:
-            return _update(snapshot.spec, member)
+            return _update(snapshot.spec, host_for(snapshot, member), member)
 
 
 def _taking_back(stops: Container[str]) -> dict[str, bool]:
     return {field: not value for field, value in STOPS.items() if field in stops}
 
 
-def _update(spec: SetSpec, member: Member) -> dict[str, Any]:
-    host, before = spec.hosts[member.name], member.applied
+def _update(spec: SetSpec, host: Host, member: Member) -> dict[str, Any]:
+    before = member.applied
     annotations: dict[str, str | None] = {
         names.ANNOTATION_SET_APPLIED: _applied(host, spec.stops.intersection(before.stops)).encode(),
         names.ANNOTATION_SET_ADMISSION: spec.admission,

@@ -73,7 +73,11 @@ def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
         from fivespot.controllers.scheduledmachineset import stopped_by_set  # noqa: PLC0415 - only members need it
 
         namespace = snapshot.head.namespace
-        if evaluated.plan.reason == Reason.WAITING_FOR_TURN:
+        waiting = evaluated.plan.reason == Reason.WAITING_FOR_TURN
+        if waiting and snapshot.head.annotations.get(names.ANNOTATION_AWAIT_TURN) == names.AWAITS_MOVE:
+            advice = "to move it now, note its bookings, end them with --end=NAME, and make them again"
+            yield Remedy("ListBookings", advice, f"fivespot reclaim {namespace}/{snapshot.head.name} --list")
+        elif waiting:
             yield Remedy("ExplainSet", "its set decides when it starts", f"fivespot why {namespace}/sms/{owner}")
         if stopped_by_set(snapshot.head):
             # The set would undo an edit of the member.

@@ -284,11 +284,12 @@ def _create(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, replaced:
         return replace(base, reason="ReplacementDelayed", message=message, wake=braked)
     if (taken := _server_delay(snapshot)) is not None:
         return _delayed(taken, base)
-    if names.ANNOTATION_AWAIT_TURN in snapshot.head.annotations and (
-        owner := snapshot.head.labels.get(names.LABEL_SET)
-    ):
-        # D5
+    gate = snapshot.head.annotations.get(names.ANNOTATION_AWAIT_TURN)
+    if gate is not None and (owner := snapshot.head.labels.get(names.LABEL_SET)):
+        # D5, D9.1
         message = f"waiting for its turn: {names.SET_KIND} {owner} limits how many hosts start at once (maxStarting)"
+        if gate == names.AWAITS_MOVE:
+            message = f"{names.SET_KIND} {owner} names another server for it; it moves there after its last booking"
         return replace(base, reason=Reason.WAITING_FOR_TURN, message=message)
     if snapshot.creation_delay is not None:
         return _delayed(snapshot.creation_delay, base)
