@@ -17,19 +17,22 @@ from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 from fivespot.views.summaries import summarize_machine
 
+from .other_names import other_names
+
 Json = dict[str, Any]
 
 
 async def read_listing(session: Session, selection: Selection) -> tuple[list[Json], Zone]:
-    """Return an entry for each reclaim of the chosen machines, and the zone in which to show them."""
-    machines, now = await selection.machines(session), await session.now()
-    entries = [
-        _entry(obj.key, each, now)
-        for obj, _ in machines
+    """Return an entry for each reclaim of the chosen servers, under any name, and the zone in which to show them."""
+    chosen, now = [obj for obj, _ in await selection.machines(session)], await session.now()
+    found = [
+        (obj, each)
+        for obj in (*chosen, *await other_names(session, chosen))
         for each in with_emergency(obj.head.annotations)
         if not each.expired(now)
     ]
-    return entries, await zone_for_output(session, (summarize_machine(obj).schedule for obj, _ in machines))
+    zone = await zone_for_output(session, (summarize_machine(obj).schedule for obj, _ in found))
+    return [_entry(obj.key, each, now) for obj, each in found], zone
 
 
 def print_listing(entries: list[Json], zone: Zone) -> None:

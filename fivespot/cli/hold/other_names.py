@@ -1,7 +1,8 @@
-"""Finds the Machine that a server has under another name than the one that is reclaimed (contract B15)."""
+"""Finds the other names of a server that is reclaimed, and the Machine that it has under one (contract B15)."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple, Self
 
@@ -10,7 +11,24 @@ from fivespot.cli.cluster.kinds import MACHINE, SCHEDULED_MACHINE
 from fivespot.cli.cluster.session import Session
 from fivespot.lending.servers import Server, read_server, server_of
 from fivespot.lending.status import value_at
-from fivespot.runtime import ApiError, Object
+from fivespot.runtime import ApiError, ForbiddenError, Object
+
+
+async def other_names(session: Session, machines: Sequence[Object]) -> list[Object]:
+    """Return the other ScheduledMachines that name the servers of these, as far as the user may list them."""
+    chosen, found = {obj.key for obj in machines}, list[Object]()
+    sought = {(obj.head.namespace, key) for obj in machines if (server := _server(obj)) for key in server.searches}
+    for namespace in sorted({namespace for namespace, _ in sought}):
+        with suppress(ForbiddenError):
+            for obj in await session.objects(SCHEDULED_MACHINE.resource, namespace):
+                server = None if obj.key in chosen else _server(obj)
+                if server is not None and any((namespace, key) in sought for key in server.keys):
+                    found.append(obj)
+    return found
+
+
+def _server(obj: Object) -> Server | None:
+    return server_of(obj.decode(truncate=True).get("spec") or {})
 
 
 class Lent(NamedTuple):

@@ -183,7 +183,7 @@ async def end_named(run: Annotator, name: str) -> list[Outcome]:
         return next((each for each in read_reclaims(obj.head.annotations) if each.name == name), None)
 
     if not any(named(obj) for obj, _ in run.machines):
-        raise ConfigError(f"there is no reclaim named {name!r}; fivespot reclaim --list shows the names")
+        raise ConfigError(f"no chosen machine has a reclaim named {name!r}; --list shows each one's machine and name")
 
     async def write(obj: Object) -> Outcome:
         if (reclaim := named(obj)) is None:

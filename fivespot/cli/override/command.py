@@ -65,7 +65,8 @@ def set_override(
             _report(output, found, message, **facts, written=False)
             return
         await apply_entry(session.client, found, entry, dry_run=dry_run)
-        message = f"{effect.sentence}.{' Not written (dry run).' if dry_run else ''}"
+        outcome = " Not written (dry run)." if dry_run else "" if effect.changes else " Written all the same (--force)."
+        message = f"{effect.sentence}.{outcome}"
         _report(output, found, message, **facts, written=not dry_run)
         if client_side_owner(found.body):
             click.echo(

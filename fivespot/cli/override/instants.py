@@ -92,7 +92,7 @@ def _read(flag: str, text: str, now: datetime, zone: Zone | None, start: datetim
 def _required(zone: Zone | None, given: str) -> Zone:
     if zone is None:
         raise ConfigError(
-            f"{given}: the schedule has no time zone, or builds on several; add --timezone Europe/Berlin, or "
+            f"{given}: the schedule is missing, or has no time zone or several; add --timezone Europe/Berlin, or "
             "write an instant with its offset such as 2027-03-12T19:00:00Z"
         )
     return zone

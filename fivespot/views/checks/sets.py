@@ -8,6 +8,7 @@ from fivespot.api import Reason, names
 from fivespot.controllers.scheduledmachineset import left_by_set
 from fivespot.lending.health import REMARKS
 from fivespot.runtime import Key, Object
+from fivespot.views.causes import CauseKeys
 from fivespot.views.reader import set_of
 from fivespot.views.summaries import LendingSummary
 
@@ -16,11 +17,11 @@ from .findings import Cause, CheckResult
 
 def check_set(found: LendingSummary, result: CheckResult) -> None:
     """Report the hosts that the set cannot write, or that differ from it."""
-    path = found.path
+    path, causes = found.path, CauseKeys()
     for note in found.status.trouble:
         if note.reason in (*REMARKS, Reason.MEMBER_REFUSED, Reason.MEMBER_NAME_TAKEN):
             report = result.warning if note.reason in REMARKS else result.error
-            cause = Cause((path, note.reason), Key(found.key.namespace, note.name))
+            cause = Cause((path, causes.of(note.name, note.message)), Key(found.key.namespace, note.name))
             problem = f"{path}: {note.name} ({note.reason}): {note.message}"
             report(note.reason, problem, "For all its hosts:", f"fivespot why {path}", cause=cause)
 
