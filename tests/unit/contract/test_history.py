@@ -239,3 +239,32 @@ def test_the_detail_keeps_no_ordinary_night_and_every_minute_late() -> None:
     assert list(month(0)["detail"]) == ["since"]
     assert totals(month(2))["2027-02"].late_seconds == 96 * 120
     assert len(json.dumps(month(2))) <= 4000
+
+
+@pytest.mark.parametrize(
+    ("steps", "existed"),
+    [
+        ([facts(0, "up")], True),
+        ([facts(0, "starting"), facts(5, "leaving")], True),
+        ([facts(0, "down", wanted=True)], False),
+    ],
+)
+def test_a_period_had_a_hand_back_if_it_was_ready_or_took_time_to_go(steps, existed) -> None:
+    stored = lived(*steps, facts(9, "down"))
+    assert read_history(stored).past()[0].existed is existed
+    month = totals(lived(facts(20, "down", returned=True), stored=stored))["2027-01"]
+    assert (month.handbacks, month.late_handbacks) == (existed, existed)
+
+
+@pytest.mark.parametrize(
+    ("late", "requested", "minutes"), [("", -5, 10), ("", 6, 4), ("", 11, 0), ("NotReadyInTime", 0, 0)]
+)
+def test_the_longest_start_leaves_out_holds_and_late_starts(late, requested, minutes) -> None:
+    stored = lived(facts(0, "starting", late=late), facts(10, "up", requested=at(requested)))
+    assert totals(stored)["2027-01"].longest_start == minutes * 60
+
+
+@pytest.mark.parametrize(("watched", "seconds"), [(120, 120), (119, 0)])
+def test_a_teardown_is_measured_only_if_all_of_it_was_watched(watched, seconds) -> None:
+    stored = lived(*NIGHT, facts(549, "leaving"), facts(550, "down", watched_for=watched))
+    assert totals(stored)["2027-02"].longest_teardown == seconds

@@ -12,6 +12,7 @@ from fivespot.lending.bookings import (
     Return,
     add_reclaim,
     drop_expired,
+    first_booking,
     list_reclaims,
     new_reclaim,
     next_return,
@@ -135,3 +136,16 @@ def test_a_user_is_not_taken_for_a_group_of_the_same_name():
     asked = [("ana", []), ("bo", ["x", "lab"]), ("lab", ["ana"])]
     assert [owners.include(*each) for each in asked] == [True, True, False]
     assert not owners_of({"owners": ["ana"]})
+
+
+@pytest.mark.parametrize(("hour", "start"), [(0, 1), (1.5, 1), (2, 3), (4, 5), (6, None)])
+def test_the_first_booking_is_the_earliest_that_is_not_over(hour, start):
+    too_far = new_reclaim("ana", NOW, start=NOW.replace(year=9000))
+    found = first_booking([booking(3, 4), booking(None, 9), booking(1, 2), too_far, booking(5, 6)], at(hour))
+    assert (found and found.start) == at(start)
+
+
+def test_the_unnamed_reclaim_always_has_a_place_and_takes_none():
+    named, unnamed = [booking(hour, hour + 1) for hour in range(1, 17)], Reclaim("admin")
+    assert add_reclaim(stored(*named), unnamed, NOW) == stored(unnamed)
+    assert add_reclaim(stored(unnamed, *named[1:]), named[0], NOW) == stored(named[0])

@@ -263,3 +263,21 @@ def test_a_reference_without_a_name_refers_to_nothing(read: Any) -> None:
     body = v1beta2()
     body["spec"]["infrastructureRef"]["name"] = ""
     assert read(body).infrastructure is None
+
+
+def cluster(**body: Any) -> Object:
+    return Object.parse(json.dumps({"metadata": v1beta2()["metadata"], **body}).encode())
+
+
+@pytest.mark.parametrize(
+    ("running", "version"), [([], "v1.35.0"), (["v1.35.0", "v1.34.2"], "v1.34.2"), (["v1.34.10", "v1.34.9"], "v1.34.9")]
+)
+def test_a_new_machine_is_no_newer_than_the_oldest_api_server(running: list[str], version: str) -> None:
+    status = {"controlPlane": {"versions": [{"version": each} for each in running]}}
+    assert read_cluster(cluster(spec={"topology": {"version": "v1.35.0"}}, status=status)).version == version
+
+
+@pytest.mark.parametrize("done", [False, True])
+def test_a_cluster_is_initialized_by_the_field_of_either_version(done: bool) -> None:
+    for status in ({"controlPlaneReady": done}, {"initialization": {"controlPlaneInitialized": done}}):
+        assert read_cluster(cluster(status=status)).initialized is done

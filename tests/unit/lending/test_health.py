@@ -1,10 +1,12 @@
 """A status gives one state and its problems, whatever it holds."""
 
+from datetime import UTC, datetime
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fivespot.lending.health import Code, Grade, State, health_of
+from fivespot.lending.health import PATIENCE, Announced, Code, Grade, Silent, State, health_of
 from fivespot.lending.status import Status
 
 MACHINE = {"machineRef": {"name": "web"}}
@@ -91,3 +93,50 @@ JUNK = st.recursive(
 @given(JUNK)
 def test_any_value_can_be_judged(value):
     assert all(each.reason.isprintable() for each in health_of(Status(value), 1).problems)
+
+
+DUE = datetime(2027, 1, 4, 19, tzinfo=UTC)
+CLOSED, CLOSING = Announced("hours", False, DUE, None), Announced("hours", True, None, DUE)
+
+
+@pytest.mark.parametrize(
+    ("health", "schedule", "silent"),
+    [
+        (judge("Active", inSchedule=True), CLOSED, Silent.OWN),
+        (judge("Inactive", inSchedule=False), CLOSED, None),
+        (judge("Active"), CLOSED, None),
+        (judge("Active"), CLOSING, Silent.SCHEDULE),
+        (judge("Active", generation=2), CLOSING, None),
+        (judge("Active", "Paused=True"), CLOSING, None),
+        (judge("Active", "SpotScheduleResolved=False"), CLOSING, None),
+        (judge("ShuttingDown", nextCleanup=DUE.isoformat()), None, Silent.OWN),
+        (judge("Active", nextCleanup=DUE.isoformat()), None, None),
+        (judge("Active", hosts=2, wanted=1), CLOSED, Silent.OWN),
+        (judge("Inactive", hosts=2), CLOSED, None),
+        (judge("Active", hosts=2, wanted=1, trouble=[{"reason": "MemberEdited"}]), CLOSED, None),
+    ],
+)
+def test_a_status_is_out_of_date_once_a_report_that_it_owes_is_overdue(health, schedule, silent):
+    assert health.at(DUE + PATIENCE, schedule) == health
+    found = health.at(DUE + 2 * PATIENCE, schedule).problem(Code.OUT_OF_DATE)
+    assert (found and found.reason) == silent
+
+
+@pytest.mark.parametrize(
+    ("reason", "fields", "state", "codes"),
+    [
+        ("", {"wanted": 2, "ready": 2}, State.UP, []),
+        ("", {"wanted": 2, "ready": 1}, State.STARTING, []),
+        ("GracePeriodActive", {}, State.GRACE, []),
+        ("HostsChanging", {}, State.DRAINING, []),
+        ("HostsPaused", {"late": 1}, State.DRAINING, [Code.HELD]),
+        ("HostsInTrouble", {"late": 1}, State.DRAINING, [Code.LATE, Code.HOSTS_IN_TROUBLE]),
+        ("HostsInTrouble", {}, State.DOWN, [Code.HOSTS_IN_TROUBLE]),
+        ("", {"trouble": [{"reason": "MemberEdited"}]}, State.DOWN, []),
+        ("", {"trouble": [{"reason": "HandbackAtRisk"}]}, State.DOWN, [Code.HOST_WARNINGS]),
+        ("", {"trouble": [{"reason": "ProviderNotFound"}]}, State.DOWN, [Code.NO_VERDICT]),
+    ],
+)
+def test_a_set_is_judged_by_its_counts_and_the_notes_on_its_hosts(reason, fields, state, codes):
+    health = judge("Active", f"Ready=False/{reason}", hosts=2, **fields)
+    assert (health.state, [each.code for each in health.problems], health.wanted) == (state, codes, "wanted" in fields)

@@ -356,3 +356,29 @@ def test_the_kill_switch_names_only_a_pause_that_stops_cluster_api() -> None:
 def test_a_creation_is_completed_only_in_a_cluster_that_exists(exists: Known) -> None:
     s = snapshot(machine=machine(), children=(child(ChildRole.BOOTSTRAP),), cluster=ClusterView(exists))
     assert bool(steps(decide(s), CreateChildren)) is (exists is Known.YES)
+
+
+@pytest.mark.contract("A3.1")
+@pytest.mark.parametrize(
+    ("s", "begins"),
+    [
+        (snapshot(UP), True),
+        (snapshot(DOWN, machine=ready_machine(), spec=spec(grace=timedelta())), True),
+        (snapshot(UP, machine=machine(labels={})), False),
+        (snapshot(DOWN, machine=ready_machine()), False),
+        (snapshot(UP, machine=ready_machine(), spec=spec(kill_switch=True)), False),
+    ],
+)
+def test_a_due_change_holds_back_only_a_creation_or_deletion_by_schedule(s: Snapshot, begins: bool) -> None:
+    plan = decide(replace(s, due_wait=1.0))
+    if begins:
+        assert (plan.steps, plan.quiet, plan.wake) == ((), True, NOW + timedelta(seconds=1))
+    else:
+        assert plan == decide(s)
+
+
+@pytest.mark.contract("B1.21")
+@pytest.mark.parametrize(("uid", "left"), [("m-1", 1), ("", 1), ("m-0", 5)])
+def test_the_shutdown_of_an_earlier_machine_takes_nothing_from_grace(uid: str, left: int) -> None:
+    stored = stored_status(machineRef=machine_ref(uid), shutdownRequestedTime=at(minutes=4))
+    assert decide(snapshot(DOWN, machine=ready_machine(), stored=stored)).next_cleanup == NOW + timedelta(minutes=left)

@@ -13,6 +13,7 @@ from fivespot.contract import Resolution
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.down import FINALIZER_TIMEOUT
 from fivespot.controllers.scheduledmachine.decide.plan import DeleteChildren, DeleteMachine, DropFinalizer, PatchMachine
+from fivespot.controllers.scheduledmachine.observe.others import Others
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Question, Snapshot
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.controllers.scheduledmachine.report.status import build_status
@@ -180,3 +181,18 @@ def test_status_says_that_a_deletion_takes_longer_than_it_should() -> None:
     assert "takes longer than it should" in build_status(s, decide(s))["message"]
     early = deleted(head=head(deleted=at(seconds=9)), machine=machine(deleting=True))
     assert "takes longer" not in build_status(early, decide(early))["message"]
+
+
+@pytest.mark.contract("B15.3")
+@pytest.mark.parametrize(
+    ("s", "waits"),
+    [
+        (snapshot(spec=spec(kill_switch=True)), True),
+        (deleted(spec=spec(kill_switch=True)), False),
+        (snapshot(spec=spec(enabled=False)), False),
+    ],
+)
+def test_a_block_waits_for_the_other_names_of_its_server_unless_it_is_deleted(s: Snapshot, waits: bool) -> None:
+    plan = decide(replace(s, others=Others(in_use="web-2 has a Machine")))
+    assert (plan.reason == "WaitingForServer", plan.settled, plan.nothing_left) == (waits, not waits, True)
+    assert bool(steps(plan, DropFinalizer)) is s.head.deleting

@@ -9,21 +9,26 @@ import pytest
 from fivespot.contract import Display, Resolved, Unresolved
 from fivespot.contract.handback import Handback
 from fivespot.controllers.scheduledmachine import read_handback
+from fivespot.controllers.scheduledmachine.decide.handback import deadline_of, hand_back_from, no_verdict, went_early
 from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteMachine
+from fivespot.controllers.scheduledmachine.observe.booking import Booking
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     BLIND,
     DOWN,
+    LOST,
     OTHER,
     UP,
     condition,
+    entries,
     head,
     judged,
     ready_machine,
     snapshot,
     steps,
+    stored_status,
 )
 from unit.controllers.scheduledmachine.decide.deadlines import (
     GONE,
@@ -252,3 +257,69 @@ def test_a_hold_that_ends_in_time_is_no_risk():
 )
 def test_the_terms_are_read_leniently(given, read):
     assert read_handback({"handback": given}) == read
+
+
+@pytest.mark.contract("B11.7")
+@pytest.mark.parametrize(
+    ("resolution", "changes", "begins"),
+    [
+        (closing(-1), {}, -13),
+        (closing(-0.999), {}, -13),
+        (closing(-1), {"due_wait": 1.0}, None),
+        (closing(-1), {"machine": ready_machine()}, None),
+        (closing(-1, generation=2, observed_generation=1), {}, None),
+        (Resolved(False, until=minute(-1)), {}, None),
+        (LOST, {}, None),
+        (closing(-1), {"stored": stored_status(handbackClose=shown(-5))}, -17),
+    ],
+)
+def test_the_last_close_of_a_stopped_provider_keeps_new_machines_down(resolution, changes, begins):
+    assert hand_back_from(lent(resolution, **GONE | changes)) == (begins and minute(begins))
+
+
+@pytest.mark.contract("A3.1")
+@pytest.mark.parametrize(
+    ("resolution", "silent"),
+    [
+        (closing(1), False),
+        (closing(0), True),
+        (closing(0, last_transition_time=shown(-1)), True),
+        (closing(0, last_transition_time=shown(0)), False),
+        (closing(1, generation=2, observed_generation=1), True),
+        (BLIND, True),
+        (LOST, True),
+        (Unresolved("ProviderNotReady", "", close=minute(1)), False),
+    ],
+)
+def test_a_schedule_is_silent_while_it_neither_confirms_nor_withdraws_its_close(resolution, silent):
+    assert no_verdict(lent(resolution)) is silent
+
+
+@pytest.mark.contract("B13.5")
+@pytest.mark.parametrize(("start", "due", "booked"), [(89, 89, True), (90, 90, False), (91, 90, False)])
+def test_a_booking_sets_the_deadline_only_if_it_starts_before_that_of_the_close(start, due, booked):
+    s = lent(closing(60), 30, booking=Booking(minute(start), None, "booked"))
+    found = deadline_of(s, judged(s)[0].verdict)
+    assert (found.gone_by, found.booked) == (minute(due), booked)
+
+
+@pytest.mark.contract("B11.5")
+@pytest.mark.parametrize(
+    ("cause", "start", "close", "early"),
+    [
+        (Want.HANDING_BACK, -2, 10, True),
+        (Want.HANDING_BACK, -12, 0, False),
+        (Want.KILLED, -2, 10, True),
+        (Want.KILLED, -3, 10, False),
+        (Want.KILLED, 0, 10, True),
+        (Want.KILLED, 1, 10, False),
+        (Want.INACTIVE, -2, 10, False),
+    ],
+)
+def test_a_machine_went_early_if_its_drain_began_for_a_close_of_this_schedule_that_is_ahead(cause, start, close, early):
+    times = {"handbackClose": shown(close), "handbackStart": shown(start)}
+    stored = stored_status(conditions=entries(("Scheduled", "False", cause.value)), **times)
+    s = lent(UP, stored=stored, **GONE)
+    assert went_early(s) is early
+    assert not went_early(replace(s, spec=replace(s.spec, schedule=OTHER)))
+    assert not went_early(lent(UP, stored=stored))

@@ -9,26 +9,46 @@ import pytest
 
 from fivespot.api import names
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.late import timeliness
+from fivespot.controllers.scheduledmachine.observe.booking import Booking
+from fivespot.lending import controls
 from fivespot.lending.cluster_api import Known
+from fivespot.lending.pause import Pause
 from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import replace
 from fivespot.testing.faults import Fail
 from simulation.fleet import SCHEDULED_MACHINES
 from support.rig import KEY, one_machine
 from unit.controllers.scheduledmachine.build import (
+    BLIND,
     CLUSTER,
     DOWN,
+    LOST,
     NO_CLUSTER,
     UP,
     condition,
+    entries,
     head,
     judged,
     machine,
+    machine_ref,
     ready_machine,
     snapshot,
     spec,
+    stored_status,
 )
-from unit.controllers.scheduledmachine.decide.deadlines import GONE, HOLD, MINUTE, closing, draining, later, lent
+from unit.controllers.scheduledmachine.decide.deadlines import (
+    GONE,
+    HOLD,
+    MINUTE,
+    closing,
+    draining,
+    later,
+    lent,
+    minute,
+    shown,
+)
 
 NOT_READY = ready_machine(ready=False)
 
@@ -199,3 +219,137 @@ def test_an_emergency_is_overdue_by_its_own_drain():
 def test_what_the_kill_switch_passes_is_not_blamed_for_a_machine_that_stays(held):
     s = later(snapshot(UP, spec=spec(kill_switch=True), machine=ready_machine(), **held), 1, machine=draining(0))
     assert late(later(s, 120)) == "HandbackOverdue"
+
+
+def times(s):
+    return timeliness(s, decide(s))
+
+
+def booked(start):
+    return Booking(minute(start), None, "booked")
+
+
+def held_until(end):
+    return head(annotations={HOLD: Pause(until=end and minute(end)).encode()})
+
+
+@pytest.mark.contract("B11.6")
+@pytest.mark.parametrize(
+    ("resolution", "changes", "cause"),
+    [
+        (closing(60), {"stopped": "stopped"}, controls.STOP.name),
+        (closing(60), {"head": held_until(None)}, controls.HOLD.name),
+        (closing(60), {"cluster": replace(CLUSTER, paused=True)}, controls.PAUSE.name),
+        (DOWN, {"deletion_wait": 600.0}, "--max-deletions-per-minute"),
+        (DOWN, {"shortest_grace": 10 * MINUTE}, "--shortest-grace"),
+        (DOWN, {"machine": draining(0), "stopped": "stopped"}, "minDrain"),
+        (DOWN, {"shortest_grace": MINUTE, "machine": draining(0)}, "minDrain"),
+    ],
+)
+def test_a_risk_names_the_control_or_setting_that_causes_it(resolution, changes, cause):
+    found = times(lent(resolution, 2, **changes)).condition
+    assert (found.status, found.reason) == ("False", "HandbackAtRisk")
+    assert cause in found.message
+
+
+@pytest.mark.contract("B11.6")
+@pytest.mark.parametrize(
+    ("end", "changes", "start", "risk"),
+    [
+        (10, {}, 48, False),
+        (57.5, {}, 57.5, False),
+        (58, {}, 58, True),
+        (None, {}, None, True),
+        (10, {"stopped": "stopped"}, None, True),
+        (None, GONE, None, False),
+        (None, {"booking": booked(65)}, 53, False),
+        (58, {"booking": booked(65)}, 53, False),
+        (50, {"booking": booked(65)}, 50, False),
+    ],
+)
+def test_a_hold_postpones_the_drain_until_it_ends_or_a_booking_lifts_it(end, changes, start, risk):
+    found = times(lent(closing(60), head=held_until(end), **changes))
+    assert (found.drain_start, found.condition is not None) == (start and minute(start), risk)
+
+
+@pytest.mark.contract("B13.5")
+@pytest.mark.parametrize(
+    ("resolution", "start", "applies"),
+    [(UP, 600, True), (closing(60), 72, True), (closing(60), 73, False), (DOWN, 12, True), (DOWN, 13, False)],
+)
+def test_a_booking_is_no_deadline_if_a_close_drains_the_machine_first(resolution, start, applies):
+    found = times(snapshot(resolution, machine=ready_machine(), booking=booked(start)))
+    assert found.deadline == (minute(start) if applies else None)
+
+
+@pytest.mark.contract("B11.8")
+@pytest.mark.parametrize("fields", [("handbackClose", "handbackDeadline"), ("bookedFrom",)])
+@pytest.mark.parametrize(
+    ("due", "reported", "changes", "missed"),
+    [
+        (-1, "NodeLost", {}, True),
+        (-0.5, "", {}, False),
+        (-1, "HandbackOverdue", {}, False),
+        (-1, "HeldPastClose", {}, False),
+        (-1, "", GONE, False),
+        (-1, "", {"machine": ready_machine(uid="m-2")}, False),
+    ],
+)
+def test_a_deadline_is_missed_if_the_same_machine_outlasted_it_unreported(fields, due, reported, changes, missed):
+    conditions = entries(("Late", "True", reported)) if reported else []
+    stored = stored_status(machineRef=machine_ref(), conditions=conditions, **dict.fromkeys(fields, shown(due)))
+    for resolution in (UP, closing(600)):
+        assert times(lent(resolution, stored=stored, **changes)).missed == (minute(due) if missed else None)
+
+
+@pytest.mark.contract("B11.8")
+@pytest.mark.parametrize("build", [lent, snapshot])
+def test_a_booking_is_overdue_while_it_is_in_force_and_missed_afterwards(build):
+    stored = stored_status(machineRef=machine_ref(), bookedFrom=shown(-5), handbackDeadline=shown(-5))
+    s = build(closing(600), machine=ready_machine(), stored=stored, booking=booked(-5))
+    assert (times(s).missed, late(s)) == (None, "HandbackOverdue")
+    assert times(replace(s, booking=None)).missed == minute(-5)
+
+
+@pytest.mark.contract("B12.6")
+@pytest.mark.parametrize(
+    ("seen", "access", "left", "returned"),
+    [
+        ("True", True, None, True),
+        ("False", True, None, False),
+        ("True", False, None, False),
+        ("True", True, ready_machine(), False),
+    ],
+)
+def test_a_node_that_returns_is_overdue_once_nothing_else_is_left(seen, access, left, returned):
+    stored = stored_status(lastNode={"name": "node-1"}, conditions=entries(("NodeReturned", seen, "Seen")))
+    found = times(snapshot(DOWN, spec=spec(access=access), machine=left, stored=stored))
+    assert found.returned is returned
+    assert (found.condition and found.condition.reason) == ("HandbackOverdue" if returned else None)
+
+
+@pytest.mark.contract("B12.2")
+def test_a_start_neither_becomes_nor_ceases_to_be_late_while_too_little_is_known():
+    s = snapshot(UP, machine=machine())
+    for before, reason in ((s, None), (later(s, 30), "NotReadyInTime")):
+        for blind in (later(before, 31, BLIND), replace(later(before, 31), machines_outage="no watch")):
+            found = times(blind)
+            assert (found.condition and found.condition.reason, found.start_requested) == (reason, minute(0))
+    assert late(replace(later(s, 31, BLIND), unreadable_for=s.timings.unreadable_limit)) == "NotReadyInTime"
+
+
+@pytest.mark.contract("B11.7")
+def test_an_unseen_edit_of_the_schedule_is_a_risk_only_once_the_hand_back_is_due():
+    s = later(lent(closing(60)), 1, closing(60, generation=2, observed_generation=1))
+    assert (times(s).condition, times(s).due) == (None, minute(48.5))
+    found = times(later(s, 48.5))
+    assert (found.condition.reason, found.due) == ("HandbackAtRisk", minute(60))
+
+
+@pytest.mark.contract("B11.7")
+def test_a_new_leader_keeps_a_risk_and_raises_none_before_it_could_read_the_schedule():
+    s = later(lent(closing(60)), 1, BLIND)
+    assert times(s).condition is None
+    assert times(replace(s, unreadable_for=s.timings.unreadable_limit)).condition.reason == "HandbackAtRisk"
+    reported = later(lent(closing(60)), 1, LOST)
+    assert times(later(reported, 2, BLIND)).condition == times(reported).condition

@@ -198,3 +198,20 @@ def test_our_own_drain_is_no_loss_when_the_schedule_opens_again() -> None:
     going = snapshot(DOWN, machine=machine(deleting=True), stored=stored_status(machineRef=machine_ref()))
     again = after(going, decide(going), world=replace(going.world, resolution=UP))
     assert decide(again).replaced.count == 0
+
+
+@pytest.mark.contract("B2.7")
+@pytest.mark.parametrize(
+    ("terms", "view", "lost"),
+    [
+        ({}, {}, True),
+        ({"tainted": False}, {}, False),
+        ({"template_hash": "edited"}, {}, False),
+        ({}, {"taints": 1}, False),
+        ({}, {"node": "node-1"}, False),
+        ({}, {"api_version": ""}, False),
+    ],
+)
+def test_a_machine_that_was_created_without_its_taints_is_replaced_until_it_has_a_node(terms, view, lost):
+    plan = decide(snapshot(spec=spec(**{"tainted": True} | terms), machine=machine(**view)))
+    assert (bool(steps(plan, DeleteMachine)), plan.reason == "NodeTaintsUnsupported") == (lost, lost)

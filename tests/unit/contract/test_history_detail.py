@@ -1,0 +1,57 @@
+"""The periods and the lateness that a history keeps for reports."""
+
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from fivespot.contract.history_detail import Lent, read_detail, with_period
+
+pytestmark = pytest.mark.contract("B14.6")
+
+
+def at(hours):
+    return datetime(2027, 3, 1, tzinfo=UTC) + timedelta(hours=hours)
+
+
+def overdue(hour, seconds):
+    return Lent(at(hour), back=at(hour + 1), late_handback=True, late_seconds=seconds)
+
+
+def recorded(*periods):
+    stored = None
+    for each in periods:
+        stored = with_period(stored, each, each.end, at(-100))
+    return read_detail(stored)
+
+
+@pytest.mark.parametrize(
+    ("lent", "kept"),
+    [
+        (Lent(at(-20), back=at(-14.5)), False),
+        (Lent(at(-20), back=at(-14)), True),
+        (Lent(at(11.5), at(12), at(13), at(14)), True),
+        (Lent(at(12)), False),
+        (Lent(at(99), at(99), at(99 + 366 * 24)), True),
+        (Lent(at(99), late_start=True), True),
+        (overdue(99, None), True),
+        (overdue(99, 0), True),
+        (overdue(99, 75), True),
+    ],
+)
+def test_a_period_is_kept_once_if_it_was_late_or_a_month_turned_in_some_zone(lent, kept):
+    assert recorded(lent, lent).kept() == [lent] * kept
+
+
+def test_measured_lateness_adds_up_in_the_month_in_which_it_was_due():
+    detail = recorded(overdue(-2, 7200), overdue(24, 90), overdue(48, None), overdue(72, 30))
+    assert detail.lateness() == {"2027-02": (7200, 7200, 1), "2027-03": (90, 120, 2)}
+
+
+@pytest.mark.parametrize(("count", "days", "months"), [(70, 1, 3), (16, 31, 13)], ids=["too many", "too old"])
+def test_the_record_is_complete_since_the_end_of_the_last_period_that_it_dropped(count, days, months):
+    periods = [overdue(number * days * 24, 60) for number in range(count)]
+    detail = recorded(*periods)
+    kept = len(detail.kept())
+    assert 13 < kept < count
+    assert (detail.kept(), detail.since) == (periods[-kept:], periods[-kept - 1].wanted + timedelta(minutes=61))
+    assert (len(detail.lateness()), max(detail.lateness())) == (months, f"{periods[-1].back:%Y-%m}")

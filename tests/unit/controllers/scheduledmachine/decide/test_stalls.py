@@ -1,0 +1,76 @@
+"""When a bootstrap or infrastructure provider needs a person's help."""
+
+from datetime import timedelta
+
+import pytest
+
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, ChildRole, Complaint, Question
+from fivespot.lending.child_kinds import REMOTE_FINALIZER
+from fivespot.runtime.objects import replace
+from unit.controllers.scheduledmachine.build import CLUSTER, DOWN, NOW, child, machine, snapshot
+
+SECOND = timedelta(seconds=1)
+SILENT, FAILED = Complaint(), Complaint("no host", failed=True)
+
+
+def starting(age, complaint, data="", **cluster):
+    s = snapshot(machine=machine(bootstrap_data=data), cluster=replace(CLUSTER, **{"initialized": True} | cluster))
+    return decide(replace(s, now=NOW + (age - 3600) * SECOND, answers=Answers(complaint=complaint)))
+
+
+def removing(age, complaint, provider_id="", finalizers=()):
+    left = child(ChildRole.INFRASTRUCTURE, deleting=True)
+    left = replace(left, head=replace(left.head, finalizers=finalizers))
+    s = snapshot(DOWN, machine=machine(deleting=True, provider_id=provider_id), children=(left,))
+    return decide(replace(s, now=NOW + (age - 5) * SECOND, answers=Answers(complaint=complaint)))
+
+
+@pytest.mark.parametrize("plan_at", [starting, removing])
+def test_the_provider_is_asked_after_90_seconds_and_its_complaint_is_a_warning(plan_at):
+    assert (plan_at(89, None).ask, plan_at(90, None).ask) == (None, Question.COMPLAINT)
+    assert plan_at(89, None).wake is not None
+    [event] = plan_at(90, FAILED).events
+    assert event.warning
+    assert FAILED.text in event.message
+
+
+@pytest.mark.contract("B9.3")
+@pytest.mark.parametrize(
+    ("complaint", "changes", "stalled"),
+    [
+        (SILENT, {}, True),
+        (SILENT, {"data": "x"}, False),
+        (FAILED, {"data": "x"}, True),
+        (FAILED, {"initialized": False}, False),
+        (FAILED, {"paused": True}, False),
+    ],
+)
+def test_a_start_stalls_without_bootstrap_data_or_with_a_failure(complaint, changes, stalled):
+    plan = starting(90, complaint, **changes)
+    assert (plan.stalled, plan.reason == "ProvisioningStalled") == (stalled, stalled)
+
+
+@pytest.mark.contract("B9.5")
+@pytest.mark.parametrize(
+    ("age", "complaint", "provider_id", "stalled"),
+    [
+        (90, SILENT, "", True),
+        (90, FAILED, "x://1", True),
+        (899, SILENT, "x://1", False),
+        (900, SILENT, "x://1", True),
+        (900, Complaint(removing=True), "", False),
+    ],
+)
+def test_a_provider_has_more_time_to_remove_what_it_has_provisioned(age, complaint, provider_id, stalled):
+    plan = removing(age, complaint, provider_id)
+    assert (plan.stalled, plan.reason == "DeletionStalled") == (stalled, stalled)
+
+
+@pytest.mark.parametrize(
+    ("hostless", "finalizer", "advised"),
+    [(True, REMOTE_FINALIZER, True), (False, REMOTE_FINALIZER, False), (True, "b", False)],
+)
+def test_removing_a_finalizer_is_advised_only_for_a_remote_machine_without_a_host(hostless, finalizer, advised):
+    plan = removing(90, Complaint(hostless=hostless), finalizers=("a", finalizer))
+    assert ("/metadata/finalizers/1" in plan.message) is advised
