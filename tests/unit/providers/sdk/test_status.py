@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import math
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
 
-from fivespot.providers.sdk import Verdict
+from fivespot.providers.sdk import Override, Verdict, apply_overrides
 from fivespot.providers.sdk.status import (
     broken_status,
     decided_status,
     only_generations_differ,
     only_messages_differ,
+    override_patience,
     stored_active,
     stored_overridden,
     stored_since,
@@ -126,3 +128,22 @@ def test_an_override_shows_in_the_reason() -> None:
     assert stored_overridden(decided(verdict=Verdict(True, reason="Overridden")))
     assert not stored_overridden(decided())
     assert not stored_overridden({"conditions": "none"})
+
+
+@pytest.mark.parametrize(
+    ("stale", "waits"),
+    [({}, True), ({"observedGeneration": 2}, False), ({"conditions": []}, False), ({"overrides": None}, False)],
+)
+def test_only_an_override_that_is_fully_reported_waits_for_the_schedule(stale: dict[str, Any], waits: bool) -> None:
+    overrides = [Override("on", True, until="forever")]
+    outcome = apply_overrides(overrides, {}, None, lambda _: OPEN, NOW)
+    assert outcome.verdict is not None
+    status = decided_status({}, outcome.verdict, generation=3, now=NOW, records=outcome.records) | stale
+    assert math.isinf(override_patience(status, overrides, outcome, generation=3, now=NOW)) is waits
+
+
+@pytest.mark.parametrize(("starts", "waits"), [([60], True), ([-1], False), ([-60], True), ([-1, -60], True)])
+def test_a_new_override_waits_if_it_is_pending_or_may_be_over(starts: list[int], waits: bool) -> None:
+    overrides = [Override(f"on{start}", True, NOW + timedelta(seconds=start)) for start in starts]
+    outcome = apply_overrides(overrides, {}, None, lambda _: OPEN, NOW)
+    assert math.isinf(override_patience({}, overrides, outcome, generation=3, now=NOW)) is waits

@@ -241,3 +241,13 @@ async def test_changes_of_the_initial_state_say_so(server: Server) -> None:
         server.cut()
         await asyncio.sleep(600)
         assert [(change.key.name, change.initial) for change in late[4:]] == [("missed", False)]
+
+
+async def test_a_bad_object_is_logged_again_only_for_another_reason(server: Server) -> None:
+    async with make_cache(make_client(server)) as cache:
+        await cache.informer(WIDGETS).wait_synced()
+        for spec, records in ((DEEP, 1), (DEEP, 0), (NO_JSON, 1)):
+            with capture_logs() as logs:
+                server.put(WIDGETS, "bad", spec=spec)
+                await asyncio.sleep(120)
+            assert [entry.get("object") for entry in logs].count("ns/bad") == records

@@ -145,3 +145,44 @@ async def test_a_socket_that_the_loop_refuses_is_closed_and_the_reason_is_report
     with pytest.raises(ConnectError, match="no room"):
         await pool.open(route, PATIENCE)
     assert refuse.call_args.kwargs["sock"].fileno() == -1
+
+
+@pytest.mark.parametrize("end", ["close", "abort", "eof_received"])
+async def test_a_connection_is_not_reused_once_either_side_begins_to_end_it(end: str) -> None:
+    connection = connection_over(Mock())
+    before = connection.reusable
+    getattr(connection, end)()
+    assert (before, connection.reusable) == (True, False)
+
+
+@pytest.mark.virtual_time
+async def test_a_connection_is_idle_from_the_last_byte_of_a_response_that_was_read() -> None:
+    wire = Mock()
+    connection = connection_over(wire)
+    await asyncio.sleep(1)
+    connection.send(b"GET", None, Limits(5, 5, 10, size=2), head_only=False)
+    for part in (b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n", b"ab"):
+        await asyncio.sleep(4)
+        assert connection.silent_for == pytest.approx(4)
+        receive(connection, part)
+    await asyncio.sleep(60)
+    unread = connection.reusable
+    assert (await connection.read_response())[2] == b"ab"
+    assert (unread, connection.reusable, wire.abort.called) == (False, True, False)
+    idle = asyncio.get_running_loop().time() - connection.idle_since
+    assert (connection.response_time, idle) == pytest.approx((4, 60))
+
+
+@pytest.mark.virtual_time
+async def test_a_slow_reader_pauses_the_connection_and_does_not_lose_it() -> None:
+    wire = Mock()
+    connection = connection_over(wire)
+    connection.send(b"GET", None, Limits(5, 5, None), head_only=False)
+    for part in (OK, *[b"x" * 50_000] * 20):
+        receive(connection, part)
+    await asyncio.sleep(63)
+    assert len(await connection.read()) == 1_000_000
+    await asyncio.sleep(4)
+    assert [call[0] for call in wire.method_calls] == ["write", "pause_reading", "resume_reading"]
+    await asyncio.sleep(2)
+    assert wire.abort.called

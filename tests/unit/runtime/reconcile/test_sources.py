@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import random
 from typing import Any, Self
+from unittest.mock import Mock
 
 import pytest
 
 from fivespot.runtime.clock import SystemClock
 from fivespot.runtime.objects import Change, ChangeType, Key, KindAbsent, KindState, KindUnknown, Resource
 from fivespot.runtime.reconcile import Controller, KindSource
+from fivespot.runtime.reconcile.sources import InformerSource
 from unit.runtime.cache.fakes import WIDGETS, Server, make_cache, make_client
 
 from .fakes import WIDGET, FakeInformer, FakeKinds, Runs, kind_state, make_object
@@ -251,3 +253,15 @@ async def test_an_informer_that_is_released_under_its_controller_is_named_and_en
                 assert not world.task.done()
                 assert "was released; close its source first" in world.controller.not_ready_reason
                 assert world.controller.stale_reason(0) == ""
+
+
+def test_a_source_has_delivered_only_while_it_is_attached_and_synced() -> None:
+    informer, deliver, on_close = FakeInformer(make_object("a"), synced=False), Mock(), Mock()
+    source = InformerSource(informer, deliver, Mock(), on_close, gate=True)
+    seen = [(source.delivered, deliver.call_count)]
+    for step in (source.attach, informer.sync, source.attach, source.detach, source.attach, source.close):
+        step()
+        seen.append((source.delivered, deliver.call_count))
+    assert seen == [(False, 0), (False, 1), (True, 1), (True, 1), (False, 1), (True, 2), (False, 2)]
+    assert (informer.subscribers, informer.listeners, informer.released) == ([], [], False)
+    on_close.assert_called_once_with(source)
