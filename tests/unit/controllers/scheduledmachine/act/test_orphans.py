@@ -3,17 +3,24 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from fivespot.api import names
-from fivespot.runtime import Key, NotFoundError, Resource
+from fivespot.controllers.scheduledmachine.act.orphans import OrphanSearch
+from fivespot.controllers.scheduledmachine.timings import Timings
+from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND
+from fivespot.runtime import Key, KindAbsent, NotFoundError, Resource
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
 from simulation.fleet import add_machine
 from support.rig import Rig, one_machine
+from unit.controllers.scheduledmachine.act.scripted import BROKEN, Scripted
+from unit.controllers.scheduledmachine.build import INFRASTRUCTURE, NAME, NOW, at
+from unit.controllers.scheduledmachine.inputs import Cached, Read, obj, of
 
 pytestmark = pytest.mark.contract("B5.5")
 
@@ -155,3 +162,66 @@ async def test_a_machine_whose_scheduled_machine_is_gone_is_deleted(fivespot_clu
         deletions = rig.watch("delete", "machines")
         await asyncio.sleep(LONG)
         assert deletions.sent
+
+
+# One search ----------------------------------------------------------------------------------------------------------
+
+
+def orphan(*owners, **metadata):
+    usual = {
+        "labels": {names.LABEL_MACHINE: NAME, names.LABEL_CLUSTER: "prod"},
+        "annotations": {names.ANNOTATION_UID: GONE},
+        "creationTimestamp": at(seconds=Timings().orphan_age),
+        "ownerReferences": [{"apiVersion": "v1", "kind": "Owner", "name": NAME, "uid": uid} for uid in owners],
+    }
+    return obj(metadata=usual | metadata)
+
+
+async def search(found=None, answers=(), owners=None, kinds=(), namespaces=None, dry_run=False, **caches):
+    """Search with one infrastructure object that no cache has; return the number of deletions, and the client."""
+    client, inputs = Scripted({"list StandInMachine": [found or orphan()], **dict(answers)}), Cached(**caches)
+    inputs.read[INFRASTRUCTURE.group_kind].synced = False
+    inputs.kinds.update(kinds)
+    clock = SimpleNamespace(now=lambda: NOW)
+    orphans = OrphanSearch(client, clock, inputs, owners or Read(), Timings(), namespaces, dry_run=dry_run)
+    return await orphans.remove(), client
+
+
+@pytest.mark.parametrize(
+    ("given", "removed"),
+    [
+        ({}, 1),
+        ({"dry_run": True}, 0),
+        ({"found": orphan(creationTimestamp=at(seconds=Timings().orphan_age - 1))}, 0),
+        ({"found": orphan(deletionTimestamp=at())}, 0),
+        ({"found": orphan("m-1")}, 0),
+        ({"owners": Read(synced=False)}, 0),
+        ({"owners": Read(objects=(obj(uid=GONE),))}, 0),
+        ({"owners": Read(objects=(obj(metadata={"annotations": {names.ANNOTATION_PAUSED: ""}}),))}, 0),
+        ({"owners": Read(objects=(obj(),)), "answers": {"get ScheduledMachine": obj()}}, 1),
+        ({"answers": {"get ScheduledMachine": obj(uid=GONE)}}, 0),
+        ({"answers": {"get Machine": obj()}}, 0),
+        ({"cluster_cache": None}, 0),
+        ({"cluster_cache": Read(synced=False)}, 0),
+        ({"cluster_cache": Read(error_since=1.0)}, 0),
+        ({"cluster_cache": None, "kinds": {CLUSTER_KIND: KindAbsent(), MACHINE_KIND: KindAbsent()}}, 1),
+        ({"kinds": {MACHINE_KIND: of(MACHINES, served=())}}, 0),
+        ({"kinds": {INFRASTRUCTURE.group_kind: of(INFRASTRUCTURE, served=())}}, 0),
+        ({"kinds": {INFRASTRUCTURE.group_kind: of(INFRASTRUCTURE, namespaced=False)}}, 0),
+        ({"kinds": {INFRASTRUCTURE.group_kind: of(INFRASTRUCTURE, established=False)}}, 0),
+        ({"machine_cache": Read(objects=(orphan(GONE),))}, 2),
+        ({"machine_cache": Read(objects=(orphan(), orphan(GONE, "other")))}, 1),
+        ({"machine_cache": Read(objects=(orphan(GONE),)), "answers": {"list StandInMachine": BROKEN}}, 1),
+    ],
+)
+async def test_an_object_is_deleted_only_if_every_condition_is_known_to_hold(given, removed):
+    count, client = await search(**given)
+    assert count == sum(request.startswith("delete") for request in client.sent) == removed
+
+
+@pytest.mark.parametrize("namespace", [None, "team-a"])
+async def test_a_search_lists_only_uncached_kinds_in_its_namespaces_and_reads_no_specs(namespace):
+    _, client = await search(namespaces=namespace and (namespace,))
+    assert [request for request in client.sent if request.startswith("list")] == ["list StandInMachine"]
+    listed = client.last["list StandInMachine"]
+    assert (listed.namespace, listed.metadata_only, client.last["get Machine"].metadata_only) == (namespace, True, True)

@@ -7,19 +7,23 @@ from typing import Any
 
 import pytest
 
+from fivespot.contract import PROVIDER_CRD_NOT_INSTALLED, Unresolved
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.observe.record import Record
 from fivespot.controllers.scheduledmachine.observe.snapshot import Snapshot
 from fivespot.controllers.scheduledmachine.report.metrics import MachineMetrics
 from fivespot.lending.cluster_api import Known
-from fivespot.runtime import Metrics, Object, Records
+from fivespot.lending.controls import Want
+from fivespot.runtime import Key, Metrics, Object, Records
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     BLIND,
     DOWN,
     LOST,
+    NAME,
     NAMESPACE,
     NOW,
+    OTHER,
     UP,
     entries,
     machine,
@@ -203,3 +207,55 @@ def test_a_start_that_never_ends_is_not_timed_and_leaves_no_series(shown: Shown)
 def test_flips_are_exported_as_zero_before_the_first_one(shown: Shown) -> None:
     shown.metrics.evaluated(shown.record, snapshot(UP), decide(snapshot(UP)))
     assert f"spot_schedule_transitions_total{{{KIND}}} 0.0" in shown.registry.render().decode()
+
+
+UNARMED = ("ReclaimArmed", "False", "Why")
+NAMED = f'name="{NAME}",namespace="{NAMESPACE}"'
+
+
+@pytest.mark.parametrize(
+    ("protected", "plan", "shows", "series"),
+    [
+        (True, {}, UNARMED, f'machine_unprotected{{{NAMED},reason="Why"}}'),
+        (True, {}, ("UnsupportedFields", "True", "Why"), f'machine_unprotected{{{NAMED},reason="UnsupportedFields"}}'),
+        (True, {}, ("ReclaimArmed", "True", "Why"), None),
+        (False, {}, UNARMED, None),
+        (True, {"machine": None}, UNARMED, None),
+        (True, {"machine": machine(deleting=True)}, UNARMED, None),
+        (True, {}, ("Late", "True", "HandbackOverdue"), f'machine_late{{{NAMED},reason="HandbackOverdue"}}'),
+        (True, {}, ("Launchable", "False", "Why"), f'machines_not_launchable{{namespace="{NAMESPACE}",reason="Why"}}'),
+        (True, {}, ("Launchable", "Unknown", "Why"), None),
+        (True, {"want": Want.DISABLED}, ("Launchable", "False", "Why"), None),
+    ],
+)
+def test_the_leader_shows_a_machine_in_trouble_while_something_is_at_stake(shown, protected, plan, shows, series):
+    shown.record.spec = spec(protected=protected)
+    lent = replace(decide(snapshot(machine=ready_machine())), **plan)
+    shown.metrics.judged(shown.record, lent, {"conditions": entries(shows)})
+    assert shown.moved() == ({series: 1} if series else {})
+    shown.registry.leading = False
+    assert NAMESPACE not in shown.registry.render().decode()
+
+
+NOT_INSTALLED = Unresolved(PROVIDER_CRD_NOT_INSTALLED, "no such kind")
+
+
+@pytest.mark.parametrize(
+    ("resolution", "last", "kept"),
+    [(UP, True, False), (LOST, True, False), (LOST, False, True), (NOT_INSTALLED, False, False)],
+)
+def test_series_go_with_the_last_machine_of_a_namespace_or_of_an_unknown_kind(shown, resolution, last, kept):
+    shown.metrics.evaluated(shown.record, snapshot(resolution), decide(snapshot(resolution)))
+    shown.records.clear()
+    shown.metrics.dropped(Key(NAMESPACE, NAME), shown.record, last=last)
+    assert (KIND in shown.registry.render().decode()) is kept
+
+
+def test_the_series_of_an_unknown_kind_count_on_until_its_last_user_names_another(shown):
+    wrong, corrected = snapshot(NOT_INSTALLED), snapshot(spec=spec(schedule=OTHER))
+    second = shown.records.of(Object(b"{}", replace(wrong.head, name="web-2", uid="other")))
+    for record, s in ((shown.record, wrong), (shown.record, wrong), (second, wrong), (second, corrected)):
+        shown.metrics.evaluated(record, s, decide(s))
+    assert shown.moved()[f'spot_schedule_resolutions_total{{{KIND},result="unresolved"}}'] == 3
+    shown.metrics.evaluated(shown.record, corrected, decide(corrected))
+    assert KIND not in shown.registry.render().decode()

@@ -17,9 +17,10 @@ from fivespot.controllers.scheduledmachine.decide.run import Run, after_failure
 from fivespot.controllers.scheduledmachine.observe.record import Record
 from fivespot.controllers.scheduledmachine.observe.snapshot import Snapshot
 from fivespot.controllers.scheduledmachine.observe.stored_status import StoredStatus
-from fivespot.controllers.scheduledmachine.report.reporter import Reporter
+from fivespot.controllers.scheduledmachine.report.reporter import Reporter, sooner
 from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.controllers.scheduledmachine.timings import Timings
+from fivespot.lending.controls import Want
 from fivespot.runtime import ConflictError, Key, ManagerContext, Metrics, NotFoundError, Object, Records, Result
 from fivespot.runtime.errors import DeadlineError
 from fivespot.runtime.manager import PlanBook
@@ -35,6 +36,7 @@ from unit.controllers.scheduledmachine.build import (
     at,
     head,
     machine,
+    machine_ref,
     ready_machine,
     snapshot,
     stored_status,
@@ -294,3 +296,73 @@ async def test_a_quiet_plan_is_not_written() -> None:
     reports = Reports()
     await reports.write(UP_AND_READY, replace(decide(UP_AND_READY), quiet=True))
     assert not reports.server.patches
+
+
+# Endings -------------------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("planned", "limit", "due"), [(None, None, None), (5, None, 5), (None, 3, 3), (5, 3, 3), (5, 9, 5), (5, 0, 0)]
+)
+def test_a_limit_only_brings_the_next_run_forward(planned, limit, due):
+    assert sooner(Result(planned, "Active"), limit) == Result(due, "Active")
+
+
+async def test_a_run_that_found_its_object_gone_reports_nothing_and_looks_again():
+    reports = Reports()
+    result = await reports.write(UP_AND_READY, gone=True)
+    assert (reports.server.patches, reports.events, result.requeue_after) == ([], [], Timings().next_look)
+
+
+@pytest.mark.contract("B8.5")
+@pytest.mark.parametrize(("short_by", "recovered", "counted"), [(1, False, False), (0, False, True), (0, True, False)])
+async def test_a_conflict_is_a_failure_only_once_it_has_lasted_without_a_break(short_by, recovered, counted):
+    reports, conflict = Reports(), ConflictError(409, "Conflict", "changed", request="patch")
+    for _ in range(2):
+        with pytest.raises(ConflictError):
+            await reports.write(UP_AND_READY, error=conflict)
+        if recovered:
+            await reports.write(UP_AND_READY)
+        reports.now += Timings().conflict_limit - short_by
+    text = reports.registry.render()
+    assert (b'error_type="Conflict"} 1' in text, b'result="failure"} 1' in text) == (counted, counted)
+
+
+async def test_a_wait_is_looked_at_again_when_it_is_due_to_be_reported_and_then_at_leisure():
+    reports, waiting = Reports(), replace(decide(UP_AND_READY), quiet=True)
+    await reports.write(UP_AND_READY, waiting)
+    reports.now += Timings().unreadable_limit - 1
+    assert (await reports.write(UP_AND_READY, waiting)).requeue_after == 1
+    reports.now += 1
+    assert (await reports.write(UP_AND_READY, waiting)).requeue_after > 1
+
+
+@pytest.mark.contract("B5.5")
+@pytest.mark.parametrize(
+    ("begun", "plan", "dry_run", "cancelled"),
+    [
+        (at(), {}, False, True),
+        (at(), {}, True, False),
+        (None, {}, False, False),
+        (at(), {"machine": None}, False, False),
+        (at(), {"machine": machine(uid="m-2")}, False, False),
+        (at(), {"machine": machine(deleting=True)}, False, False),
+        (at(), {"shutdown_requested": NOW}, False, False),
+        (at(), {"want": Want.INACTIVE}, False, False),
+        (at(), {"quiet": True}, False, False),
+    ],
+)
+async def test_a_shutdown_is_remembered_as_cancelled_if_its_machine_is_wanted_again(begun, plan, dry_run, cancelled):
+    reports = Reports(dry_run=dry_run)
+    s = replace(UP_AND_READY, stored=stored_status(machineRef=machine_ref(), shutdownRequestedTime=begun))
+    await reports.write(s, replace(decide(UP_AND_READY), **plan))
+    assert reports.records.of(obj()).cancelled == (("m-1", reports.now) if cancelled else None)
+
+
+@pytest.mark.parametrize("dry_run", [False, True])
+async def test_a_plan_without_steps_is_shown_only_in_a_dry_run(dry_run):
+    reports = Reports(dry_run=dry_run)
+    await reports.write(snapshot(UP))
+    assert reports.plans.snapshot()
+    await reports.write(UP_AND_READY, replace(decide(UP_AND_READY), steps=()))
+    assert bool(reports.plans.snapshot()) is dry_run

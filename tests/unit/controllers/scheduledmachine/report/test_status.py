@@ -12,11 +12,13 @@ from fivespot.contract import Display, Resolution, Resolved, Unreadable, Unresol
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.run import after_failure, after_refusal
 from fivespot.controllers.scheduledmachine.decide.step_errors import RefusedStep
+from fivespot.controllers.scheduledmachine.observe.others import Others, TakenBack
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole
 from fivespot.controllers.scheduledmachine.report.differences import schedule_edited, schedule_text_only
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.lending.cluster_api import Known
+from fivespot.lending.servers import Server
 from fivespot.runtime import find_condition, merge_diff
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
@@ -358,3 +360,30 @@ def test_a_replacement_that_has_to_wait_does_not_forget_the_lost_infrastructure_
     waiting = replace(s, head=replace(s.head, annotations=annotations))
     assert decide(s).replacement == "Lost"
     assert decide(after(waiting, decide(waiting), head=s.head)).steps == decide(s).steps
+
+
+ACCESS, KILLED = spec(access=True), spec(kill_switch=True, server=Server("new"))
+NOTED = stored_status(kubeconfig={"name": "k"}, kataHash="h", lastNode="old", stoppedOn=Server("old").encode())
+BLOCKED = Others(TakenBack("taken back", by="web-2"))
+
+
+@pytest.mark.contract("B4.5")
+@pytest.mark.parametrize(
+    ("given", "shown"),
+    [
+        ({"stopped": "audit", "stop_lease": "ops/lease"}, {"stopLease": "ops/lease"}),
+        ({"stopped": "audit"}, {"stopLease": None}),
+        ({"stop_lease": "ops/lease"}, {"stopLease": None}),
+        ({"others": BLOCKED}, {"takenBackBy": "web-2", "blocksServer": None}),
+        ({"others": BLOCKED, "spec": KILLED}, {"takenBackBy": None, "stoppedOn": Server("new").encode()}),
+        ({"stored": NOTED, "spec": KILLED}, {"blocksServer": True, "stoppedOn": Server("old").encode()}),
+        ({"stored": NOTED}, {"kubeconfig": None, "kataHash": None, "lastNode": None, "stoppedOn": None}),
+        ({"stored": NOTED, "spec": ACCESS}, {"kubeconfig": {"name": "k"}, "kataHash": "h", "lastNode": "node-1"}),
+        ({"stored": NOTED, "spec": ACCESS, "machine": None}, {"lastNode": "old"}),
+        ({"machines_outage": "the watch is broken"}, {"ready": None, "providerID": "x://1"}),
+        ({"machine": machine()}, {"ready": False, "providerID": None, "nodeRef": None}),
+    ],
+)
+def test_an_optional_field_is_shown_exactly_while_it_applies(given, shown):
+    _, stored = judged(snapshot(**({"machine": ready_machine()} | given)))
+    assert {field: stored.get(field) for field in shown} == shown
