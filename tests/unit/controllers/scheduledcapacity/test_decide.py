@@ -1,43 +1,18 @@
 """The number that a ScheduledCapacity wants, and what keeps it from being written."""
 
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import pytest
 
-from fivespot.api import validate
 from fivespot.api.names import CapacityReason
-from fivespot.api.scheduledcapacity import ScheduledCapacitySpec
-from fivespot.contract import Resolved, Unreadable, Unresolved
-from fivespot.controllers.scheduledcapacity.decide import Snapshot, decide
+from fivespot.controllers.scheduledcapacity.decide import decide
 from fivespot.controllers.scheduledcapacity.target import Declarer, Target, Unusable
-from fivespot.runtime import Head
 from fivespot.runtime.objects import rfc3339
-from support.capacities import scaling
-
-NOW = datetime(2026, 3, 2, 19, tzinfo=UTC)
-UP, DOWN = Resolved(True), Resolved(False)
-MISSING, BLIND = Unresolved("ProviderNotFound", "no such schedule"), Unreadable("forbidden")
-WAS_UP = {"spotSchedule": {"active": True}, "writtenValue": 8}
-RANGES = {"activeRange": {"min": 3, "max": 12}, "inactiveRange": {"min": 0, "max": 1}}
+from unit.controllers.scheduledcapacity.build import BLIND, DOWN, MISSING, NOW, RANGES, UP, WAS_UP, pool, snapshot
 
 
-def pool(value, **more):
-    return Target(head=Head("default", "pool", "pool-1", version=1), value=value, **more)
-
-
-def plan(resolution, target, spec=None, stored=None, **more):
-    given = scaling(**{"capacity": {"activeValue": 8, "inactiveValue": 2}} | (spec or {}))["spec"]
-    return decide(
-        Snapshot(
-            now=NOW,
-            head=Head("default", "pool", "capacity-1", version=1, generation=4),
-            spec=validate(ScheduledCapacitySpec, given),
-            stored=stored or {},
-            resolution=resolution,
-            target=target,
-            **more,
-        )
-    )
+def plan(*given, **more):
+    return decide(snapshot(*given, **more))
 
 
 def outcome(*given, **more):
@@ -138,3 +113,24 @@ def test_declared_replicas_are_shared_only_where_that_is_safe():
 def test_an_owned_target_is_written_when_it_is_outdated_and_never_when_it_is_foreign():
     assert outcome(UP, pool(8, outdated=True)) == 8
     assert outcome(UP, Unusable(CapacityReason.TARGET_NOT_OWNED, "theirs")) == "TargetNotOwned"
+
+
+@pytest.mark.contract("E7")
+@pytest.mark.parametrize(
+    ("target", "lowered"),
+    [
+        (pool(0, range=("0", "1000")), True),
+        (pool(1), True),
+        (pool(0, range=("0", "0")), False),
+        (pool(0, range=("0", "many")), False),
+        (pool(5, outdated=True), False),
+    ],
+)
+def test_without_the_policies_no_range_grows_and_no_template_is_applied(target, lowered):
+    assert plan(DOWN, target, {"capacity": RANGES}, WAS_UP, unguarded="no policy").write is lowered
+
+
+@pytest.mark.contract("E2.1", "E7")
+@pytest.mark.parametrize("restriction", [{}, {"stopped": "stopped"}, {"unguarded": "no policy"}])
+def test_a_restored_target_is_adopted_unless_writes_are_restricted(restriction):
+    assert outcome(UP, pool(8, unmarked=True), stored=WAS_UP, **restriction) == (None if restriction else 8)

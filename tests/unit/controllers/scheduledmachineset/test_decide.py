@@ -1,51 +1,16 @@
 """The steps that a set takes for each state of its members."""
 
-import json
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import pytest
 
-from fivespot.api import Reason, names
+from fivespot.api import Reason
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim
-from fivespot.controllers.scheduledmachineset.decide import Action, Obstacle, Snapshot, Step, decide, is_over
+from fivespot.controllers.scheduledmachineset.decide import Action, Obstacle, Step, decide, is_over
 from fivespot.controllers.scheduledmachineset.events import about_edit, about_patch
-from fivespot.controllers.scheduledmachineset.hosts import read_set
-from fivespot.controllers.scheduledmachineset.member import Applied, Note, read_member
-from fivespot.controllers.scheduledmachineset.writes import creation
-from fivespot.runtime import Object
-from fivespot.runtime.objects import decode_head, replace
-from simulation.lab import hosts, template
-
-NOW = datetime(2026, 3, 2, 19, tzinfo=UTC)
-DISABLED = {"enabled": False}
-
-
-def wanted(listed="ab", shared=None, **spec):
-    entries = hosts(listed) if isinstance(listed, str) else listed
-    return read_set("lab", {"template": template(**shared or {}), "hosts": entries, **spec})
-
-
-def member(name, *, of=None, spec=None, annotations=None, gated=False, down=False, deleting=False, **record):
-    """A member as the set ``of`` created it, with what has happened since; ``record`` is what the set noted on it."""
-    body = creation(of or wanted(name), Step(Action.CREATE, name, gated=gated))
-    notes = body["metadata"]["annotations"]
-    applied = Applied(**json.loads(notes[names.ANNOTATION_SET_APPLIED]) | record)
-    notes |= {names.ANNOTATION_SET_APPLIED: applied.encode(), **(annotations or {})}
-    body["metadata"] |= {"namespace": "default", "uid": name, "resourceVersion": "4", "generation": 2}
-    body["metadata"] |= {"deletionTimestamp": "2026-03-02T18:00:00Z"} if deleting else {}
-    body["spec"] |= spec or {}
-    body["status"] = {"observedGeneration": 2, "phase": "Disabled" if down else "Active"}
-    raw = json.dumps(body).encode()
-    return read_member(Object(raw, decode_head(raw)))
-
-
-def leaving(name, **changes):
-    """A member that the set has disabled, because it is off the list."""
-    return member(name, **{"spec": DISABLED, "stops": ("enabled",), "removed": "host"} | changes)
-
-
-def snapshot(spec, *members, **more):
-    return Snapshot(spec=spec, members={each.name: each for each in members}, now=NOW, **more)
+from fivespot.controllers.scheduledmachineset.member import Note
+from fivespot.runtime.objects import replace
+from unit.controllers.scheduledmachineset.build import DISABLED, NOW, leaving, member, snapshot, wanted
 
 
 def steps(*given, **more):

@@ -134,6 +134,9 @@ async def test_the_list_is_followed_repaired_and_taken_back(rig):
         await asyncio.sleep(60)
         node = node_name(rig)
         assert rig.node()["metadata"]["labels"][agent.ARMED] == "enabled"
+        # The ConfigMap goes with its Node. To block the Node's deletion would take a right to its finalizers.
+        [owner] = rig.of(MAPS, agent.config_map_name(node), agent.NAMESPACE).get()["metadata"]["ownerReferences"]
+        assert (owner["name"], owner["controller"], owner["blockOwnerDeletion"]) == (node, False, False)
         assert rig.state(ARMED) == ("Unknown", "AwaitingAgent")
         await asyncio.sleep(300)
         assert rig.state(ARMED) == ("False", "AgentSilent")

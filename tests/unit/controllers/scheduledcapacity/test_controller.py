@@ -1,0 +1,46 @@
+"""What the controller of ScheduledCapacities reports, and when."""
+
+import asyncio
+
+import pytest
+
+from simulation.pools import TIDES, replicas_of, shown, world
+from support.capacities import scaling
+
+pytestmark = pytest.mark.virtual_time
+
+
+def series(running, name):
+    return [
+        line.removeprefix(name)
+        for line in running.manager.context.metrics.render().decode().splitlines()
+        if line.startswith(name)
+    ]
+
+
+@pytest.mark.contract("E9", "E12")
+async def test_a_capacity_has_a_series_while_it_is_late_and_while_it_has_no_verdict():
+    late, unresolved = "fivespot_capacity_late", "fivespot_scheduled_capacities_unresolved"
+    async with world(scaling(readyTimeout="65s")) as rig, rig.manager() as running:
+        await asyncio.sleep(63)
+        assert (replicas_of(rig), series(running, late), series(running, unresolved)) == (5, [], [])
+        await asyncio.sleep(4)
+        assert series(running, late) == ['{name="pool",namespace="default",reason="NotReadyInTime"} 1.0']
+        assert len(rig.events("NotReadyInTime")) == 1
+        rig.active(False)
+        await asyncio.sleep(1)
+        assert (replicas_of(rig), series(running, late)) == (0, [])
+        rig.of(TIDES, "tide").delete()
+        await asyncio.sleep(1)
+        assert series(running, unresolved) == ['{kind="Tide",namespace="default",reason="ProviderNotFound"} 1.0']
+
+
+@pytest.mark.contract("E4")
+async def test_the_younger_capacity_gets_the_target_as_soon_as_the_older_is_deleted():
+    async with world() as rig, rig.manager():
+        rig.api.create(scaling("another", target="pool", capacity={"activeValue": 7}))
+        await asyncio.sleep(2)
+        assert (replicas_of(rig), shown(rig.named("another"))) == (5, ("Error", "ScaledByAnother"))
+        rig.delete()
+        await asyncio.sleep(1)
+        assert replicas_of(rig) == 7
