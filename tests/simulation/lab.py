@@ -87,6 +87,16 @@ def members(rig):
     return {each["metadata"]["name"]: each for each in rig.probe.checker.objects(SCHEDULED_MACHINES)}
 
 
+def at(name, number, **more):
+    return {"name": name, "infrastructure": {"address": f"198.51.100.{number}", **more}}
+
+
+def lent(rig):
+    """The last number of each lent server's address, by the name of its machine."""
+    found = rig.probe.checker.objects(SIMULATED.machine)
+    return {each["metadata"]["name"]: int(each["spec"]["address"].rpartition(".")[2]) for each in found}
+
+
 def trouble(rig):
     return {note["name"]: note["reason"] for note in rig.status.get("trouble", ())}
 

@@ -16,12 +16,11 @@ from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.lending.bookings import new_reclaim
 from fivespot.runtime import Key, find_condition, merge_patch
 from fivespot.runtime.objects import Selector
-from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.faults import Fail, Latency, Reset, Rule
 from support.sweeps import first
 
-from .fleet import SCHEDULED_MACHINES, add_switch
-from .lab import GRACE, change, hosts, manifest, members, running_lab, set_of, template, trouble, warnings
+from .fleet import SCHEDULED_MACHINES
+from .lab import GRACE, at, change, hosts, lent, manifest, members, running_lab, set_of, template, trouble, warnings
 
 BLOCKS = {
     "kill switch": ({"killSwitch": True}, {"killSwitch": False}),
@@ -34,16 +33,6 @@ BLOCKS = {
 async def rig(fivespot_cluster):
     async with running_lab(fivespot_cluster) as running:
         yield running
-
-
-def at(name, number, **more):
-    return {"name": name, "infrastructure": {"address": f"198.51.100.{number}", **more}}
-
-
-def lent(rig):
-    """The last number of each lent server's address, by the name of its machine."""
-    found = rig.probe.checker.objects(SIMULATED.machine)
-    return {each["metadata"]["name"]: int(each["spec"]["address"].rpartition(".")[2]) for each in found}
 
 
 def status_of(rig, name):
@@ -164,50 +153,6 @@ async def test_the_kill_switch_of_the_template_does_not_linger_on_a_name_that_is
     rig.edit(template={"spec": {"killSwitch": False}})
     await asyncio.sleep(120)
     assert (lent(rig), trouble(rig)) == ({"new": 1}, {"old": "MemberKept"})
-
-
-@pytest.mark.contract("D9")
-async def test_a_stop_stays_with_its_server_when_the_names_are_swapped(rig):
-    rig.create(hosts=[at("a", 1), at("b", 2)])
-    await asyncio.sleep(120)
-    change(rig, "a", killSwitch=True)
-    rig.active(False)
-    await asyncio.sleep(300)
-    rig.edit(hosts=[at("a", 2), at("b", 1)])
-    await asyncio.sleep(10)
-    rig.active(True)
-    await asyncio.sleep(300)
-    assert (lent(rig), trouble(rig)) == ({}, {"a": "MemberKept", "b": "ServerTakenBack"})
-    change(rig, "a", killSwitch=False)
-    await asyncio.sleep(120)
-    assert (lent(rig), trouble(rig)) == ({"a": 2, "b": 1}, {})
-
-
-@pytest.mark.contract("D9.1")
-async def test_a_booked_host_with_a_new_address_follows_the_set_in_all_but_its_server(rig):
-    rig.create(hosts=[at("a", 1) | {"owners": {"users": ["ana"]}}])
-    await asyncio.sleep(120)
-    booking = new_reclaim("ana", rig.cluster.clock.now(), start=rig.cluster.clock.now() + timedelta(days=3))
-    change(rig, "a", annotations={booking.key: booking.encode()})
-    rig.edit(hosts=[at("a", 2) | {"owners": {"users": ["bo"]}}])
-    await asyncio.sleep(10)
-    await add_switch(rig.system, "closed", enabled=False)
-    opened = members(rig)["a"]["spec"]["schedule"]
-    rig.edit(template={"spec": {"schedule": {"name": "closed"}}})
-    await asyncio.sleep(300)
-    assert lent(rig) == {}
-
-    for stopped in (True, False):
-        rig.edit(template={"spec": {"killSwitch": stopped, "enabled": not stopped, "schedule": opened}})
-        await asyncio.sleep(60)
-        spec = members(rig)["a"]["spec"]
-        assert (spec["killSwitch"], spec["enabled"], spec["owners"]) == (stopped, not stopped, {"users": ["ana"]})
-    assert (lent(rig), trouble(rig)) == ({}, {"a": "MemberKept"})
-
-    change(rig, "a", annotations={booking.key: None})
-    await asyncio.sleep(120)
-    assert (lent(rig), trouble(rig), members(rig)["a"]["spec"]["owners"]) == ({"a": 2}, {}, {"users": ["bo"]})
-    assert not warnings(rig, "EditsReplaced")
 
 
 @pytest.mark.contract("D5.1", "D6")

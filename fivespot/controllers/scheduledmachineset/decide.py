@@ -123,7 +123,8 @@ def decide(snapshot: Snapshot) -> Plan:
         if due > snapshot.monotonic
     }
     blocked = {name for action, name in waits if action in (Action.CREATE, Action.TURN)}
-    free = turns(snapshot.spec, snapshot.members, blocked.union(snapshot.awaited), snapshot.now)
+    moving = {name for name, member in snapshot.members.items() if _has_to_move(snapshot, member)}
+    free = turns(snapshot.spec, snapshot.members, blocked.union(snapshot.awaited, moving), snapshot.now) - moving
     unlisted = [
         member for member in snapshot.members.values() if not snapshot.lists(member) and not member.obj.head.deleting
     ]
@@ -156,7 +157,12 @@ def is_kept(snapshot: Snapshot, member: Member) -> bool:
 
 def is_pinned(snapshot: Snapshot, member: Member) -> bool:
     """D9: whether a listed member keeps its server, because the host's entry would move its stop to another."""
-    return snapshot.lists(member) and _moves(snapshot.hosts[member.name], member) and member.claimed(snapshot.now)
+    return _has_to_move(snapshot, member) and member.claimed(snapshot.now)
+
+
+def awaits_move(snapshot: Snapshot, member: Member) -> bool:
+    """Whether a member's gate should say that it waits to move: from when it is pinned until it has moved."""
+    return _has_to_move(snapshot, member) and (member.awaits_move or member.claimed(snapshot.now))
 
 
 def host_for(snapshot: Snapshot, member: Member) -> Host:
@@ -169,6 +175,12 @@ def is_over(snapshot: Snapshot, plan: Plan) -> bool:
     """Whether a set that is being deleted has nothing left to wait for."""
     left = (member for member in snapshot.members.values() if not member.obj.head.deleting)
     return snapshot.deleting and not plan.needed and all(member.down for member in left)
+
+
+def _has_to_move(snapshot: Snapshot, member: Member) -> bool:
+    """Whether a member gets no turn before its update, because it would start on its old server."""
+    moves = snapshot.lists(member) and _moves(snapshot.hosts[member.name], member)
+    return moves and (member.gated or member.claimed(snapshot.now))
 
 
 def _moves(host: Host, member: Member) -> bool:
@@ -193,10 +205,7 @@ def _listed(snapshot: Snapshot, host: Host, *, free: bool) -> Iterator[Step]:
         return
     if missing := snapshot.spec.stops - member.stops:
         yield Step(Action.STOP, host.name, missing)
-    pinned = is_pinned(snapshot, member)
-    # The gate keeps it from starting on its old server between the end of its stop and the update.
-    free = free and not pinned and not (member.gated and _moves(host, member))
-    if member.gated == free or member.awaits_move != pinned:
+    if member.gated == free or member.awaits_move != awaits_move(snapshot, member):
         yield Step(Action.TURN if free else Action.GATE, host.name)
     applied, revision = member.applied, host_for(snapshot, member).revision
     current = (applied.revision, member.admission) == (revision, snapshot.spec.admission) and not applied.removed

@@ -277,7 +277,7 @@ class SetReconciler:
         """Take one step, and return the event that it is worth."""
         key = Key(namespace, step.name)
         if step.action is Action.CREATE:
-            return await self._create(key, snapshot.spec, step)
+            return await self._create(key, snapshot, step)
         member = snapshot.members[step.name]
         head = member.obj.head
         if step.action is Action.DELETE:
@@ -288,7 +288,8 @@ class SetReconciler:
         await self._patch(member, writes.patch(snapshot, step, member))
         return events.about_patch(snapshot, step)
 
-    async def _create(self, key: Key, spec: SetSpec, step: Step) -> EventNote | None:
+    async def _create(self, key: Key, snapshot: Snapshot, step: Step) -> EventNote | None:
+        spec = snapshot.spec
         # With adoption the read comes first: a quota that is used up refuses a creation before its name is looked at.
         found = await self._find(key) if spec.adopt else None
         if found is None:
@@ -300,7 +301,7 @@ class SetReconciler:
             return None  # The cache is behind.
         if problem := writes.why_not_adopted(spec, found):
             raise _HostError(Reason.MEMBER_NAME_TAKEN, step.name, problem)
-        await self._patch(found, writes.adoption(spec, step, found))
+        await self._patch(found, writes.adoption(snapshot, step, found))
         return events.ADOPTED
 
     async def _patch(self, member: Member, change: dict[str, Any]) -> None:

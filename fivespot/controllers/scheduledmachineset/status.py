@@ -143,7 +143,7 @@ def _remarks(snapshot: Snapshot, listed: list[tuple[Host, Member]], kept: list[M
     for member in sorted(kept, key=lambda member: member.name):
         state = "belongs to another Cluster" if member.name in snapshot.hosts else "is off the list"
         if member.claimed(snapshot.now):
-            why = "its reclaim, booking or kill switch protects the server under every name; it goes when that ends"
+            why = "its reclaim, booking or kill switch protects the server under every name for as long as it lasts"
         else:
             delete = f"kubectl delete sm {member.name} -n {member.obj.head.namespace}"
             why = f"somebody disabled or held it; to forget that: {delete}"

@@ -8,7 +8,7 @@ from typing import Any
 from fivespot.api import names
 from fivespot.runtime.objects import merge_diff, replace
 
-from .decide import Action, Snapshot, Step, ends_kill_switch, host_for, is_pinned
+from .decide import Action, Snapshot, Step, awaits_move, ends_kill_switch, host_for
 from .hosts import STOPS, Host, SetSpec, expand, may_set, without_stops
 from .member import Applied, Member
 
@@ -38,9 +38,10 @@ def why_not_adopted(spec: SetSpec, found: Member) -> str:
     return "" if spec.adopt else "exists already; set spec.adopt to true to take it over, or rename the host"
 
 
-def adoption(spec: SetSpec, step: Step, found: Member) -> dict[str, Any]:
+def adoption(snapshot: Snapshot, step: Step, found: Member) -> dict[str, Any]:
     """Return the patch that makes a ScheduledMachine a member. Its stops stay its own."""
-    change = _update(spec, spec.hosts[found.name], replace(found, applied=Applied()))
+    member = replace(found, applied=Applied())
+    change = _update(snapshot.spec, host_for(snapshot, member), member)
     change["metadata"]["annotations"][names.ANNOTATION_AWAIT_TURN] = "" if step.gated else None
     return change
 
@@ -55,7 +56,7 @@ def patch(snapshot: Snapshot, step: Step, member: Member) -> dict[str, Any]:
             spec = {field: STOPS[field] for field in step.stops} | _taking_back(ended)
             return {"metadata": {"annotations": {names.ANNOTATION_SET_APPLIED: applied.encode()}}, "spec": spec}
         case Action.GATE | Action.TURN:
-            cause = names.AWAITS_MOVE if is_pinned(snapshot, member) else ""
+            cause = names.AWAITS_MOVE if awaits_move(snapshot, member) else ""
             value = cause if step.action is Action.GATE else None
             return {"metadata": {"annotations": {names.ANNOTATION_AWAIT_TURN: value}}}
         case Action.RELEASE:
