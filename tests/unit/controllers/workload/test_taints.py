@@ -7,11 +7,14 @@ from unittest.mock import patch
 import pytest
 
 from fivespot.api import names
+from fivespot.controllers.workload.nodes import TAINTS_FROM_MACHINE
+from fivespot.controllers.workload.taints import plan_taints
 from fivespot.runtime.client.dry_run import DryRunTransport
 from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.faults import Fail
 from support.rig import KEY
 from support.workload import put_secret, workload_rig
+from unit.controllers.scheduledmachine.build import head
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("F6")]
 
@@ -148,3 +151,19 @@ async def test_a_condition_that_cannot_be_written_is_reported_by_an_event(rig):
         put_secret(rig, "prod-kubeconfig", "no kubeconfig")
         await asyncio.sleep(60)
         assert any("the status cannot be written" in event["note"] for event in rig.events("ReconcileFailed"))
+
+
+@pytest.mark.parametrize(
+    ("wanted", "present", "annotations", "patched"),
+    [
+        ([GPU | {"value": ""}], [], {}, [GPU]),
+        ([GPU | {"value": ""}], [GPU | {"timeAdded": FOREIGN["timeAdded"]}], {}, None),
+        ([], [GPU], {names.ANNOTATION_APPLIED_TAINTS: "[]"}, None),
+        ([GPU], [], {TAINTS_FROM_MACHINE: "example.com/gpu:NoExecute"}, None),
+        ([], [], {}, []),
+    ],
+)
+async def test_a_node_is_patched_only_if_our_taints_or_their_record_change(wanted, present, annotations, patched):
+    machine = head(annotations={names.ANNOTATION_TAINTS: json.dumps([GPU])})
+    plan = plan_taints(wanted, present, head(annotations=annotations), machine)
+    assert (plan.patch and plan.patch["spec"]["taints"], plan.conflicts) == (patched, [])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from typing import Any, cast
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
@@ -13,7 +14,16 @@ from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Ques
 from fivespot.runtime import NotFoundError, Object, Resource
 from fivespot.runtime.errors import NotServedError
 from fivespot.runtime.objects import KindState, replace
-from unit.controllers.scheduledmachine.build import NAME, NAMESPACE, UID, UP, machine_ref, snapshot, stored_status
+from unit.controllers.scheduledmachine.build import (
+    NAME,
+    NAMESPACE,
+    UID,
+    UP,
+    machine,
+    machine_ref,
+    snapshot,
+    stored_status,
+)
 
 MACHINES = Resource("cluster.x-k8s.io", "v1beta2", "machines", "Machine")
 OLD = KindState(
@@ -86,3 +96,27 @@ async def test_a_kind_that_cannot_hold_children_is_not_searched(change: dict[str
     answer = await lookup(WithUnusableKind(left=1)).answer(Question.LEFTOVERS, snapshot(UP), MACHINES)
     assert isinstance(answer, Answers)
     assert not answer.found
+
+
+@pytest.mark.parametrize(
+    ("before", "answer", "effect"),
+    [
+        (None, machine(), True),
+        (None, machine(ours=False), False),
+        (None, NotFoundError(404, "NotFound", "", request="get"), False),
+        (machine(), NotFoundError(404, "NotFound", "", request="get"), True),
+        (machine(), machine(deleting=True), True),
+        (machine(), machine(uid="m-2"), True),
+        (machine(), machine(), False),
+        (machine(), NotServedError(404, "", "", request="get"), None),
+    ],
+)
+async def test_the_server_tells_whether_a_write_took_effect(before: Any, answer: Any, effect: bool | None) -> None:
+    server = lookup(Mock(get=AsyncMock(side_effect=[answer])))
+    assert await server.took_effect(snapshot(machine=before), MACHINES) is effect
+
+
+@pytest.mark.parametrize(("ours", "machines"), [(True, MACHINES), (False, None)])
+async def test_nothing_is_gone_beside_a_new_machine_or_an_unserved_kind(ours: bool, machines: Resource | None) -> None:
+    server = lookup(Mock(get=AsyncMock(return_value=machine(ours=ours))))
+    assert isinstance(await server.answer(Question.MACHINE_GONE, snapshot(), machines), Unanswered)

@@ -1,0 +1,41 @@
+"""The first booking of a server, for a reader of one ScheduledMachine."""
+
+from datetime import timedelta
+
+import pytest
+
+from fivespot.contract.reclaim import Reclaim
+from fivespot.controllers.scheduledmachine.observe.booking import Booking, reported_booking
+from unit.controllers.scheduledmachine.build import NOW, at
+
+HOUR = timedelta(hours=1)
+OWN = Reclaim(name="a", start=NOW + 2 * HOUR)
+THEIRS = {"bookedOn": "twin", "bookedFrom": at(hours=-1), "bookedUntil": None}
+
+
+@pytest.mark.parametrize(
+    ("change", "on"),
+    [
+        ({}, "twin"),
+        ({"bookedUntil": at(seconds=-1)}, "twin"),
+        ({"bookedUntil": at()}, ""),
+        ({"bookedFrom": at(hours=-2)}, ""),
+        ({"bookedFrom": "soon"}, ""),
+        ({"bookedOn": 7}, ""),
+    ],
+)
+def test_the_booking_of_another_name_counts_if_it_is_earlier_and_not_over(change, on):
+    found = reported_booking({OWN.key: OWN.encode()}, THEIRS | change, NOW)
+    assert (found.on, found.start) == (on, NOW + HOUR if on else OWN.start)
+
+
+@pytest.mark.parametrize("until", [None, at(hours=-3)])
+def test_the_booking_of_another_name_survives_status(until):
+    status = THEIRS | {"bookedUntil": until}
+    found = reported_booking({}, status, NOW)
+    assert found.to_status() == status
+    assert all(fact in str(found) for fact in status.values() if fact)
+
+
+def test_an_own_booking_ends_with_its_annotation_whatever_status_says():
+    assert reported_booking({}, Booking(NOW, None, "").to_status(), NOW) is None

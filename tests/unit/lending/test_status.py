@@ -1,0 +1,60 @@
+"""A status that anybody may have written: what has the wrong type is absent."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from fivespot.lending.status import Status, read_instant
+
+POOL = {"kind": "Pool", "name": "gpu"}
+
+
+@pytest.mark.parametrize(
+    ("field", "status", "expected"),
+    [
+        ("raw", ["Active"], {}),
+        ("phase", {"phase": 3}, ""),
+        ("node", {"nodeRef": "n"}, ""),
+        ("node", {"nodeRef": {"name": "n"}}, "n"),
+        ("observed_generation", {"observedGeneration": 0}, 0),
+        ("observed_generation", {"observedGeneration": True}, None),
+        ("observed_generation", {"observedGeneration": "1"}, None),
+        ("in_schedule", {"inSchedule": False, "spotSchedule": {"active": True}}, False),
+        ("in_schedule", {"spotSchedule": {"active": True}}, True),
+        ("in_schedule", {"inSchedule": "true"}, None),
+        ("ready", {"ready": True}, True),
+        ("ready", {"ready": 1}, False),
+        ("has_objects", {}, False),
+        *(("has_objects", {ref: POOL}, True) for ref in ("machineRef", "bootstrapRef", "infrastructureRef")),
+        ("target", {"targetRef": POOL}, None),
+        ("target", {"targetRef": POOL | {"uid": "u"}, "readyReplicas": 2}, ("Pool", "gpu", None, 2)),
+        ("counts", {"ready": 1}, None),
+        ("counts", {"hosts": 3, "wanted": 2, "ready": True}, (3, 2, 0, 0)),
+        ("trouble", {"trouble": "much"}, []),
+        ("trouble", {"trouble": [{"name": "a", "reason": 1}]}, [("a", "", "")]),
+        ("refusal", {}, None),
+        ("refusal", {"refusal": {"verb": "create"}}, ("", "create", "")),
+    ],
+)
+def test_a_field_is_read_only_if_it_has_its_type(field, status, expected):
+    assert getattr(Status(status), field) == expected
+
+
+def test_the_first_well_formed_condition_of_a_type_counts():
+    ready = {"type": "Ready", "status": "False", "reason": 7}
+    [found] = Status({"conditions": ["Ready", {"type": 1}, ready, ready | {"status": "True"}]}).conditions
+    assert (found.type, found.is_true, found.is_false, found.reason) == ("Ready", False, True, "")
+
+
+def test_an_absent_condition_is_neither_true_nor_false():
+    found = Status({}).condition("Ready")
+    assert not any([found, found.is_true, found.is_false, found.message, found.since])
+
+
+@pytest.mark.parametrize("value", [None, 7, "soon", "0001-06-01T00:00:00Z", "9999-06-01T00:00:00Z"])
+def test_what_leaves_no_room_for_arithmetic_is_no_instant(value):
+    assert read_instant(value) is None
+
+
+def test_an_instant_may_have_any_offset():
+    assert read_instant("2027-01-01T01:00:00+01:00") == datetime(2027, 1, 1, tzinfo=UTC)
