@@ -1,4 +1,4 @@
-"""Condition Launchable, and the kinds of real providers, on the whole system in virtual time."""
+"""Condition Launchable, the times of its dry runs, and the kinds of real providers."""
 
 from __future__ import annotations
 
@@ -8,9 +8,19 @@ from datetime import timedelta
 
 import pytest
 
+from fivespot.api import Phase, Reason
+from fivespot.contract import Resolved
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded
-from fivespot.runtime import Key, merge_patch
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.launchable import check_due, launch_inputs, launchable, shown_check
+from fivespot.controllers.scheduledmachine.observe.others import Others
+from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole
+from fivespot.controllers.scheduledmachine.observe.stored_status import LaunchCheck
+from fivespot.lending.cluster_api import Known
+from fivespot.lending.controls import Want
+from fivespot.runtime import Condition, Key, merge_patch
 from fivespot.runtime.clock import LoopClock
+from fivespot.runtime.objects import replace
 from fivespot.testing.clusterapi import SIMULATED, KindFamily
 from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.faults import Fail, HalfOpen, Rule
@@ -20,6 +30,22 @@ from fivespot.views.explanation.judge import judge
 from fivespot.views.rows import lending_row
 from simulation.fleet import SCHEDULED_MACHINES, add_machine, add_schedule, add_switch
 from support.rig import KEY, in_memory, one_machine
+from unit.controllers.scheduledmachine.build import (
+    CLUSTER,
+    DOWN,
+    NO_CAPI,
+    NOW,
+    OLD_INFRASTRUCTURE,
+    UNKNOWN_CAPI,
+    UNKNOWN_CLUSTER,
+    at,
+    child,
+    head,
+    machine,
+    snapshot,
+    spec,
+)
+from unit.controllers.scheduledmachine.decide.deadlines import minute
 
 KUBEADM = KindFamily(bootstrap_kind="KubeadmConfig", prunes=True)
 TAINTS = [{"key": "example.com/lent", "value": "yes", "effect": "NoSchedule"}, {"key": "b", "effect": "NoExecute"}]
@@ -56,12 +82,12 @@ def dry_runs(passing):
 )
 async def test_a_mistake_shows_while_the_schedule_is_closed(fivespot_cluster, spec, reason):
     async with one_machine(fivespot_cluster, on=False, **spec) as rig:
-        launchable, client = rig.condition("Launchable"), rig.client
-        assert (launchable["status"], launchable["reason"]) == ("False", reason)
+        shown, client = rig.condition("Launchable"), rig.client
+        assert (shown["status"], shown["reason"]) == ("False", reason)
         assert rig.condition("Ready")["status"] == "True"
         assert [event["type"] for event in rig.events("NotLaunchable")] == ["Warning"]
         explanation = explain(await judge(client, rig.cluster.clock, KEY))
-        assert launchable["message"] in explanation.headline
+        assert shown["message"] in explanation.headline
         assert explanation.remedies
         assert lending_row(await client.get(SCHEDULED_MACHINES, KEY)).obstacle
         series = f'fivespot_machines_not_launchable{{namespace="default",reason="{reason}"}} 1'
@@ -72,8 +98,8 @@ async def test_a_mistake_shows_while_the_schedule_is_closed(fivespot_cluster, sp
 async def test_an_unknown_field_is_named_and_the_machine_still_starts(fivespot_cluster):
     spec = {"machineTemplate": {"version": "v1.34.4"}, **infrastructure(preStartCommands=["x"])}
     async with with_kubeadm(fivespot_cluster, on=True, **spec) as rig:
-        launchable = rig.condition("Launchable")
-        assert (launchable["reason"], rig.status["ready"]) == ("UnknownFields", True)
+        shown = rig.condition("Launchable")
+        assert (shown["reason"], rig.status["ready"]) == ("UnknownFields", True)
         assert "spec.preStartCommands" in rig.events("NotLaunchable")[0]["note"]
         rig.edit(infrastructureSpec={"spec": {"preStartCommands": None}})
         await asyncio.sleep(1)
@@ -167,3 +193,70 @@ def test_taints_are_registered_beside_those_of_the_template_and_none_twice():
     k0s = registered("K0sWorkerConfig", {"args": ["--taints=b:NoExecute"]})
     assert k0s == {"args": ["--taints=b:NoExecute", "--taints=example.com/lent=yes:NoSchedule"]}
     assert registered("OtherConfig", {}) == {}
+
+
+CLOSED = decide(snapshot(DOWN))
+REFUSED = replace(CLOSED, want=Want.ACTIVE, phase=Phase.ERROR, reason=Reason.MACHINE_CREATION_FAILED)
+
+
+def checked(status="True"):
+    return LaunchCheck(launch_inputs(snapshot()), Condition("Launchable", status, "Checked"))
+
+
+@pytest.mark.parametrize(
+    ("changes", "reason"),
+    [
+        ({"capi": UNKNOWN_CAPI}, None),
+        ({"cluster": UNKNOWN_CLUSTER}, None),
+        ({"machine_known": Known.UNKNOWN}, None),
+        ({"children_known": Known.UNKNOWN}, None),
+        ({"children_known": Known.UNKNOWN, "children_error": True}, "KindUnusable"),
+        ({"capi": NO_CAPI, "cluster": UNKNOWN_CLUSTER}, "KindUnusable"),
+        ({"spec": spec(bootstrap=None), "cluster": UNKNOWN_CLUSTER}, Reason.REFERENCES_INVALID),
+        ({"spec": spec(infrastructure=None)}, Reason.REFERENCES_INVALID),
+        ({"spec": spec(kata_pending="no source")}, Reason.KATA_PENDING),
+        ({"machine": machine(ours=False)}, "NameTaken"),
+        ({"children": (child(ChildRole.BOOTSTRAP, ours=False),)}, "NameTaken"),
+        ({"children": (child(ChildRole.INFRASTRUCTURE, ours=False, resource=OLD_INFRASTRUCTURE),)}, "Checked"),
+        ({"others": Others(running="db"), "machine": machine()}, "ServerShared"),
+        ({"others": Others(running="db"), "machine": machine(deleting=True)}, "Checked"),
+        ({"others": Others(running="db")}, "Checked"),
+        ({"machine": machine()}, "Checked"),
+    ],
+)
+def test_dry_runs_are_sent_and_shown_only_where_the_caches_show_no_obstacle(changes, reason):
+    s = snapshot(DOWN, launch_check=checked(), **changes)
+    assert getattr(launchable(s, CLOSED), "reason", None) == reason
+    found = shown_check(s, CLOSED), check_due(snapshot(DOWN, **changes), CLOSED, NOW)
+    assert found == ((checked(), NOW) if reason == "Checked" else (None, None))
+
+
+@pytest.mark.parametrize("changes", [{}, {"want": Want.INACTIVE}, {"phase": Phase.PENDING}, {"reason": "Other"}])
+def test_only_a_refused_creation_takes_the_place_of_the_dry_runs(changes):
+    s, plan = snapshot(launch_check=checked("False")), replace(REFUSED, **changes)
+    found = launchable(s, plan).reason, shown_check(s, plan), check_due(s, plan, NOW)
+    assert found == (("Checked", checked("False"), minute(10)) if changes else (REFUSED.reason, None, None))
+
+
+@pytest.mark.parametrize(
+    "changes", [{"head": head(deleted=at(seconds=1))}, {"cluster": replace(CLUSTER, paused=True)}, {"stopped": "audit"}]
+)
+def test_a_deleted_paused_or_stopped_machine_is_not_checked(changes):
+    assert check_due(snapshot(DOWN, **changes), CLOSED, NOW) is None
+
+
+@pytest.mark.parametrize(
+    ("status", "want", "opens", "last", "due"),
+    [
+        ("True", Want.INACTIVE, 61, 0, minute(1)),
+        ("True", Want.INACTIVE, 60, 0, None),
+        ("True", Want.DISABLED, 61, 0, None),
+        ("True", Want.INACTIVE, 1.5, -90, minute(-58.5)),
+        ("True", Want.INACTIVE, 1, -90, None),
+        ("False", Want.INACTIVE, 61, 0, minute(1)),
+        ("Unknown", Want.INACTIVE, 90, -2, minute(8)),
+    ],
+)
+def test_the_next_check_is_the_retry_or_an_hour_ahead_of_the_opening(status, want, opens, last, due):
+    s = snapshot(Resolved(False, until=minute(opens)), launch_check=checked(status))
+    assert check_due(s, replace(CLOSED, want=want), minute(last)) == due

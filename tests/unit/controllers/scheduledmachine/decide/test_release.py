@@ -1,19 +1,39 @@
-"""Objects that their provider does not release, or never provisions, on the whole system in virtual time."""
+"""Objects that their provider does not release, or never provisions."""
 
 from __future__ import annotations
 
 import asyncio
+from datetime import timedelta
 
 import pytest
 
 from fivespot.api import names
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.plan import CreateReleasingMachine, DeleteChildren, DeleteMachine
+from fivespot.controllers.scheduledmachine.decide.release import name_bootstrap_data, releasing, with_release
+from fivespot.controllers.scheduledmachine.observe.others import Others
+from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, CreationDelay, TemplateState
+from fivespot.lending.cluster_api import Known
 from fivespot.runtime import Resource, merge_patch
+from fivespot.runtime.objects import replace
 from fivespot.testing.clusterapi import SIMULATED, SIMULATED_REMOTE
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
 from fivespot.testing.system import EmbeddedSystem
 from simulation.fleet import add_machine, add_switch
 from support.rig import KEY, in_memory, is_deleting, one_machine, uid
+from unit.controllers.scheduledmachine.build import (
+    CLUSTER,
+    DOWN,
+    NO_CLUSTER,
+    NOW,
+    child,
+    machine,
+    refusal,
+    snapshot,
+    spec,
+)
+from unit.controllers.scheduledmachine.decide.deadlines import minute
 
 SECRETS = Resource("", "v1", "secrets", "Secret")
 AT_ONCE = {"gracefulShutdownTimeout": "0s"}
@@ -207,3 +227,92 @@ async def test_an_edited_drain_timeout_reaches_the_machine_before_its_deletion(f
         excluded = "machine.cluster.x-k8s.io/exclude-node-draining" in seen[0]["metadata"]["annotations"]
         assert (0 if excluded else seen[0]["spec"]["deletion"]["nodeDrainTimeoutSeconds"]) == after
         assert (f"{after} s" if after else "without drain") in rig.status["message"]
+
+
+STUCK = child(ChildRole.INFRASTRUCTURE, deleting=True)
+IDLE = replace(decide(snapshot(DOWN)), wake=None, recheck=False)
+DUE = NOW + timedelta(seconds=5)
+"""Ten seconds after the deletion of STUCK (B9.2)."""
+
+
+def release(plan=IDLE, **changes):
+    return with_release(snapshot(DOWN, **({"children": (STUCK,), "now": DUE} | changes)), plan)
+
+
+def held(view):
+    return replace(view, head=replace(view.head, finalizers=("example.com/hold",)))
+
+
+@pytest.mark.parametrize(
+    ("changes", "with_bootstrap"),
+    [
+        ({}, True),
+        ({"templates": TemplateState(Known.NO)}, False),
+        ({"children": (STUCK, child(ChildRole.BOOTSTRAP, ours=False))}, False),
+    ],
+)
+def test_a_releasing_machine_refers_to_no_unknown_kind_or_foreign_object(changes, with_bootstrap):
+    plan = release(**changes)
+    assert (plan.steps, plan.wake) == ((CreateReleasingMachine(STUCK, with_bootstrap),), DUE + timedelta(seconds=10))
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"children": (child(ChildRole.INFRASTRUCTURE), child(ChildRole.BOOTSTRAP, deleting=True))},
+        {"machine": machine(ours=False)},
+        {"cluster": replace(CLUSTER, paused=True)},
+        {"cluster": NO_CLUSTER},
+        {"stopped": "audit"},
+        {"spec": spec(problems=("wrong",))},
+    ],
+)
+def test_no_releasing_machine_is_created_without_need_or_against_an_obstacle(changes):
+    assert release(**changes) == IDLE
+
+
+@pytest.mark.parametrize(
+    ("changes", "wake", "recheck"),
+    [
+        ({"now": NOW}, DUE, False),
+        ({"others": Others(has_machine=True)}, None, True),
+        ({"creation_delay": CreationDelay("Limit", "", minute(1))}, minute(1), True),
+    ],
+)
+def test_a_release_that_has_to_wait_is_looked_at_again(changes, wake, recheck):
+    plan = release(**changes)
+    assert (plan.steps, plan.wake, plan.recheck) == ((), wake, recheck)
+
+
+def test_a_plan_that_deletes_leftovers_wakes_when_they_should_be_released():
+    plan = replace(IDLE, steps=(DeleteChildren((STUCK,)),))
+    assert release(plan) == replace(plan, wake=DUE + timedelta(seconds=10))
+
+
+@pytest.mark.parametrize(
+    ("found", "changes", "deleted"),
+    [
+        (machine(), {"children": (STUCK,)}, False),
+        (held(machine()), {"children": (STUCK,)}, True),
+        (machine(), {}, True),
+        (machine(deleting=True), {}, False),
+        (machine(), {"refusal": refusal()}, False),
+    ],
+)
+def test_a_releasing_machine_is_deleted_once_it_is_held_or_not_needed(found, changes, deleted):
+    assert releasing(snapshot(DOWN, **changes), IDLE, found).steps == ((DeleteMachine(found),) if deleted else ())
+
+
+@pytest.mark.parametrize(
+    ("kept", "data", "refused", "named"),
+    [
+        (held(STUCK), "", None, True),
+        (STUCK, "", None, False),
+        (held(STUCK), "secret", None, False),
+        (held(STUCK), "", refusal(optional=True), False),
+        (held(child(ChildRole.INFRASTRUCTURE)), "", None, False),
+    ],
+)
+def test_missing_bootstrap_data_are_named_while_a_provider_keeps_a_deleted_object(kept, data, refused, named):
+    patches = name_bootstrap_data(snapshot(children=(kept,), refusal=refused), machine(bootstrap_data=data))
+    assert [(patch.no_bootstrap_data, patch.optional) for patch in patches] == ([(True, True)] if named else [])

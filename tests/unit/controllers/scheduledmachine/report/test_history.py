@@ -1,4 +1,4 @@
-"""B14: a machine's history and counters on the whole system."""
+"""B14: a machine's history and counters."""
 
 from __future__ import annotations
 
@@ -8,10 +8,29 @@ import re
 import pytest
 
 from fivespot.contract.history import Totals, read_history
+from fivespot.controllers.scheduledmachine.decide.decision import decide
+from fivespot.controllers.scheduledmachine.decide.late import Timeliness
+from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine
+from fivespot.controllers.scheduledmachine.observe.record import Record
+from fivespot.controllers.scheduledmachine.report.history import HistoryCounters, with_history
 from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.runtime import Metrics
+from fivespot.runtime.objects import replace
 from fivespot.testing.faults import Fail, Reset, Rule
 from simulation.fleet import add_machine
 from support.rig import KEY, OfManager, one_machine
+from unit.controllers.scheduledmachine.build import (
+    DOWN,
+    NAMESPACE,
+    NOW,
+    at,
+    entries,
+    machine,
+    machine_ref,
+    snapshot,
+    stored_status,
+)
+from unit.controllers.scheduledmachine.decide.deadlines import minute
 
 STATUS = "scheduledmachines/status"
 
@@ -107,3 +126,56 @@ async def test_the_last_hours_of_a_deleted_machine_are_counted(fivespot_cluster)
         rig.delete()
         await asyncio.sleep(600)
         assert counted(rig.running)[:5] == (pytest.approx(3600, abs=60), 1, 0, 1, 0)
+
+
+CLOSED = decide(snapshot(DOWN))
+
+
+@pytest.mark.parametrize(
+    ("named", "changes", "teardown"),
+    [
+        ("bootstrapRef", {}, NOW),
+        ("infrastructureRef", {}, NOW),
+        ("machineRef", {"machine": machine()}, None),
+        ("machineRef", {"machine": machine(), "steps": (DeleteMachine(machine()),)}, NOW),
+        ("machineRef", {"machine": machine(deleting=True)}, NOW),
+        ("machineRef", {"machine": machine(deleting=True, deleting_reason="DrainingNode")}, None),
+    ],
+)
+def test_a_teardown_runs_while_anything_is_being_removed_and_not_drained(named, changes, teardown) -> None:
+    status = with_history(snapshot(DOWN), replace(CLOSED, **changes), Timeliness(), {named: {}})
+    assert read_history(status["history"]).current.teardown == teardown
+
+
+@pytest.mark.parametrize(
+    ("more", "found", "late", "teardown"),
+    [
+        ({}, None, 0, 60),
+        ({}, machine(uid="m-2"), 0, 60),
+        ({"handbackDeadline": at(seconds=-30)}, None, 1, 60),
+        ({"conditions": entries(("Stalled", "True", "DeletionStalled"))}, None, 0, 0),
+    ],
+)
+def test_a_finished_hand_back_is_judged_by_the_stored_status(more, found, late, teardown) -> None:
+    going = with_history(snapshot(DOWN), CLOSED, Timeliness(), {"machineRef": machine_ref(), **more})
+    s = snapshot(DOWN, stored=stored_status(going), now=minute(1))
+    status = with_history(s, replace(CLOSED, machine=found), Timeliness(), {"machineRef": {}} if found else {})
+    [totals] = read_history(status["history"]).totals(s.now).values()
+    assert (totals.handbacks, totals.late_handbacks, totals.longest_teardown) == (1, late, teardown)
+
+
+@pytest.mark.parametrize(("found", "activations"), [(None, 1), (machine(), 0)])
+def test_a_first_history_written_in_doubt_counts_once_unless_it_replaces_a_lost_one(found, activations) -> None:
+    metrics, record, s = Metrics(process=False), Record(), snapshot(machine=found)
+    counters, status = HistoryCounters(metrics), with_history(s, decide(s), Timeliness(), {})
+    written = replace(s, stored=stored_status(status))
+    counters.in_doubt(record, s)
+    counters.in_doubt(record, written)
+    for _ in range(2):
+        counters.stored(record, written, status)
+    series = f'fivespot_machine_activations_total{{namespace="{NAMESPACE}"}}'
+    assert f"{series} {activations}" in metrics.render().decode()
+    counters.forget(NAMESPACE)
+    assert series not in metrics.render().decode()
+    counters.stored(record, written, status)
+    assert f"{series} 0" in metrics.render().decode()
