@@ -288,9 +288,7 @@ class Snapshot(msgspec.Struct, frozen=True):
 
     @property
     def shutdown_begun(self) -> datetime | None:
-        """Return the beginning of our own shutdown, None if there is none. An instant in the future (a clock was set
-        back) counts as now.
-        """
+        """Return the beginning of our own shutdown, or None. One in the future (a clock set back) begins anew."""
         begun = self.stored.shutdown_requested
         return begun if begun is None or begun <= self.now + timedelta(seconds=1) else None
 
