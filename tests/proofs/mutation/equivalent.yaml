@@ -21,3 +21,8 @@
 "60bcfdc0d9": None is replaced on the next line, and an empty list yields nothing either
 "b2b254b496": a shortcut; with the earlier era the remaining days take the exact conversion, which gives the same instants
 "16958e3a7a": without windows it sorts the hours, which are sorted already
+"c8f2fe3639": the instant is ignored when the verdict is unchanged, the only case in which this one is chosen
+"a0d92f7041": the rule is not called without a base, so its stand-in verdict is never read
+"a4c068bbc8": with one part, the informer's status is that part's
+"d6b85ee33c": only the start of the appended interval is read
+"705c0d17c1": a number of 0 gives an offset outside the range either way
