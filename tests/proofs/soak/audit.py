@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from controlplane.audit import WRITES
+from controlplane.audit import WRITES, select
 
 __all__ = ["AuditedWrite", "Wants", "against_the_schedule", "manager_writes", "without_the_lease"]
 
@@ -27,14 +27,14 @@ class AuditedWrite:
 
 
 def manager_writes(events: Iterable[Mapping[str, Any]], tokens: Mapping[str, str]) -> list[AuditedWrite]:
-    """Select the managers' successful writes, oldest first.
+    """Select the managers' successful writes, oldest first. A dry run is none.
 
     :param tokens: the manager for each token id; they share an account, so only their tokens tell them apart.
     """
     writes = []
-    for event in events:
+    for event in select(events, verbs=WRITES):
         [token] = event["user"].get("extra", {}).get("authentication.kubernetes.io/credential-id", [""])
-        if token in tokens and event["verb"] in WRITES and event["responseStatus"]["code"] < 300:
+        if token in tokens and event["responseStatus"]["code"] < 300:
             at, target = datetime.fromisoformat(event["requestReceivedTimestamp"]).timestamp(), event["objectRef"]
             writes.append(AuditedWrite(at, tokens[token], event["verb"], target["resource"], target.get("name", "")))
     return sorted(writes)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from proofs.soak.audit import AuditedWrite, against_the_schedule, without_the_lease
+from proofs.soak.audit import AuditedWrite, against_the_schedule, manager_writes, without_the_lease
 from proofs.soak.curves import floors
 
 
@@ -16,6 +16,18 @@ def test_a_write_of_the_former_leader_is_a_violation() -> None:
     course = [("a", "leases"), ("a", "machines"), ("b", "leases"), ("a", "machines"), ("b", "machines")]
     writes = [AuditedWrite(at, manager, "update", resource, "web") for at, (manager, resource) in enumerate(course)]
     assert without_the_lease(writes) == [writes[3]]
+
+
+def test_a_dry_run_is_no_write() -> None:
+    created = {
+        "verb": "create",
+        "user": {"extra": {"authentication.kubernetes.io/credential-id": ["token"]}},
+        "objectRef": {"resource": "machines", "name": "web"},
+        "responseStatus": {"code": 201},
+        "requestReceivedTimestamp": "1970-01-01T00:00:05Z",
+    }
+    events = [created | {"requestURI": uri} for uri in ("/machines", "/machines?dryRun=All")]
+    assert manager_writes(events, {"token": "a"}) == [AuditedWrite(5, "a", "create", "machines", "web")]
 
 
 def test_a_leak_raises_the_floor_and_a_burst_does_not() -> None:
