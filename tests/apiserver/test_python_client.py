@@ -39,6 +39,7 @@ def account(target: Target) -> dict[str, Any]:
     return found
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("part", ACCOUNT)
 def test_what_the_client_sees(account: dict[str, Any], part: str) -> None:
     assert account[part] == ACCOUNT[part]

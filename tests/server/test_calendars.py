@@ -75,6 +75,7 @@ def test_a_schedule_follows_its_config_map_and_holds_while_that_is_unreadable(pl
     assert all(f"/namespaces/{allowed}/" in uri and "labelSelector=" in uri for uri in reads)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("C2.1")
 def test_mounted_data_that_closes_a_running_session_is_announced_first(plane: ControlPlane, tmp_path: Path) -> None:
     namespace, path = make_namespace(plane.api, "exchange", cluster=None), tmp_path / "exchanges.json"

@@ -72,6 +72,7 @@ def test_a_kubeconfig_that_is_missing(tmp_path: Path) -> None:
     complains(run_manager(tmp_path), "no kubeconfig", "KUBECONFIG is not set", str(usual))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("content", "cause"),
     [

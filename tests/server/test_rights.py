@@ -112,6 +112,7 @@ def test_the_roles_without_wildcards_are_enough(own_control_plane: Start) -> Non
     assert forbidden(plane) == []
 
 
+@pytest.mark.costly
 def test_the_rights_on_hosted_machines_are_used(own_control_plane: Start) -> None:
     """The group k0smotron.io, which the test with the real Cluster API leaves out."""
     plane, provider = started(own_control_plane)

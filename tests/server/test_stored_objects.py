@@ -49,6 +49,7 @@ def restore(api: Api, bodies: list[Json]) -> None:
         assert contains(read, {part: body[part] for part in ("spec", "status") if part in body}), address(body)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("release", RELEASES)
 def test_an_upgrade_keeps_what_a_release_stored(own_control_plane: Callable[..., ControlPlane], release: str) -> None:
     bodies = [body for name, body in read_record(release, "stored").items() if name != "later"]

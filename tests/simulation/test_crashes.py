@@ -106,9 +106,8 @@ class CrashRuns:
                 raise AssertionError(f"{name} is not {phase or 'gone'} after {crash.at}: {self._checker.unsettled()}")
 
 
-@pytest.mark.parametrize(
-    "after", [pytest.param(False, marks=pytest.mark.costly), True], ids=["the write is lost", "the answer is lost"]
-)
+@pytest.mark.costly
+@pytest.mark.parametrize("after", [False, True], ids=["the write is lost", "the answer is lost"])
 def test_after_a_crash_at_any_write_the_next_manager_reaches_the_same_end_state(after: bool) -> None:
     async def run() -> list[str]:
         async with EmbeddedCluster() as cluster, EmbeddedSystem(cluster) as system:

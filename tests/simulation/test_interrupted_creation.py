@@ -16,7 +16,6 @@ from fivespot.runtime import Key, merge_patch
 from fivespot.testing.faults import Fail, HalfOpen, Reset, Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import run_virtual
-from support.sweeps import first
 
 from .checker import Checker
 from .fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch, turn
@@ -75,8 +74,9 @@ async def play(resource, fault, *, edit, close, restart):
         return checker.violations + checker.unsettled()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B1.1", "B9.1")
-@pytest.mark.parametrize("fault", first(1, FAULTS))
+@pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("resource", ["simulatedbootstraps", "machines", "simulatedmachines"])
 def test_an_interrupted_creation_ends_as_wanted(resource, fault):
     found = {

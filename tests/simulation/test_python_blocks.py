@@ -87,6 +87,7 @@ def test_a_script_runs_to_its_end(folder, name):
         program.stop()
 
 
+@pytest.mark.costly
 def test_the_tests_on_the_pages_pass(folder):
     report = python(folder, "-m", "pytest", "-v", *TESTS)
     assert {line.partition("::")[0] for line in report.splitlines() if " PASSED" in line} == set(TESTS)

@@ -18,6 +18,7 @@ def test_a_random_day_violates_no_invariant_and_settles(seed: int) -> None:
     RandomDay(seed).play()
 
 
-@pytest.mark.parametrize("seed", first(1, chosen_seeds()))
+@pytest.mark.costly
+@pytest.mark.parametrize("seed", chosen_seeds())
 def test_a_day_with_hostile_input_violates_no_invariant_and_settles(seed: int) -> None:
     kind_of(seed)(seed).play()

@@ -89,6 +89,7 @@ async def test_a_response_from_before_the_restore_does_not_replace_what_was_list
         assert rig.find_machine() is None
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", [2, 9])
 def test_a_day_with_restores_and_clock_steps_settles(seed: int) -> None:
     DisasterDay(seed).play()

@@ -7,6 +7,7 @@ import json
 from typing import Any
 
 import hypothesis.strategies as st
+import pytest
 from hypothesis import HealthCheck, given, settings
 
 from fivespot.apiserver import ApiRequest, ApiServer
@@ -155,6 +156,7 @@ async def play(sent: list[ApiRequest]) -> None:
                 assert answer.status == 200, (path, answer.body)
 
 
+@pytest.mark.costly
 @settings(max_examples=40, suppress_health_check=list(HealthCheck))
 @given(st.lists(requests(), min_size=1, max_size=12))
 def test_any_requests_are_answered_properly(sent: list[ApiRequest]) -> None:

@@ -10,6 +10,7 @@ import time
 from pathlib import Path
 from urllib.request import urlopen
 
+import pytest
 import yaml
 from click.testing import CliRunner
 
@@ -47,6 +48,7 @@ def test_it_stops_on_a_signal_though_nobody_reads_its_output() -> None:
             running.kill()
 
 
+@pytest.mark.costly
 def test_a_simulated_cluster_api_comes_with_a_cluster_that_is_ready(tmp_path: Path) -> None:
     config = tmp_path / "kubeconfig"
     command = [

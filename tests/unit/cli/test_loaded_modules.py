@@ -163,6 +163,7 @@ async def test_a_program_on_the_runtime_loads_what_it_uses(tmp_path: Path) -> No
     assert loaded(modules, NEVER | NEVER_IN_A_LIBRARY) == {}
 
 
+@pytest.mark.costly
 async def test_a_manager_that_has_done_everything_once_loads_what_it_uses(tmp_path: Path) -> None:
     """One schedule of each required kind, one machine, one event, one scrape."""
     office = list(yaml.safe_load_all((EXAMPLES / "office-hours.yaml").read_text()))
@@ -197,6 +198,7 @@ async def test_a_manager_that_has_done_everything_once_loads_what_it_uses(tmp_pa
     assert loaded(modules, NEVER) == {}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("commands", "unneeded"),
     [

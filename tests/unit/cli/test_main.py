@@ -127,6 +127,7 @@ def test_an_event_loop_that_does_not_exist_is_refused(monkeypatch: pytest.Monkey
     assert "'trio' is not an event loop; write asyncio, uvloop or auto" in " ".join(result.output.split())
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("name", "runs"), [("auto", "uvloop"), ("uvloop", "uvloop"), ("asyncio", "fivespot")])
 def test_a_program_of_a_provider_runs_on_the_loop_that_the_variable_names(name: str, runs: str) -> None:
     code = """

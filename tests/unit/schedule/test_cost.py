@@ -44,6 +44,7 @@ NIGHTS: Final = {"daysOfWeek": EVERY_DAY, "open": "08:00", "close": "07:59"}
 DAYS: Final = {"daysOfWeek": EVERY_DAY, "open": "07:00", "close": "15:00"}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "spec",
     [

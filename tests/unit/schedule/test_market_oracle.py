@@ -99,6 +99,7 @@ def cases(draw: st.DrawFn, earliest: int, latest: int) -> tuple[MarketCase, int]
     ), at
 
 
+@pytest.mark.costly
 @pytest.mark.contract("C2")
 @QUICK
 @given(cases(year(1975), year(9990)))

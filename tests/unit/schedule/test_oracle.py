@@ -136,6 +136,7 @@ def test_any_schedule_agrees_in_the_years_of_odd_offsets(drawn: tuple[Case, int]
 places = st.tuples(st.sampled_from(["NP", "IR", "DE"]), st.integers(0, 6))
 
 
+@pytest.mark.costly
 @pytest.mark.contract("C18")
 @settings(QUICK, max_examples=60)
 @given(cases(year(2015), year(2032), True), places)

@@ -117,6 +117,7 @@ def first_example(kind: str) -> dict:
     return {**found, "metadata": {"name": "example", "namespace": "default"}}
 
 
+@pytest.mark.costly
 def test_the_example_of_the_readme_and_every_kind_of_schedule_work_in_it(tmp_path: Path) -> None:
     readme = (ROOT / "README.md").read_text()
     example = next(block for block in re.findall(r"```yaml\n(.*?)```", readme, re.DOTALL) if "lab-1" in block)
@@ -149,6 +150,7 @@ def test_the_example_of_the_readme_and_every_kind_of_schedule_work_in_it(tmp_pat
     assert running.returncode == 0
 
 
+@pytest.mark.costly
 def test_it_ends_by_itself_after_its_time_and_may_be_cut_off_by_its_reader(tmp_path: Path) -> None:
     config = tmp_path / "mine"
     with demo(tmp_path, "--headless", "--for", "1s", "--kubeconfig", "mine", "--log", "log") as running:
@@ -163,6 +165,7 @@ def test_it_ends_by_itself_after_its_time_and_may_be_cut_off_by_its_reader(tmp_p
     assert "controller started" in (tmp_path / "log").read_text()
 
 
+@pytest.mark.costly
 def test_on_a_terminal_it_draws_and_gives_the_screen_back(tmp_path: Path) -> None:
     ours, theirs = pty.openpty()
     with subprocess.Popen(
@@ -194,6 +197,7 @@ def test_on_a_terminal_it_draws_and_gives_the_screen_back(tmp_path: Path) -> Non
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.costly
 def test_keys_skip_kill_change_the_pace_and_quit_during_a_pause(tmp_path: Path) -> None:
     ours, theirs = pty.openpty()
     # At this speed the first action is two real minutes ahead, and the test ends the program before.
@@ -242,6 +246,7 @@ def test_all_missing_libraries_are_named_at_once(tmp_path: Path) -> None:
     assert told == f"fivespot: cel-expr-python, rich are not installed; {INSTALL}\n"
 
 
+@pytest.mark.costly
 def test_lines_need_no_drawing_library(tmp_path: Path) -> None:
     command = (sys.executable, "-c", WITHOUT.format("rich"), "demo", "--headless", "--for", "1s")
     done = subprocess.run(

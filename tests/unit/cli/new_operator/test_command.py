@@ -13,14 +13,14 @@ from click.testing import CliRunner
 
 from fivespot.cli.main import cli
 from fivespot.runtime import ConfigError
-from support.sweeps import first
 
 
 def invoke(*arguments):
     return CliRunner().invoke(cli, [str(each) for each in arguments], catch_exceptions=False)
 
 
-@pytest.mark.parametrize("flags", first(1, [[], ["--webhooks"]]), ids=str)
+@pytest.mark.costly
+@pytest.mark.parametrize("flags", [[], ["--webhooks"]], ids=str)
 def test_its_tests_pass_and_it_is_formatted_as_generated(tmp_path, flags) -> None:
     invoke("new-operator", "DnsPolicy", "--group", "net.example.org", "--output", tmp_path, *flags)
     texts = [path.read_text() for path in tmp_path.rglob("*") if path.is_file()]

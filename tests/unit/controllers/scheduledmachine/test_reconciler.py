@@ -26,6 +26,7 @@ from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail
 from simulation.fleet import add_machine, add_switch
 from support.rig import KEY, Rig, is_deleting, one_machine, uid
+from support.sweeps import first
 
 
 def instant(text: str) -> datetime:
@@ -423,7 +424,7 @@ async def test_back_off_does_not_depend_on_the_servers_words(
 
 
 @pytest.mark.contract("B2.2")
-@pytest.mark.parametrize("end", ["schedule", "disabled", "killed", "deleted"])
+@pytest.mark.parametrize("end", first(1, ["schedule", "disabled", "killed", "deleted"]))
 async def test_nothing_is_deleted_under_a_machine_whose_owner_reference_was_taken_off(
     fivespot_cluster: EmbeddedCluster, end: str
 ) -> None:

@@ -23,6 +23,7 @@ from fivespot.runtime import Key, Resource, merge_patch
 from fivespot.runtime.clock import system_random
 from fivespot.testing.faults import Fail, Rule
 from support.rig import EVENTS, OfManager
+from support.sweeps import first
 from support.workload import KUBEADM, install_rule, kubeconfig, put_secret, workload_rig
 
 pytestmark = pytest.mark.virtual_time
@@ -418,7 +419,7 @@ class Crash:
 
 
 @pytest.mark.contract("F15")
-@pytest.mark.parametrize("writes", range(11))
+@pytest.mark.parametrize("writes", first(3, range(11)))
 async def test_it_survives_a_crash_after_every_write(rig, fivespot_cluster, writes):
     rig.create(killIfCommands=["java"], **SLOW)
     crash = Crash(-1)

@@ -20,6 +20,7 @@ from fivespot.runtime.manager import Election, ElectionSettings
 from fivespot.runtime.manager.leader_gate import LeaderGate, Term
 from fivespot.runtime.objects import Key, Resource, merge_patch
 from support.pausable import PROCESS, PausableLoop
+from support.sweeps import first
 
 from .fakes import LeaseServer
 
@@ -301,7 +302,7 @@ STEPS = steps_to_pause_at()
 
 
 @pytest.mark.contract("B5.5")
-@pytest.mark.parametrize("length", [0.6, 3.0, 9.0, 20.0])
+@pytest.mark.parametrize("length", first(1, [0.6, 3.0, 9.0, 20.0]))
 def test_a_leader_that_was_paused_before_any_step_writes_nothing_without_its_lease(length: float) -> None:
     assert len(STEPS) > 60
     for step in STEPS:

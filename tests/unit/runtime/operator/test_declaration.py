@@ -209,6 +209,7 @@ async def test_a_misuse_names_its_remedy(cluster, use, words) -> None:
             await asyncio.sleep(1)
 
 
+@pytest.mark.costly
 async def test_the_cron_example_starts_each_job_on_time_and_keeps_the_last(fivespot_cluster) -> None:
     cluster, operator, started = fivespot_cluster, example("cron_job"), {}
     await cluster.install(operator.DEFINITION, webhooks=operator.WEBHOOKS)

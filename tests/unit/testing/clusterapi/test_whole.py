@@ -6,6 +6,8 @@ import asyncio
 from datetime import datetime, timedelta
 from typing import Any
 
+import pytest
+
 from fivespot.cli.crds.definitions import definitions
 from fivespot.controllers import scheduledmachine
 from fivespot.providers.registry import shipped_controller
@@ -58,6 +60,7 @@ def bodies() -> list[tuple[Resource, dict[str, Any]]]:
     ]
 
 
+@pytest.mark.costly
 def test_a_schedule_creates_and_deletes_a_machine_for_each_window_and_leaves_nothing() -> None:
     async def main() -> None:
         async with EmbeddedCluster() as cluster:

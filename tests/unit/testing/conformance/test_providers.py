@@ -12,6 +12,7 @@ from fivespot.testing.conformance import RULES, RuleOutcome, check_provider
 from fivespot.testing.faults import Latency, Rule
 from support.faulty_providers import WRONG, not_named
 from support.sample_provider import Toy, toy_subject
+from support.sweeps import first
 
 
 class ReplacingToy(Toy):
@@ -82,7 +83,7 @@ async def test_a_right_provider_keeps_every_rule(fivespot_cluster, toy) -> None:
     assert len(report.of(RuleOutcome.PASSED)) == len(RULES), report.to_text()
 
 
-@pytest.mark.parametrize("toy", WRONG)
+@pytest.mark.parametrize("toy", first(8, WRONG))
 async def test_a_wrong_provider_is_caught_by_its_rule(fivespot_cluster, toy) -> None:
     report = await judged(fivespot_cluster, toy, only=[*toy.rules, "flip", "verdict", "boundary"])
     assert not not_named(toy, report)
