@@ -262,7 +262,7 @@ def note(reader, host):
 
 def test_a_kept_member_is_forgotten(rig, reader):
     add_set(rig, "abcde")
-    rig.run("reclaim b --until forever")
+    rig.named("b").edit(enabled=False)
     rig.of(sets.SETS, "lab").edit(hosts=hosts("acde"))
     rig.wait(300)
     reader.follow(re.findall("kubectl .*", note(reader, "b"))[0], "b")
