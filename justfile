@@ -51,12 +51,12 @@ quick *ARGS:
     done
     exec {{ just }} _beside-lint pytest -q {{ pure }} {{ sweeps }} "$@"
 
-# Lint and all tests that need no build and no root, in under 7 minutes; arguments go to pytest
+# Lint and the fast tests, which need no build and no root, in under 7 minutes; arguments go to pytest
 test *ARGS:
     @{{ just }} _beside-lint {{ just }} _tests "$@"
     @PYTHONPATH="$PYTHONPATH:tests" python -m support.contract_page
 
-# Tests on a real control plane, Cluster API and node, in under 20 minutes once built; arguments go to pytest
+# The costly tests, and those on a real control plane, Cluster API and node: half an hour once built; arguments go to pytest
 test-real *ARGS: build-controlplane
     #!/usr/bin/env bash
     set -uo pipefail
