@@ -16,7 +16,7 @@ from fivespot.cli.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE, find_k
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.cluster.zones import zone_for_input, zone_for_output
-from fivespot.cli.console import echo_json, table
+from fivespot.cli.console import echo_json, table, warn
 from fivespot.cli.timeline.live import with_dependencies
 from fivespot.cli.zones import in_zone
 from fivespot.contract import clean
@@ -26,7 +26,8 @@ from fivespot.runtime import ApiError, ConfigError, Key
 from fivespot.schedule import Zone
 from fivespot.views.summaries import summarize_machine
 
-from .effect import describe, predict
+from .deadlines import deadline_warning
+from .effect import describe, earlier_close, predict
 from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, owners, remove_entries
 from .instants import read_duration, read_until
 from .schedule import LiveSchedule, read_schedule
@@ -64,10 +65,12 @@ def set_override(
             message = f"{effect.sentence}. Not written; --force writes it all the same."
             _report(output, found, message, **facts, written=False)
             return
+        close = earlier_close(found, found.overrides_with(entry), now)
+        warning = await deadline_warning(session, found.id, close, now)
         await apply_entry(session.client, found, entry, dry_run=dry_run)
         outcome = " Not written (dry run)." if dry_run else "" if effect.changes else " Written all the same (--force)."
         message = f"{effect.sentence}.{outcome}"
-        _report(output, found, message, **facts, written=not dry_run)
+        _report(output, found, message, warning, **facts, written=not dry_run)
         if client_side_owner(found.body):
             click.echo(
                 f"warning: {found.label} comes from a manifest with overrides by client-side kubectl apply: "
@@ -94,10 +97,13 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
             others = f"; --all or --name removes: {', '.join(present)}" if present else ""
             _report(output, found, f"{found.label} has no override made by this command{others}", removed=[])
             return
+        now = await session.now()
+        remaining = [entry for entry in found.overrides if entry.name not in chosen]
+        warning = await deadline_warning(session, found.id, earlier_close(found, remaining, now), now)
         left = replace(await remove_entries(session.client, found, chosen), sources=found.sources)
-        now, zone = await session.now(), await zone_for_output(session, [found.id])
+        zone = await zone_for_output(session, [found.id])
         message = f"Removed override {', '.join(chosen)}. {describe(left, left.overrides, now, zone)}."
-        _report(output, found, message, removed=chosen)
+        _report(output, found, message, warning, removed=chosen)
         for name in chosen:
             foreign = [m for m in managers.get(name, ()) if not m.startswith(FIELD_MANAGER)]
             if foreign:
@@ -123,11 +129,15 @@ def list_overrides(schedule: str | None, *, all_namespaces: bool, output: str, c
         click.echo("no overrides")
 
 
-def _report(output: str, found: LiveSchedule, message: str, **facts: object) -> None:
+def _report(output: str, found: LiveSchedule, message: str, warning: str = "", /, **facts: object) -> None:
     if output == "json":
+        if warning:
+            facts["warning"] = warning
         echo_json({"namespace": found.key.namespace, "schedule": found.label, **facts, "message": message})
     else:
         click.echo(message)
+        if warning:
+            warn(warning)
 
 
 async def _rows(session: Session, schedule: str | None, *, all_namespaces: bool) -> list[dict[str, Any]]:

@@ -47,9 +47,8 @@ def predict(schedule: LiveSchedule, override: Override, now: datetime, zone: Zon
     if (why := schedule.invalid) is not None:
         return Effect(False, f"{schedule.label} is invalid, and overrides have no effect until it is corrected: {why}")
     rule = schedule.rule(now)
-    others = [entry for entry in schedule.overrides if entry.name != override.name]
     before = _future(schedule, schedule.overrides, rule, now)
-    after = _future(schedule, [*others, override], rule, now)
+    after = _future(schedule, schedule.overrides_with(override), rule, now)
     return _EffectWriter(schedule, override, rule, now, zone, before, after).effect()
 
 
@@ -62,6 +61,22 @@ def describe(schedule: LiveSchedule, overrides: Sequence[Override], now: datetim
     change = next((step.at for step in steps if step.active is not active), None)
     until = f" until {_show_instant(change, zone, now)}" if change is not None else ""
     return f"{schedule.label} is {_state(active)}{until}"
+
+
+def earlier_close(schedule: LiveSchedule, overrides: Sequence[Override], now: datetime) -> datetime | None:
+    """Return the schedule's next close under these overrides, if it comes sooner than under its present ones."""
+    if schedule.invalid is not None:
+        return None
+    rule = schedule.rule(now)
+    present_close = _next_close(_future(schedule, schedule.overrides, rule, now))
+    new_close = _next_close(_future(schedule, overrides, rule, now))
+    if new_close is None or (present_close is not None and present_close <= new_close):
+        return None
+    return new_close
+
+
+def _next_close(future: _Future) -> datetime | None:
+    return next((step.at for step in future.steps if step.active is False), None)
 
 
 class _EffectWriter:

@@ -81,6 +81,10 @@ class LiveSchedule:
                 continue
         return read_overrides(valid)
 
+    def overrides_with(self, override: Override) -> list[Override]:
+        """Return its overrides with a further one, which replaces the entry of its name."""
+        return [*(entry for entry in self.overrides if entry.name != override.name), override]
+
     @property
     def records(self) -> dict[str, OverrideRecord]:
         """``status.overrides`` by name."""

@@ -1,0 +1,57 @@
+"""``override`` warns of a close that leaves lent machines too little time, and of no other."""
+
+import pytest
+
+from simulation.fleet import SWITCHES
+
+DEADLINE = {"handback": {"deadline": "0s", "reserve": "3m"}, "nodeDrainTimeout": "7m"}
+SCHEDULE = "manualschedule/hours"
+
+
+@pytest.fixture
+def lent(rig):
+    """``web`` has a deadline, and an override keeps its schedule open for two hours."""
+    rig.patch(spec=DEADLINE)
+    rig.run(f"override set {SCHEDULE} --on --for 2h --force")
+    rig.of(SWITCHES, "hours").edit(enabled=False)
+    rig.wait(15)
+    return rig
+
+
+@pytest.mark.parametrize(
+    ("command", "warns"),
+    [
+        (f"set {SCHEDULE} --off --for 1h --name repair", True),
+        (f"clear {SCHEDULE}", True),
+        (f"set {SCHEDULE} --on --for 9m", True),
+        (f"set {SCHEDULE} --on --for 11m", False),
+        (f"set {SCHEDULE} --on --for 5h", False),
+    ],
+)
+def test_it_warns_exactly_when_the_hand_back_has_to_begin_at_once(lent, command, warns):
+    warning = lent.json(f"override {command}").get("warning", "")
+    assert ("web" in warning) is warns
+    lent.wait(15)
+    assert (lent.status["phase"] != "Active") is warns
+
+
+def test_a_dry_run_warns_and_leaves_the_machine(lent):
+    assert "web" in lent.run(f"override set {SCHEDULE} --off --for 1h --dry-run").stderr
+    lent.wait(15)
+    assert lent.status["phase"] == "Active"
+
+
+@pytest.mark.parametrize("spec", [{"handback": None}, {"handback": {"deadline": "30m"}}, {"enabled": False}])
+def test_a_machine_that_has_time_or_is_down_gets_no_warning(lent, spec):
+    lent.patch(spec=spec)
+    lent.wait(120)
+    assert "warning" not in lent.json(f"override set {SCHEDULE} --off --for 1h")
+
+
+def test_the_machines_of_a_schedule_that_builds_on_it_are_named(lent):
+    base = {"kind": "ManualSchedule", "name": "hours"}
+    lent.of(SWITCHES, "team").add({"base": base})
+    lent.wait(15)
+    lent.patch(spec={"schedule": {"name": "team"}})
+    lent.wait(15)
+    assert "web" in lent.json(f"override set {SCHEDULE} --off --for 1h")["warning"]
