@@ -65,3 +65,8 @@ Rules about fields that the release did not have:
 Refuses only names that are no time zone, which never gave a verdict:
   - "CapitalMarketsSchedule has the rule e9c1c4fa self.contains('/') || self in ['CET', 'CST6C"
   - "TimeBasedSpotSchedule has the rule e9c1c4fa self.contains('/') || self in ['CET', 'CST6C"
+
+It always took exactly one argument, but was a built-in method whose signature Python 3.11 could not record:
+  - "fivespot.runtime.objects:share requires word"
+  - "fivespot.runtime.objects:share takes no *arguments"
+  - "fivespot.runtime.objects:share takes no *keywords"

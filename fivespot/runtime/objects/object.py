@@ -15,7 +15,7 @@ from .model_members import is_generated
 from .models import read_generated
 from .readings import remember
 from .resource import Key, Resource
-from .shared_values import share, share_map
+from .shared_values import share_map, share_string
 from .wire import Json, OwnerReference, WireMeta, decode, decode_meta, parse_version, reason_of
 
 T = TypeVar("T")
@@ -80,17 +80,17 @@ def head_of(meta: WireMeta, annotations: frozenset[str] | None = None) -> Head:
     if kept and annotations is not None:
         kept = share_map({name: value for name, value in kept.items() if name in annotations})
     return Head(
-        share(meta.namespace),
-        share(meta.name),
+        share_string(meta.namespace),
+        share_string(meta.name),
         meta.uid,
         version,
         meta.generation,
         meta.deletion_timestamp,
-        tuple(map(share, finalizers)) if finalizers else (),
+        tuple(map(share_string, finalizers)) if finalizers else (),
         labels or _NO_LABELS,
         kept or _NO_LABELS,
         tuple(map(_shared, meta.owner_references)) if meta.owner_references else (),
-        share(meta.creation_timestamp or ""),
+        share_string(meta.creation_timestamp or ""),
     )
 
 
@@ -104,10 +104,10 @@ def with_annotations(head: Head, names: frozenset[str] | None) -> Head:
 
 def _shared(owner: OwnerReference) -> OwnerReference:
     return OwnerReference(
-        share(owner.api_version),
-        share(owner.kind),
-        share(owner.name),
-        share(owner.uid),
+        share_string(owner.api_version),
+        share_string(owner.kind),
+        share_string(owner.name),
+        share_string(owner.uid),
         owner.controller,
         owner.block_owner_deletion,
     )

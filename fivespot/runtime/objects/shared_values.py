@@ -26,10 +26,15 @@ class _Strings(dict[str, str]):
         return text
 
 
-share: Final[Callable[[str], str]] = _Strings().__getitem__
-"""Return the copy of a string that others hold already, or the string itself. A known string costs no Python call."""
+share_string: Final[Callable[[str], str]] = _Strings().__getitem__
+""":func:`share` for the decoding of heads, where a known string must cost no Python call."""
 
 _maps: dict[int, dict[str, str]] = {}
+
+
+def share(word: str) -> str:
+    """Return the copy of a string that others hold already, or the string itself."""
+    return share_string(word)
 
 
 def share_map(pairs: dict[str, str]) -> dict[str, str]:
@@ -39,7 +44,7 @@ def share_map(pairs: dict[str, str]) -> dict[str, str]:
     known = _maps.get(digest)
     if known == pairs:
         return known
-    made = {share(name): share(value) for name, value in pairs.items()}
+    made = {share_string(name): share_string(value) for name, value in pairs.items()}
     if len(made) <= _MOST_KEYS and sum(map(len, (*made, *made.values()))) <= _LONGEST:
         if len(_maps) >= _MAPS:
             _maps.clear()
