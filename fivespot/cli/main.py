@@ -5,6 +5,7 @@ from __future__ import annotations
 import atexit
 import difflib
 import gc
+import io
 import sys
 from importlib import import_module
 
@@ -133,6 +134,9 @@ def main(name: str = "fivespot") -> None:
     """Entry point of the console script. Exit codes: 0 success, 1 failure, 2 unusable input."""
     # Python would search all objects for cycles several times on its way out, in a quarter of a short command's time.
     atexit.register(gc.freeze)
+    if sys.platform == "win32" and isinstance(sys.stdout, io.TextIOWrapper):
+        # Redirected output would get the legacy code page, which lacks most characters, and CSV doubled line ends.
+        sys.stdout.reconfigure(encoding="utf-8", newline="\n")
     try:
         cli(prog_name=name)
     except Exception as error:

@@ -6,10 +6,10 @@ import asyncio
 import os
 import re
 import sys
-import termios
-import tty
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
+from importlib import import_module
+from importlib.util import find_spec
 from typing import Final
 
 UP: Final = "\x1b[A"
@@ -19,6 +19,10 @@ PAGE_DOWN: Final = "\x1b[6~"
 ENTER: Final = "\n"
 
 _KEY: Final = re.compile(r"\x1b\[[0-?]*[@-~]|.", re.DOTALL)
+_WINDOWS_PREFIXES: Final = (b"\x00", b"\xe0")
+_WINDOWS_KEYS: Final = {b"H": UP, b"P": DOWN, b"I": PAGE_UP, b"Q": PAGE_DOWN}
+"""The Windows console reports a special key as a prefix and a scan code."""
+_WINDOWS_POLL_SECONDS: Final = 0.05
 
 
 def split_keys(typed: str) -> list[str]:
@@ -35,6 +39,46 @@ def on_keys(actions: Mapping[str, Callable[[], None]], after: Callable[[], None]
     if not sys.stdin.isatty():
         yield
         return
+
+    def act(typed: str) -> None:
+        for key in split_keys(typed):
+            if key in actions:
+                actions[key]()
+        after()
+
+    read_input = _read_unix_terminal if find_spec("termios") else _read_windows_console
+    with read_input(act):
+        yield
+
+
+@contextmanager
+def _read_windows_console(on_input: Callable[[str], None]) -> Iterator[None]:
+    """Poll the console, for which an event loop cannot wait on Windows."""
+    console = import_module("msvcrt")
+    loop = asyncio.get_running_loop()
+
+    def poll() -> None:
+        nonlocal timer
+        timer = loop.call_later(_WINDOWS_POLL_SECONDS, poll)
+        while console.kbhit():
+            typed = console.getch()
+            if typed in _WINDOWS_PREFIXES:
+                on_input(_WINDOWS_KEYS.get(console.getch(), ""))
+            else:
+                on_input(typed.decode(errors="ignore"))
+
+    timer = loop.call_soon(poll)
+    try:
+        yield
+    finally:
+        timer.cancel()
+
+
+@contextmanager
+def _read_unix_terminal(on_input: Callable[[str], None]) -> Iterator[None]:
+    import termios  # noqa: PLC0415 - Windows lacks these two modules
+    import tty  # noqa: PLC0415
+
     descriptor = sys.stdin.fileno()
     before = termios.tcgetattr(descriptor)
     loop = asyncio.get_running_loop()
@@ -47,10 +91,7 @@ def on_keys(actions: Mapping[str, Callable[[], None]], after: Callable[[], None]
             # A closed terminal stays readable.
             loop.remove_reader(descriptor)
             return
-        for key in split_keys(typed.decode(errors="ignore")):
-            if key in actions:
-                actions[key]()
-        after()
+        on_input(typed.decode(errors="ignore"))
 
     tty.setcbreak(descriptor)
     loop.add_reader(descriptor, read)

@@ -6,6 +6,8 @@ from typing import Any
 
 import click
 
+from fivespot.cli.extras import require_unix
+
 
 @click.command(context_settings={"show_default": True})
 @click.option(
@@ -36,6 +38,7 @@ def agent(**given: Any) -> None:
     It runs as a DaemonSet in the workload cluster. The manager passes it a ScheduledMachine's killIfCommands and
     killIfArguments in the ConfigMap 5spot-system/reclaim-agent-NODE. Processes in Pods do not count.
     """
+    require_unix("agent")
     from fivespot.cli.agent import agent as run
 
     run(**given)

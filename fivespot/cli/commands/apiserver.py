@@ -7,6 +7,8 @@ from typing import Any
 
 import click
 
+from fivespot.cli.extras import require_unix
+
 
 @click.command()
 @click.option("--port", type=click.IntRange(0, 65535), default=0, metavar="N", help="Port to serve on; 0 chooses one.")
@@ -29,6 +31,7 @@ def apiserver(**given: Any) -> None:
     All objects are lost when it ends. There is no authentication and no authorization: every process on this computer
     may do everything. docs/develop/apiserver.md lists the supported parts of the API.
     """
+    require_unix("apiserver")
     from fivespot.cli.apiserver import apiserver as run
 
     run(**given)

@@ -8,6 +8,8 @@ from typing import Any, Final
 
 import click
 
+from fivespot.cli.extras import require_unix
+
 from .shared import (
     parse_duration,
 )
@@ -56,6 +58,7 @@ def demo(**given: Any) -> None:
 
     q or Ctrl-C ends it with exit code 0 and leaves nothing behind.
     """
+    require_unix("demo")
     from fivespot.cli.demo.command import demo as run
 
     run(**given)

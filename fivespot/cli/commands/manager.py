@@ -15,6 +15,7 @@ import click
 from fivespot import settings
 from fivespot.api.names import CAPACITY_GROUPS
 from fivespot.cli import flag_values
+from fivespot.cli.extras import require_unix
 from fivespot.providers.settings import ProviderSettings
 from fivespot.settings import Setting
 
@@ -294,6 +295,7 @@ def manager(**given: Any) -> None:
 
     Stops on SIGTERM or SIGINT within 30 seconds; a second signal ends the process at once.
     """
+    require_unix("manager")
     from fivespot.cli.options import ManagerOptions
     from fivespot.cli.process import run_process
 

@@ -11,6 +11,7 @@ from fivespot.cli.cluster.selection import parse_selector
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.zones import zone_for_output
 from fivespot.cli.console import echo_json, progress, write_file
+from fivespot.cli.extras import require_modules
 from fivespot.cli.zones import local
 from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import ConfigError
@@ -75,8 +76,7 @@ def report(
 
 
 def _picture(found: Report) -> bytes:
-    try:
-        from .png import draw  # noqa: PLC0415 - matplotlib is an extra
-    except ImportError as error:
-        raise ConfigError("--png: matplotlib is not installed; pip install matplotlib") from error
+    require_modules("matplotlib", extra="plot")
+    from .png import draw  # noqa: PLC0415 - matplotlib is an extra
+
     return draw(found)

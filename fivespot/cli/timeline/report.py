@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Any
 
+from fivespot.cli.extras import require_modules
 from fivespot.cli.timeline.machines import machine_timelines
 from fivespot.cli.timeline.text import Marks, render
 from fivespot.cli.zones import in_zone
@@ -110,10 +111,8 @@ class TimelineReport:
         return in_zone(self._zone, table + "".join(machines))
 
     def png(self) -> bytes:
-        try:
-            from fivespot.cli.timeline.png import draw  # noqa: PLC0415 - matplotlib is an extra
-        except ImportError as error:
-            raise ConfigError("--png: matplotlib is not installed; pip install matplotlib") from error
+        require_modules("matplotlib", extra="plot")
+        from fivespot.cli.timeline.png import draw  # noqa: PLC0415 - matplotlib is an extra
 
         shown = self._schedule.title, self._forecast, self._period, self._zone
         return draw(*shown, core=self._core, overridden=self._overridden, machines=self._machines)

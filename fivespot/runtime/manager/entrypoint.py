@@ -283,4 +283,8 @@ def stop_on_signals(stop: asyncio.Event) -> None:
 
     loop = asyncio.get_running_loop()
     for number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(number, received, number)
+        try:
+            loop.add_signal_handler(number, received, number)
+        except NotImplementedError:
+            # The event loops of Windows have no signal handlers of their own.
+            signal.signal(number, lambda caught, _frame: loop.call_soon_threadsafe(received, signal.Signals(caught)))

@@ -25,8 +25,10 @@ def line_writer(stream: BinaryIO, notice: Callable[[int], bytes]) -> Callable[[b
 
     :param notice: makes the line that reports a number of dropped lines.
     """
+    # Windows cannot ask whether a pipe has room, so a write waits for the reader there.
+    can_poll = hasattr(select, "poll") and isinstance(stream, io.BufferedWriter | io.FileIO)
     with contextlib.suppress(OSError, ValueError):
-        if isinstance(stream, io.BufferedWriter | io.FileIO) and not stat.S_ISREG(os.fstat(stream.fileno()).st_mode):
+        if can_poll and not stat.S_ISREG(os.fstat(stream.fileno()).st_mode):
             return _Pipe(stream, notice).write
 
     def write(line: bytes) -> None:

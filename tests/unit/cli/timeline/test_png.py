@@ -87,7 +87,7 @@ def test_without_matplotlib_the_error_names_the_extra(monkeypatch: pytest.Monkey
     schedule = Path(__file__).parents[4] / "manifests" / "examples" / "new-york-exchange.yaml"
     result = CliRunner().invoke(cli, ["timeline", "-f", str(schedule), "--png", str(tmp_path / "a.png")])
     assert isinstance(result.exception, ConfigError)
-    assert "pip install matplotlib" in str(result.exception)
+    assert ".[plot]" in str(result.exception)
 
 
 def test_settings_of_the_user_do_not_change_it() -> None:
