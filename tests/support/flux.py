@@ -8,11 +8,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import pytest
 import yaml
 
 from controlplane import FLUX_SYNC, build, build_go_program, kubernetes_version
 from harness import MANIFESTS
-from release.programs import FLUX, run
+from release.programs import FLUX, ReleaseError, run
 
 from .doc_pages import manifests_of
 
@@ -63,9 +64,16 @@ class Repository:
         file.write_text(yaml.safe_dump({**self.kustomization, "spec": spec}))
         metadata, cluster = self.kustomization["metadata"], {"KUBECONFIG": str(self.kubeconfig)}
         flags = [f"--namespace={metadata['namespace']}", f"--path={source}", f"--kustomization-file={file}"]
-        built = run(FLUX.find(), "build", "kustomization", metadata["name"], "--dry-run", *flags, env=cluster)
+        built = run(_flux_cli(), "build", "kustomization", metadata["name"], "--dry-run", *flags, env=cluster)
         answer = _ask("sync", {"spec": spec}, [obj for obj in yaml.safe_load_all(built) if obj], cluster)
         return str(answer["unhealthy"])
+
+
+def _flux_cli() -> Path:
+    try:
+        return FLUX.find()
+    except ReleaseError as error:
+        pytest.skip(str(error))
 
 
 def _ask(command: str, kustomization: Json, objects: list[Json], env: dict[str, str] | None = None) -> Any:

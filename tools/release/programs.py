@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -65,19 +66,29 @@ class GoProgram:
     version: str
     conda_package: str
     go_package: str
+    version_argument: str = "--version"
 
     def find(self) -> Path:
-        """Return the program on ``PATH``, or else the one in the cache, which is installed at the first call.
+        """Return this version of the program: from ``PATH``, or else from the cache, where it is installed once.
 
         :raises ReleaseError: it cannot be installed.
         """
         binary = cache() / f"{self.name}-{self.version}" / "bin" / self.name
-        if found := shutil.which(self.name):
-            return Path(found)
+        on_path = shutil.which(self.name)
+        if on_path and self._version_of(on_path) == self.version:
+            return Path(on_path)
         with locked(cache() / f"{self.name}.lock", say):
             if not binary.is_file() and not self._download(binary.parents[1]):
                 self._compile(binary.parent)
         return binary
+
+    def _version_of(self, program: str) -> str | None:
+        try:
+            printed = run(program, self.version_argument)
+        except (OSError, ReleaseError):
+            return None
+        version = re.search(r"\d+\.\d+\.\d+", printed)
+        return version[0] if version else None
 
     def _download(self, prefix: Path) -> bool:
         if shutil.which("micromamba") is None:
@@ -98,12 +109,12 @@ class GoProgram:
         try:
             go = find_go(MINIMUM_GO, say)
         except GoUnavailable as error:
-            raise ReleaseError(f"{self.name} is not on PATH and cannot be built: {error}") from error
+            raise ReleaseError(f"{self.name} {self.version} is not on PATH and cannot be built: {error}") from error
         env = {**go_environment(), "GOFLAGS": "", "GOBIN": str(folder)}
         run(go, "install", f"{self.go_package}@v{self.version}", env=env)
 
 
-HELM = GoProgram("helm", "4.2.0", "kubernetes-helm", "helm.sh/helm/v4/cmd/helm")
+HELM = GoProgram("helm", "4.2.0", "kubernetes-helm", "helm.sh/helm/v4/cmd/helm", version_argument="version")
 FLUX = GoProgram("flux", "2.8.8", "flux", "")
 SYFT = GoProgram("syft", "1.44.0", "syft", "github.com/anchore/syft/cmd/syft")
 GRYPE = GoProgram("grype", "0.110.0", "grype", "github.com/anchore/grype/cmd/grype")
