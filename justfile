@@ -73,6 +73,13 @@ test-real *ARGS: build-controlplane
     stage --programs -m server -n {{ jobs }} {{ by_file }} "$@"
     exit $code
 
+# Run the demo and the daily commands on the lowest dependencies that pyproject.toml allows; needs Python 3.11
+test-lowest:
+    @uv venv --quiet --clear --python .venv/bin/python .cache/lowest
+    @python -m pip --python .cache/lowest/bin/python install --quiet --no-deps --no-compile --require-hashes --only-binary=:all: -r requirements/lowest.txt
+    PYTHONPATH="$PWD" .cache/lowest/bin/python -m fivespot.cli demo --headless --for 20s
+    PYTHONPATH="$PWD" .cache/lowest/bin/python -m pytest --noconftest tests/laptop
+
 [private]
 alias unit := test
 [private]
@@ -177,6 +184,7 @@ fmt:
 lock *ARGS:
     uv pip compile {{ compile }} pyproject.toml --extra tls --extra uvloop -o requirements/runtime.txt "$@"
     uv pip compile {{ compile }} pyproject.toml requirements/dev.in --all-extras -c requirements/runtime.txt -o requirements/dev.txt "$@"
+    uv pip compile {{ compile }} pyproject.toml requirements/lowest.in --all-extras --resolution lowest-direct --upgrade -o requirements/lowest.txt
     uv pip compile {{ compile }} requirements/build.in -c requirements/dev.txt -o requirements/build.txt "$@"
     uv pip compile {{ compile }} requirements/go.in -o requirements/go.txt "$@"
     uv pip compile {{ compile }} requirements/exchanges.in -c requirements/runtime.txt -o requirements/exchanges.txt "$@"

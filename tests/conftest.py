@@ -29,7 +29,7 @@ from controlplane import (
 from controlplane.versions import NO_PROGRAMS
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from harness import ManagerProcess, install
-from support import make_namespace
+from support import make_namespace, no_skips
 from support.busy_machine import PatientLoop, overload
 from support.cluster import empty_namespace
 from support.contract_page import ContractMarks
@@ -57,6 +57,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption("--server", choices=("real", "embedded"), default="embedded", help="the API server (embedded)")
     group.addoption("--programs", action="store_true", help="also tests that need built programs, as --server real")
     group.addoption("--long", action="store_true", help="also what takes long on the chosen server")
+    group.addoption("--no-skips", action="store_true", help="a test that would be skipped fails, as in CI")
     group.addoption("--contract", metavar="ID[,ID]", help="only tests of these rules of docs/reference/contract.md")
     group.addoption("--contract-report", metavar="FILE", help="write which tests prove which rule, as JSON")
     group.addoption("--order-seed", type=int, default=1, metavar="N", help="the order of files, and of their tests")
@@ -69,6 +70,8 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(Selection(), "selection")
     marks = ContractMarks(config.getoption("--contract"), config.getoption("--contract-report"))
     config.pluginmanager.register(marks, "contract-marks")
+    if config.getoption("--no-skips"):
+        config.pluginmanager.register(no_skips)
     if on_embedded(config):
         # A limit that tells two behaviours apart keeps its value on the real server, and in virtual time.
         harness.wait.slowdown = overload

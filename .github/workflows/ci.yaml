@@ -16,22 +16,35 @@ jobs:
   all:
     name: Lint and all tests
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
-          cache: pip
-          cache-dependency-path: requirements/dev.txt
-      - name: Cache the control plane
+          python-version: |
+            3.13
+            3.11
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: ${{ runner.temp }}/micromamba/micromamba
+          init-shell: none
+      - name: Cache the built programs
         uses: actions/cache@v4
         with:
           path: ~/.cache/fivespot
-          key: programs-${{ runner.arch }}-${{ hashFiles('tools/controlplane/*.py', 'tools/release/programs.py') }}
-      - run: .ci/run
+          key: programs-${{ runner.arch }}-${{ hashFiles('tools/controlplane/**', 'tools/testhosts/programs.py', 'tools/release/programs.py') }}
+      - name: Run the checks as root, which the real node needs
+        run: |
+          sudo --set-home git config --global --add safe.directory "$PWD"
+          sudo --set-home env CI=true "PATH=$RUNNER_TEMP/micromamba:$PATH" "XDG_CACHE_HOME=$HOME/.cache" .ci/run
+      - name: Let the runner read the cache and the logs
+        if: always()
+        run: sudo chown -R "$USER" . "$HOME/.cache"
       - name: Keep the servers' logs
         if: failure()
         uses: actions/upload-artifact@v4
@@ -41,8 +54,8 @@ jobs:
           include-hidden-files: true
           if-no-files-found: ignore
 
-  unit:
-    name: Unit tests on Python ${{ matrix.python }}
+  fast:
+    name: Fast tests without root on Python ${{ matrix.python }}
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     strategy:
@@ -58,5 +71,22 @@ jobs:
           python-version: ${{ matrix.python }}
           cache: pip
           cache-dependency-path: requirements/dev.txt
-      - run: ./dev setup
-      - run: .venv/bin/pytest tests/unit tests/simulation -n auto
+      - run: ./dev test --no-skips
+
+  laptop:
+    name: The plugin on ${{ matrix.system }}
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 15
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [macos-latest, windows-latest]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: python -m pip install ".[testing]" pytest-timeout
+      - run: python -m pytest --noconftest tests/laptop

@@ -179,7 +179,7 @@ async def test_debug_views_do_not_exist_unless_they_are_asked_for() -> None:
     assert status == 404
 
 
-@pytest.mark.parametrize("host", ["127.0.0.1", "[::1]"])
+@pytest.mark.parametrize("host", ["127.0.0.1", pytest.param("[::1]", marks=pytest.mark.may_skip)])
 async def test_all_addresses_are_those_of_both_families(host: str) -> None:
     if host == "[::1]" and not socket.has_dualstack_ipv6():
         pytest.skip("this machine has no IPv6")
