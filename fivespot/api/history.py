@@ -26,6 +26,8 @@ class CurrentPeriod(ApiModel):
     """Time at which it last ceased to be ready."""
     due: Timestamp | None = None
     """Time from which its hand-back is late."""
+    inherits_removal: bool | None = None
+    """Whether the machine of the period before is still being removed. That period has counted the hand-back."""
 
 
 class HistoryDetail(ApiModel):

@@ -105,6 +105,7 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
     :param teardown: since when its removal has not been waiting for workloads.
     :param ready_until: when it last ceased to be ready.
     :param due: the instant that its hand-back has missed.
+    :param inherits_removal: all that exists is being removed for the period before, which has counted that hand-back.
     """
 
     wanted: _Instant
@@ -117,6 +118,7 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
     teardown: _Instant | None = None
     ready_until: _Instant | None = None
     due: _Instant | None = None
+    inherits_removal: bool = False
 
     def lent(self, end: datetime, *, back: datetime | None) -> Lent:
         """Describe it up to ``end``. :param back: when its hand-back ended, if it had one."""
@@ -211,7 +213,7 @@ def advance(stored: object, facts: Facts) -> dict[str, Any]:
     if facts.returned:
         _late_after_all(history, at)
     if history.current is None and (wanted or facts.exists):
-        history.current = Period(at)
+        history.current = Period(at, inherits_removal=period is not None and period.gone is None)
         if wanted:
             _count(history, at, Totals(activations=1))
     if (period := history.current) is not None:
@@ -248,18 +250,22 @@ def _end_if_over(history: History, period: Period, facts: Facts, at: datetime, *
     if not gone and not stayed:
         return
     existed = period.unwanted is not None or period.ready_since is not None
+    past_deadline = facts.deadline is not None and at > facts.deadline
+    if period.inherits_removal and not period.late_handback and not (gone and past_deadline):
+        # The period never had a machine of its own, and the earlier one did not outlast this period's deadline.
+        existed = False
     _stop_ready(history, period, at)
     if gone:
         period.gone = at
     if gone and existed:
         due = not period.late_handback
-        late = due and facts.deadline is not None and at > facts.deadline
+        late = due and past_deadline
         teardown = (at - (period.teardown or at)) // _SECOND
         teardown = teardown if teardown <= facts.watched_for else 0
         _count(history, at, Totals(handbacks=int(due), late_handbacks=int(late), longest_teardown=teardown))
         if late:
             _overdue(period, facts, at)
-    elif stayed and not period.late_handback:
+    elif stayed and existed and not period.late_handback:
         # The next period sees the removal end, and does not count it.
         _count(history, at, Totals(handbacks=1))
     period.unwanted = period.unwanted or at
@@ -297,6 +303,8 @@ def _late_after_all(history: History, at: datetime) -> None:
 
 
 def _follow(history: History, period: Period, facts: Facts, at: datetime, *, wanted: bool) -> None:
+    if facts.renewed or not facts.leaving:
+        period.inherits_removal = False
     # What is still leaving when a period begins belongs to the one before.
     ready = facts.ready and not (facts.leaving and wanted and period.ready is None)
     if ready is not None and ready != (period.ready_since is not None):

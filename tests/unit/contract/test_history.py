@@ -84,6 +84,28 @@ def test_a_start_that_waits_for_a_hand_back_is_late_once() -> None:
     assert totals(stored)["2027-02"].late_starts == 1
 
 
+@pytest.mark.contract("B14.3")
+@pytest.mark.parametrize(
+    ("steps", "handbacks", "late_handbacks"),
+    [
+        pytest.param([facts(630, "down")], 1, 0, id="ends in time"),
+        pytest.param([facts(630, "down", deadline=at(620))], 2, 1, id="ends after the next deadline"),
+        pytest.param([facts(620, "leaving", late="HandbackOverdue"), facts(630, "down")], 2, 1, id="is overdue"),
+        pytest.param([facts(660, "leaving", wanted=True, late="NotReadyInTime")], 1, 0, id="delays another start"),
+    ],
+)
+def test_a_removal_that_outlasts_the_next_period_counts_again_only_if_late(steps, handbacks, late_handbacks) -> None:
+    waiting = facts(600, "leaving", wanted=True, late="NotReadyInTime")
+    month = totals(lived(*NIGHT, waiting, facts(610, "leaving"), *steps))["2027-02"]
+    assert (month.handbacks, month.late_handbacks) == (handbacks, late_handbacks)
+
+
+def test_a_machine_that_had_to_wait_for_a_removal_has_a_hand_back_of_its_own() -> None:
+    waiting = facts(600, "leaving", wanted=True, late="NotReadyInTime")
+    stored = lived(*NIGHT, waiting, facts(605, "starting", renewed=True), facts(610, "leaving"), facts(615, "down"))
+    assert totals(stored)["2027-02"].handbacks == 2
+
+
 def test_a_window_in_which_nothing_was_created_has_no_hand_back() -> None:
     stored = lived(facts(0, "down", wanted=True, late="NotReadyInTime"), facts(60, "down"))
     assert totals(stored) == {"2027-01": Totals(activations=1, late_starts=1)}

@@ -488,6 +488,10 @@ spec:
                         type: string
                         format: date-time
                         maxLength: 64
+                      inheritsRemoval:
+                        description: Whether the machine of the period before is still being removed. That period
+                          has counted the hand-back.
+                        type: boolean
                   periods:
                     description: 'Up to 14 past periods, one a line: the time wanted; the seconds from then until
                       ready, unwanted and gone, or a dash for never; late-start and late-handback where they apply.'
