@@ -22,3 +22,10 @@ def test_a_random_day_violates_no_invariant_and_settles(seed: int) -> None:
 @pytest.mark.parametrize("seed", chosen_seeds())
 def test_a_day_with_hostile_input_violates_no_invariant_and_settles(seed: int) -> None:
     kind_of(seed)(seed).play()
+
+
+@pytest.mark.costly
+@pytest.mark.contract("B1.24")
+@pytest.mark.parametrize("seed", [510016, 510046, 510047])
+def test_a_wanted_machine_that_lost_its_infrastructure_may_be_deleted_after_its_timeout(seed: int) -> None:
+    kind_of(seed)(seed).play()

@@ -23,6 +23,8 @@ Json = dict[str, Any]
 Violation = tuple[Invariant, str]
 
 _BRAKE = 10.0
+_READY_TIMEOUT = 1800.0
+"""Seconds: the default of ``readyTimeout`` (B12.2), which no random day sets."""
 _NO_DRAIN = "machine.cluster.x-k8s.io/exclude-node-draining"
 _NO_VOLUMES = "machine.cluster.x-k8s.io/exclude-wait-for-node-volume-detach"
 _NOTHING_LEFT = ("Inactive", "Disabled", "Terminated")
@@ -184,7 +186,7 @@ def _drain(machine: Json) -> float:
 
 def _check_deletion(history: MachineHistory, machine: Json, reference: ReferenceModel) -> Iterator[Violation]:
     moment = reference.moment
-    if not history.may_delete(moment, reference.unattended) and not _cannot_begin(machine, reference):
+    if not history.may_delete(moment, reference.unattended) and not _beyond_repair(history, machine, reference):
         yield Invariant.GRACE, f"Machine {history.name}, wanted: {history.wanted}"
     prepared = reference.failed_patches.get(history.name, float("-inf")) < history.drain.since
     by_schedule = history.wanted.lately(moment) == ["down"] and not history.killed.was(moment, True)
@@ -204,15 +206,18 @@ def _check_deletion(history: MachineHistory, machine: Json, reference: Reference
         yield Invariant.DRAIN, f"Machine {history.name} is killed and would be drained first"
 
 
-def _cannot_begin(machine: Json, reference: ReferenceModel) -> bool:
-    """Return whether a referenced object is gone before the machine started, so that Cluster API would wait forever."""
+def _beyond_repair(history: MachineHistory, machine: Json, reference: ReferenceModel) -> bool:
+    """B1.24: return whether a Machine has lost a referenced object, and never started or has used up its timeout."""
     started = machine["spec"].get("providerID") or (machine.get("status") or {}).get("nodeRef")
     name, owner = machine["metadata"]["name"], controller(machine)
     made_from = [resource for resource in reference.children if resource.plural != MACHINES.plural]
     parts = [reference.find(part.group, part.plural, machine["metadata"]["namespace"], name) for part in made_from]
     if machine["spec"]["bootstrap"].get("dataSecretName") == names.NO_BOOTSTRAP_DATA and not started:
         return True
-    return not started and not all(part is not None and owner_of(part) == owner for part in parts)
+    if all(part is not None and owner_of(part) == owner for part in parts):
+        return False
+    timed_out = not history.ready.now and reference.at >= history.ready.since + _READY_TIMEOUT - ROUNDING
+    return not started or timed_out
 
 
 # Status -------------------------------------------------------------------------------------------------------------
