@@ -276,12 +276,17 @@ class _Rules:
         may_be_overdue |= unseen & self.may_close(0)
         # Periods without a Machine of their own: it was held back, or had stayed from the period before.
         unserved = self.may_be_wanted & ((self.paused | self.awaited) - self.running | may_be_overdue.lately(PROMPT))
+        # B14.8: a start that is late has a period, even if the last Machine is still going when the wish for it ends.
+        going = Spans((life.deleted, life.gone) for life in self.lives)
+        given_up = [end for _, end in Spans.where(self.notes.late, "NotReadyInTime") if end in going.lasted(ROUNDING)]
+        # B14.3: the removal of that Machine counts in this period too only if it is late there.
+        late_again = [at for at in given_up if may_be_overdue & Spans([(at, (~(going | unseen)).first(at))])]
         lives = len(self.lives)
         expected = {
             "seconds ready": (ready.seconds - blur, ready.seconds + blur),
-            "activations": (lives, lives + len(unserved)),
+            "activations": (lives, lives + len(unserved) + len(given_up)),
             "late starts": (len(self.seen(slow)), len(may_be_slow & self.may_be_wanted & self.attended)),
-            "hand-backs": (lives, lives + len(unserved & self.running)),
+            "hand-backs": (lives, lives + len(unserved & self.running) + len(late_again)),
             "late hand-backs": (len(self.seen(overdue)), len(may_be_overdue)),
         }
         self.counts["histories"] += 1

@@ -20,6 +20,18 @@ def test_machines_are_back_on_time_or_reported_late_and_the_history_counts_them(
     HandbackDay(seed).play()
 
 
+RARE_DAYS = {
+    520046: "a late start waits for a removal until the close",
+    520051: "a late start waits for a removal until its own hand-back is due",
+}
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("seed", RARE_DAYS, ids=RARE_DAYS.get)
+def test_the_rules_hold_on_a_day_with_a_rare_coincidence(seed):
+    HandbackDay(seed).play()
+
+
 def shifted(method, seconds):
     right = getattr(Handback, method)
     return Handback, method, lambda *arguments: right(*arguments) + timedelta(seconds=seconds)
