@@ -182,9 +182,11 @@ class _Member:
         for lending, close, binding in self.promises():
             booked = _union(map(self.bookings.noted, self.bookings.before(lending, close + self.terms.deadline)))
             must = (binding & unresolved & self.doubtful & wanted & self.attended - booked).lasted(PROMPT)
-            if not self.broken & Spans([(close - 0.1, close)]):
-                # A schedule that fails after it has reported its close leaves a machine that is on its way out.
-                must &= Spans([(0, close)])
+            # A8: a schedule that fails after it has reported its close leaves a machine that is on its way out. One
+            # that is broken at the close reports it once it is repaired and a manager runs.
+            broken_at_close = self.broken & Spans([(close - 0.1, close)])
+            reported = (self.attended - self.broken).first(close) if broken_at_close else close
+            must &= Spans([(0, reported)])
             self.counts["closes at risk"] += bool(must)
             if silent := must - self.when(lambda seen: seen.late):
                 yield f"was not reported as at risk for {close} from {silent}"

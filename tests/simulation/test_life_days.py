@@ -51,6 +51,17 @@ def test_a_new_leader_may_wait_for_a_silent_provider_before_a_hand_back_that_is_
     LifeDay(70724, bookings=False).play()
 
 
+RARE_DAYS = {
+    530018: "a schedule reports its close late and fails again within the grace period",
+}
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("seed", RARE_DAYS, ids=RARE_DAYS.get)
+def test_the_guarantees_hold_on_a_day_with_a_rare_coincidence(seed):
+    LifeDay(seed).play()
+
+
 @pytest.mark.parametrize("name", first(1, MUTANTS))
 def test_the_rules_detect_a_mutant(name, monkeypatch):
     broken, seed, change = MUTANTS[name]
