@@ -95,6 +95,8 @@ class _Rules:
         going = Spans((life.deleted, life.gone) for life in self.lives) & self.handing_back
         overtaken = Spans((at, self.announced(min(at + ROUNDING, end)) or at) for at, end in going)
         resting = away | overtaken | self.standing(lead + ROUNDING)
+        # B11.7: however long the deadline, the hand-back for a close that is not reported starts with that close.
+        resting |= stale - self.running
         self.wanted = ~(self.unwanted | self.handing_back | resting | self.unready)
         self.may_be_wanted = ~(self.unwanted | self.closing(lead - ROUNDING) | away)
 
@@ -220,9 +222,8 @@ class _Rules:
         """A machine comes up while it is wanted, but not before the close that it went for, nor just before one."""
         if missing := (self.wanted & self.free - self.exists).lasted(PROMPT):
             yield f"had to be created from {missing}"
-        unconfirmed = self.standing(self.lead - ROUNDING) & self.stale
         for life in self.lives:
-            if life.created not in self.may_be_wanted - self.blocked - unconfirmed:
+            if life.created not in self.may_be_wanted - self.blocked - self.stale:
                 yield f"was created at {life.created:.1f}"
             if life.gone == inf:
                 yield "is left at the end of the day"

@@ -23,6 +23,7 @@ def test_machines_are_back_on_time_or_reported_late_and_the_history_counts_them(
 RARE_DAYS = {
     520046: "a late start waits for a removal until the close",
     520051: "a late start waits for a removal until its own hand-back is due",
+    620057: "a reclaim ends after a close that is not reported, long before the deadline",
 }
 
 
