@@ -277,9 +277,13 @@ class _Rules:
         may_be_overdue |= unseen & self.may_close(0)
         # Periods without a Machine of their own: it was held back, or had stayed from the period before.
         unserved = self.may_be_wanted & ((self.paused | self.awaited) - self.running | may_be_overdue.lately(PROMPT))
-        # B14.8: a start that is late has a period, even if the last Machine is still going when the wish for it ends.
+        # B14.8: a start that is late has a period, even if it waits for the last Machine to go and never gets its own.
         going = Spans((life.deleted, life.gone) for life in self.lives)
-        given_up = [end for _, end in Spans.where(self.notes.late, "NotReadyInTime") if end in going.lasted(ROUNDING)]
+        given_up = [
+            end
+            for begin, end in Spans.where(self.notes.late, "NotReadyInTime")
+            if begin in going and self.running.first(begin) >= end
+        ]
         # B14.3: the removal of that Machine counts in this period too only if it is late there.
         late_again = [at for at in given_up if may_be_overdue & Spans([(at, (~(going | unseen)).first(at))])]
         lives = len(self.lives)

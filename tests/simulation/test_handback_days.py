@@ -24,6 +24,7 @@ RARE_DAYS = {
     520046: "a late start waits for a removal until the close",
     520051: "a late start waits for a removal until its own hand-back is due",
     620057: "a reclaim ends after a close that is not reported, long before the deadline",
+    620111: "a late start waits for a removal that ends while no manager runs",
 }
 
 
