@@ -29,3 +29,9 @@ def test_a_day_with_hostile_input_violates_no_invariant_and_settles(seed: int) -
 @pytest.mark.parametrize("seed", [510016, 510046, 510047])
 def test_a_wanted_machine_that_lost_its_infrastructure_may_be_deleted_after_its_timeout(seed: int) -> None:
     kind_of(seed)(seed).play()
+
+
+@pytest.mark.costly
+@pytest.mark.contract("B9.6")
+def test_nothing_stays_that_was_created_for_a_scheduled_machine_which_a_restore_removed() -> None:
+    kind_of(610090)(610090).play()

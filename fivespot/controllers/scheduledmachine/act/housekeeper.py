@@ -11,6 +11,7 @@ from fivespot.runtime import Key, ManagerContext, Result
 from ..limits.restrictions import Restrictions
 from ..observe.informers import MachineInformers
 from ..timings import Timings
+from .orphan_release import OrphanRelease
 from .orphans import OrphanSearch
 
 HOUSEKEEPING: Final = Key("", "housekeeping")
@@ -40,6 +41,7 @@ class Housekeeper:
             timings,
             context.settings.namespaces,
             dry_run=context.settings.dry_run,
+            release=OrphanRelease(context, informers, restrictions).release,
         )
         self._clock_offset: float | None = None
         self._next_search = 0.0

@@ -7,7 +7,7 @@ removed, and nothing owns them.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from datetime import timedelta
 from typing import Final
 
@@ -39,6 +39,8 @@ from ..timings import Timings
 _SLICE: Final = 500
 """The number of cached objects that are examined before other tasks run."""
 _OURS: Final = Selector(Exists(names.LABEL_MACHINE))
+_INFRASTRUCTURE_ONLY: Final = frozenset(names.INFRASTRUCTURE_GROUPS) - frozenset(names.BOOTSTRAP_GROUPS)
+"""The API groups in which a child is certain to be an infrastructure object."""
 
 _log = structlog.get_logger("fivespot.scheduledmachine")
 
@@ -51,6 +53,7 @@ class OrphanSearch:
     of that uid nor a Machine of that name exists.
 
     :param namespaces: the namespaces to look in; None for all.
+    :param release: called with a deleted infrastructure object that its provider keeps, and the resource of Machines.
     """
 
     def __init__(
@@ -63,6 +66,7 @@ class OrphanSearch:
         namespaces: tuple[str, ...] | None,
         *,
         dry_run: bool,
+        release: Callable[[Resource, Head, Resource], Awaitable[None]],
     ) -> None:
         self._client = client
         self._clock = clock
@@ -71,6 +75,7 @@ class OrphanSearch:
         self._timings = timings
         self._namespaces = namespaces
         self._dry_run = dry_run
+        self._release = release
 
     async def remove(self) -> int:
         """Delete the orphans that are found, and return their number."""
@@ -79,8 +84,12 @@ class OrphanSearch:
         removed = 0
         async for resource, head in self._candidates():
             try:
-                if await self._is_orphan(resource, head):
+                if not await self._is_orphan(resource, head):
+                    continue
+                if not head.deleting:
                     removed += await self._delete(resource, head)
+                elif (machines := self._machines()) is not None:
+                    await self._release(resource, head, machines.resource())
             except (ApiError, TransportError, ProtocolError) as error:
                 # The next search judges it again.
                 _log.warning("cannot judge an orphan", resource=str(resource), object=str(_key(head)), error=str(error))
@@ -130,10 +139,14 @@ class OrphanSearch:
     def _may_be_orphan(self, resource: Resource, head: Head) -> bool:
         """Judge by the object itself and the caches."""
         uid = head.annotations.get(names.ANNOTATION_UID)
-        if not uid or head.deleting or head.labels.get(names.LABEL_MACHINE) != head.name:
+        if not uid or head.labels.get(names.LABEL_MACHINE) != head.name:
+            return False
+        if head.deleting and resource.group not in _INFRASTRUCTURE_ONLY:
             return False
         if resource.group_kind == MACHINE_KIND:
-            if [owner.uid for owner in head.owners] != [uid]:
+            # B9.6: a Machine that was created to release an orphan is left with the Cluster as its only owner.
+            releases_orphan = names.ANNOTATION_RELEASING in head.annotations and head.controller is None
+            if not releases_orphan and [owner.uid for owner in head.owners] != [uid]:
                 return False
         elif head.owners:
             # An object that a Machine owns is removed with that Machine.

@@ -128,6 +128,41 @@ def build_releasing_machine(
     return machine
 
 
+def build_machine_for_orphan(resource: Resource, orphan: Head, cluster: Head, version: str) -> dict[str, Any]:
+    """Return a releasing Machine for an infrastructure object whose ScheduledMachine is gone.
+
+    The admission policy demands a ScheduledMachine as its controller. With that owner alone, the garbage collector
+    could delete it before Cluster API has seen it, so the Cluster is a second owner.
+    """
+    api_version = f"{names.CLUSTER_API_GROUP}/{version}"
+    cluster_owner = {"apiVersion": api_version, "kind": "Cluster", "name": cluster.name, "uid": cluster.uid}
+    owner = Head(orphan.namespace, orphan.name, orphan.annotations[names.ANNOTATION_UID], version=0)
+    labels = {names.LABEL_MACHINE: orphan.name, names.LABEL_CLUSTER: cluster.name}
+    if names.LABEL_WATCH_FILTER in cluster.labels:
+        labels[names.LABEL_WATCH_FILTER] = cluster.labels[names.LABEL_WATCH_FILTER]
+    annotations = {names.ANNOTATION_UID: owner.uid, names.ANNOTATION_RELEASING: resource.kind}
+    if names.ANNOTATION_SERVER in orphan.annotations:
+        annotations[names.ANNOTATION_SERVER] = orphan.annotations[names.ANNOTATION_SERVER]
+    metadata = {
+        "name": orphan.name,
+        "namespace": orphan.namespace,
+        "labels": labels,
+        "annotations": annotations,
+        "ownerReferences": [owner_reference(SCHEDULED_MACHINES, owner), cluster_owner],
+    }
+    infrastructure = {"apiVersion": resource.api_version, "kind": resource.kind}
+    return {
+        "apiVersion": api_version,
+        "kind": "Machine",
+        "metadata": metadata,
+        "spec": {
+            "clusterName": cluster.name,
+            "bootstrap": {"dataSecretName": names.NO_BOOTSTRAP_DATA},
+            "infrastructureRef": _reference({"metadata": metadata}, infrastructure, version),
+        },
+    }
+
+
 def _machine(
     body: Mapping[str, Any], version: str, metadata: dict[str, Any], infrastructure: Mapping[str, Any]
 ) -> dict[str, Any]:

@@ -64,7 +64,9 @@ def releasing(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan:
     then adopts the object and waits for its release.
     """
     plan = replace(plan, message=f"Machine {machine.head.name} exists only so that a provider releases its object")
-    if machine.deleting or (_stuck_child(snapshot) is not None and not machine.head.finalizers):
+    # B9.6: the object may be the orphan of an earlier ScheduledMachine of this name, and so not ours.
+    unreleased = any(child.role is ChildRole.INFRASTRUCTURE and child.deleting for child in snapshot.world.children)
+    if machine.deleting or (unreleased and not machine.head.finalizers):
         return plan
     return known_refusal(snapshot, plan.verdict, plan.want) or replace(plan, steps=(DeleteMachine(machine),))
 

@@ -59,6 +59,37 @@ async def test_what_was_created_too_late_is_deleted_and_frees_its_name(fivespot_
         assert rig.of(MACHINES, "late").find() is not None
 
 
+@pytest.mark.contract("B9.6")
+@pytest.mark.parametrize("name_is_wanted", [False, True])
+async def test_an_orphan_that_its_provider_keeps_is_released(fivespot_cluster, name_is_wanted) -> None:
+    async with one_machine(fivespot_cluster, on=name_is_wanted) as rig:
+        _, infrastructure = children(rig)
+        await leave(rig, infrastructure, spec={"unforgiving": True})
+        if name_is_wanted:
+            await add_machine(rig.system, "late", "web", kind="ManualSchedule")
+        await asyncio.sleep(3 * LONG)
+        if name_is_wanted:
+            assert rig.named("late").get()["status"]["ready"]
+        else:
+            assert not any(rig.of(kind, "late").find() for kind in (infrastructure, MACHINES))
+
+
+@pytest.mark.contract("B9.6", "B15.2")
+@pytest.mark.parametrize(("hours_in_use", "released"), [(1, True), pytest.param(25, False, marks=pytest.mark.costly)])
+async def test_a_release_waits_up_to_a_day_for_the_server_to_be_free(fivespot_cluster, hours_in_use, released) -> None:
+    async with one_machine(fivespot_cluster) as rig:
+        _, infrastructure = children(rig)
+        await add_machine(rig.system, "other", "web", kind="ManualSchedule", hostID="rack-4")
+        await asyncio.sleep(60)
+        marks = {names.ANNOTATION_UID: GONE, names.ANNOTATION_SERVER: '{"hostID":"rack-4"}'}
+        await leave(rig, infrastructure, spec={"unforgiving": True}, annotations=marks)
+        await asyncio.sleep(hours_in_use * 3600)
+        assert rig.of(infrastructure, "late").find() is not None
+        rig.named("other").delete()
+        await asyncio.sleep(LONG)
+        assert (rig.of(infrastructure, "late").find() is None) == released
+
+
 async def test_kinds_that_no_machine_names_any_more_are_searched_too(fivespot_cluster: EmbeddedCluster) -> None:
     async with one_machine(fivespot_cluster, on=False) as rig:
         rig.delete()
@@ -177,13 +208,19 @@ def orphan(*owners, **metadata):
     return obj(metadata=usual | metadata)
 
 
+async def keep(*_):
+    """Release nothing."""
+
+
 async def search(found=None, answers=(), owners=None, kinds=(), namespaces=None, dry_run=False, **caches):
     """Search with one infrastructure object that no cache has; return the number of deletions, and the client."""
     client, inputs = Scripted({"list StandInMachine": [found or orphan()], **dict(answers)}), Cached(**caches)
     inputs.read[INFRASTRUCTURE.group_kind].synced = False
     inputs.kinds.update(kinds)
     clock = SimpleNamespace(now=lambda: NOW)
-    orphans = OrphanSearch(client, clock, inputs, owners or Read(), Timings(), namespaces, dry_run=dry_run)
+    orphans = OrphanSearch(
+        client, clock, inputs, owners or Read(), Timings(), namespaces, dry_run=dry_run, release=keep
+    )
     return await orphans.remove(), client
 
 
