@@ -35,3 +35,9 @@ def test_a_wanted_machine_that_lost_its_infrastructure_may_be_deleted_after_its_
 @pytest.mark.contract("B9.6")
 def test_nothing_stays_that_was_created_for_a_scheduled_machine_which_a_restore_removed() -> None:
     kind_of(610090)(610090).play()
+
+
+@pytest.mark.costly
+@pytest.mark.contract("B2.10")
+def test_a_wanted_machine_that_has_stalled_may_be_deleted_after_an_edit() -> None:
+    kind_of(610138)(610138).play()

@@ -25,6 +25,8 @@ Violation = tuple[Invariant, str]
 _BRAKE = 10.0
 _READY_TIMEOUT = 1800.0
 """Seconds: the default of ``readyTimeout`` (B12.2), which no random day sets."""
+_STALL = 90.0
+"""Seconds without bootstrap data after which a Machine has stalled (B9.3)."""
 _NO_DRAIN = "machine.cluster.x-k8s.io/exclude-node-draining"
 _NO_VOLUMES = "machine.cluster.x-k8s.io/exclude-wait-for-node-volume-detach"
 _NOTHING_LEFT = ("Inactive", "Disabled", "Terminated")
@@ -186,7 +188,8 @@ def _drain(machine: Json) -> float:
 
 def _check_deletion(history: MachineHistory, machine: Json, reference: ReferenceModel) -> Iterator[Violation]:
     moment = reference.moment
-    if not history.may_delete(moment, reference.unattended) and not _beyond_repair(history, machine, reference):
+    replaceable = _beyond_repair(history, machine, reference) or _stalled_and_edited(machine, reference)
+    if not history.may_delete(moment, reference.unattended) and not replaceable:
         yield Invariant.GRACE, f"Machine {history.name}, wanted: {history.wanted}"
     prepared = reference.failed_patches.get(history.name, float("-inf")) < history.drain.since
     by_schedule = history.wanted.lately(moment) == ["down"] and not history.killed.was(moment, True)
@@ -218,6 +221,17 @@ def _beyond_repair(history: MachineHistory, machine: Json, reference: ReferenceM
         return False
     timed_out = not history.ready.now and reference.at >= history.ready.since + _READY_TIMEOUT - ROUNDING
     return not started or timed_out
+
+
+def _stalled_and_edited(machine: Json, reference: ReferenceModel) -> bool:
+    """B2.10: return whether a Machine has stalled and is out of date. Random days edit only a template's labels."""
+    metadata = machine["metadata"]
+    age = reference.now - datetime.fromisoformat(metadata["creationTimestamp"])
+    if machine["spec"]["bootstrap"].get("dataSecretName") or age.total_seconds() < _STALL - ROUNDING:
+        return False
+    owner = reference.find(SCHEDULED_MACHINES.group, SCHEDULED_MACHINES.plural, metadata["namespace"], metadata["name"])
+    template = (owner or {}).get("spec", {}).get("machineTemplate", {})
+    return not template.get("labels", {}).items() <= metadata.get("labels", {}).items()
 
 
 # Status -------------------------------------------------------------------------------------------------------------
