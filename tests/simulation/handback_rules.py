@@ -277,28 +277,49 @@ class _Rules:
         may_be_overdue |= unseen & self.may_close(0)
         # Periods without a Machine of their own: it was held back, or had stayed from the period before.
         unserved = self.may_be_wanted & ((self.paused | self.awaited) - self.running | may_be_overdue.lately(PROMPT))
-        # B14.8: a start that is late has a period, even if it waits for the last Machine to go and never gets its own.
         going = Spans((life.deleted, life.gone) for life in self.lives)
-        given_up = [
-            end
-            for begin, end in Spans.where(self.notes.late, "NotReadyInTime")
-            if begin in going and self.running.first(begin) >= end
-        ]
+        given_up = set(self.periods_behind_a_removal())
         # B14.3: the removal of that Machine counts in this period too only if it is late there.
         late_again = [at for at in given_up if may_be_overdue & Spans([(at, (~(going | unseen)).first(at))])]
+        outlasted = len(list(self.outlasted_deadlines()))
         lives = len(self.lives)
         expected = {
             "seconds ready": (ready.seconds - blur, ready.seconds + blur),
-            "activations": (lives, lives + len(unserved) + len(given_up)),
+            "activations": (lives, lives + len(unserved) + len(given_up) + outlasted),
             "late starts": (len(self.seen(slow)), len(may_be_slow & self.may_be_wanted & self.attended)),
-            "hand-backs": (lives, lives + len(unserved & self.running) + len(late_again)),
-            "late hand-backs": (len(self.seen(overdue)), len(may_be_overdue)),
+            "hand-backs": (lives, lives + len(unserved & self.running) + len(late_again) + outlasted),
+            "late hand-backs": (len(self.seen(overdue)), len(may_be_overdue) + outlasted),
         }
         self.counts["histories"] += 1
         self.counts["histories with one right count"] += all(low == high for low, high in list(expected.values())[1:])
         for (what, (low, high)), value in zip(expected.items(), recorded, strict=True):
             if not low <= value <= high:
                 yield f"has {value} {what} in its history, not {low:.0f} to {high:.0f}"
+
+    def periods_behind_a_removal(self):
+        """Yield the end of each period that began while the last Machine was going, and never got one of its own.
+
+        Such a period begins if its start is late (B14.8), or if the hand-back of that Machine was (B14.5).
+        """
+        late_start = Spans.where(self.notes.late, "NotReadyInTime")
+        late_handback = Spans.where(self.notes.late, "HandbackOverdue", "HeldPastClose")
+        for life in self.lives:
+            after_late_handback = self.may_be_wanted & Spans([(late_handback.first(life.created), inf)])
+            for begin, end in late_start | after_late_handback:
+                if life.deleted <= begin < life.gone and self.running.first(begin) >= end:
+                    yield end
+
+    def outlasted_deadlines(self):
+        """B11.8: yield each deadline that a Machine outlasted in an outage, and that was put off in the same outage.
+
+        The next manager cannot tell that from a schedule that has closed and opened again.
+        """
+        for begin, end in ~self.attended:
+            close = self.announced(begin)
+            if close is None or end not in self.exists or end in self.closed | self.no_verdict:
+                continue
+            if close + self.loan.deadline < end:
+                yield close + self.loan.deadline
 
     def seen(self, spans):
         """The Machines during whose life a manager had the time to see some spans."""

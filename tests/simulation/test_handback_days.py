@@ -25,6 +25,8 @@ RARE_DAYS = {
     520051: "a late start waits for a removal until its own hand-back is due",
     620057: "a reclaim ends after a close that is not reported, long before the deadline",
     620111: "a late start waits for a removal that ends while no manager runs",
+    620172: "a close is withdrawn and its deadline passes while no manager runs",
+    620184: "a machine is wanted again during a removal that the stop had made late",
 }
 
 
