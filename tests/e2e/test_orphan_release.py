@@ -7,6 +7,7 @@ import pytest
 from fivespot.api import names
 from support import eventually
 from support.cluster import CLUSTER_NAME
+from support.rig import Rig
 
 
 @pytest.mark.long
@@ -16,6 +17,8 @@ def test_an_orphan_is_released_and_the_machine_for_that_is_removed(own_environme
     environment = own_environment()
     api = environment.api
     namespace = environment.namespace("orphan")
+    # A manager's first search covers only the API groups that some ScheduledMachine names.
+    Rig.on(environment, namespace).create(active=False)
     resource = environment.family.machine
     metadata = {
         "name": "late",

@@ -175,8 +175,10 @@ class OrphanSearch:
 
     async def _is_orphan(self, resource: Resource, head: Head) -> bool:
         """Ask the API server, because a cache may be behind."""
-        owner = await self._live(SCHEDULED_MACHINES, _key(head))
-        if owner is not None and owner.uid == head.annotations[names.ANNOTATION_UID]:
+        # The manager's role allows it to list ScheduledMachines, but not to get one.
+        by_name = Selector(fields=f"metadata.name={head.name}")
+        owners = await self._client.list(SCHEDULED_MACHINES, head.namespace, selector=by_name, metadata_only=True)
+        if any(owner.head.uid == head.annotations[names.ANNOTATION_UID] for owner in owners):
             return False
         if resource.group_kind == MACHINE_KIND:
             return True

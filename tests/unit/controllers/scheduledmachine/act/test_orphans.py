@@ -49,6 +49,8 @@ def children(rig: Rig) -> tuple[Resource, Resource]:
 
 async def test_what_was_created_too_late_is_deleted_and_frees_its_name(fivespot_cluster: EmbeddedCluster) -> None:
     async with one_machine(fivespot_cluster) as rig:
+        # The shipped role does not allow this request.
+        rig.fail(Fail(403), "get", "scheduledmachines")
         keys = [(kind, await leave(rig, kind)) for kind in children(rig)]
         await add_machine(rig.system, "late", "web", kind="ManualSchedule")
         await asyncio.sleep(LONG)
@@ -149,7 +151,7 @@ async def test_nothing_is_deleted_while_the_server_does_not_confirm_it(
     async with one_machine(fivespot_cluster, on=False) as rig:
         _, infrastructure = children(rig)
         key = await leave(rig, infrastructure)
-        fivespot_cluster.faults.add(Rule(fault, verb="get", resource="scheduledmachines", name="late"))
+        fivespot_cluster.faults.add(Rule(fault, verb="list", resource="scheduledmachines"))
         await asyncio.sleep(2 * LONG)
         assert rig.of(infrastructure, key.name, key.namespace).find() is not None
 
@@ -235,8 +237,8 @@ async def search(found=None, answers=(), owners=None, kinds=(), namespaces=None,
         ({"owners": Read(synced=False)}, 0),
         ({"owners": Read(objects=(obj(uid=GONE),))}, 0),
         ({"owners": Read(objects=(obj(metadata={"annotations": {names.ANNOTATION_PAUSED: ""}}),))}, 0),
-        ({"owners": Read(objects=(obj(),)), "answers": {"get ScheduledMachine": obj()}}, 1),
-        ({"answers": {"get ScheduledMachine": obj(uid=GONE)}}, 0),
+        ({"owners": Read(objects=(obj(),)), "answers": {"list ScheduledMachine": [obj()]}}, 1),
+        ({"answers": {"list ScheduledMachine": [obj(uid=GONE)]}}, 0),
         ({"answers": {"get Machine": obj()}}, 0),
         ({"cluster_cache": None}, 0),
         ({"cluster_cache": Read(synced=False)}, 0),
@@ -259,6 +261,7 @@ async def test_an_object_is_deleted_only_if_every_condition_is_known_to_hold(giv
 @pytest.mark.parametrize("namespace", [None, "team-a"])
 async def test_a_search_lists_only_uncached_kinds_in_its_namespaces_and_reads_no_specs(namespace):
     _, client = await search(namespaces=namespace and (namespace,))
-    assert [request for request in client.sent if request.startswith("list")] == ["list StandInMachine"]
+    lists = [request for request in client.sent if request.startswith("list")]
+    assert lists == ["list StandInMachine", "list ScheduledMachine"]
     listed = client.last["list StandInMachine"]
     assert (listed.namespace, listed.metadata_only, client.last["get Machine"].metadata_only) == (namespace, True, True)
