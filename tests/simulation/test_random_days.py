@@ -41,3 +41,8 @@ def test_nothing_stays_that_was_created_for_a_scheduled_machine_which_a_restore_
 @pytest.mark.contract("B2.10")
 def test_a_wanted_machine_that_has_stalled_may_be_deleted_after_an_edit() -> None:
     kind_of(610138)(610138).play()
+
+
+@pytest.mark.costly
+def test_a_machine_becomes_ready_after_a_restore_to_before_its_objects_were_adopted() -> None:
+    kind_of(610185)(610185).play()

@@ -286,8 +286,9 @@ class MachineCore:
         return await self._client.patch_status(MACHINES, obj.head, change)
 
     def _on_external(self, change: Change) -> Iterable[Key]:
-        owner = machine_owner(change.head)
-        return [Key(change.key.namespace, owner.name)] if owner is not None else []
+        # As in controller-runtime, the owner before the change is enqueued too, and so adopts the object again.
+        owners = (machine_owner(obj.head) for obj in (change.old, change.object) if obj is not None)
+        return dict.fromkeys(Key(change.key.namespace, owner.name) for owner in owners if owner is not None)
 
     def _on_node(self, change: Change) -> Iterable[Key]:
         return [key for value in _provider_ids(change) for key in self._machines.keys_by_index(_BY_PROVIDER_ID, value)]
