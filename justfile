@@ -145,6 +145,10 @@ manifests:
 image *ARGS:
     @exec python -m release image "$@"
 
+# Build wheel, image, chart and install.yaml, and push image and chart to the REGISTRY you name (--help for options)
+release *ARGS:
+    @exec python -m release release "$@"
+
 # Write the pages in docs/reference from the models, the commands' help and the controllers' source
 reference:
     @python -m docsite.reference

@@ -41,6 +41,12 @@ REAL_ONLY: dict[str, str] = {
         "test_exported_calendars_are_loaded_by_the_commands_of_their_page",
     ),
     **_of("test_agent_policy.py", "admission policies, and tokens that are bound to a Pod"),
+    **_of(
+        "test_publish.py",
+        "the kinds that Helm installs",
+        "test_helm_installs_from_the_registry_and_an_upgrade_takes_the_new_image",
+        "test_install_yaml_applies_to_an_empty_cluster_in_one_command",
+    ),
     **_of("test_chart_releases.py", "the kinds that Helm installs, admission policies and RBAC"),
     **_of(
         "test_children.py",

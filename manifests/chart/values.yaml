@@ -53,7 +53,7 @@ agent:
 
 image:
   repository: fivespot
-  # Empty: the chart's appVersion.
+  # Empty: the digest that `./dev release` pushed to this repository with the chart, or else the chart's appVersion.
   tag: ""
   # sha256:...; takes precedence over the tag.
   digest: ""

@@ -1,1 +1,1 @@
-"""Build what a release consists of besides the Python package: the chart, the kustomizations and the image."""
+"""Build the chart, the kustomizations and the image, and push a release to a registry."""

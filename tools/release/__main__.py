@@ -1,13 +1,16 @@
-"""The commands behind ``./dev manifests`` and ``./dev image``."""
+"""The commands behind ``./dev manifests``, ``./dev image`` and ``./dev release``."""
 
 from __future__ import annotations
 
 import argparse
+import shlex
 import sys
 from pathlib import Path
 
 from . import chart, image
-from .programs import FLUX, HELM, REPOSITORY, ReleaseError, say
+from .programs import FLUX, HELM, REPOSITORY, ReleaseError, run, say
+from .publish import check_version, publish
+from .registry import Registry
 
 
 def _manifests(_: argparse.Namespace) -> None:
@@ -25,13 +28,41 @@ def _flux(_: argparse.Namespace) -> None:
 
 def _image(arguments: argparse.Namespace) -> None:
     for architecture in arguments.arch or [image.native_architecture()]:
-        folder = arguments.output.resolve() / architecture
-        built = image.build(folder, architecture=architecture, base=arguments.base, cached=not arguments.no_cache)
-        print(f"image   oci:{built.layout}\ndigest  {built.digest}\nsize    {built.size / 1e6:.1f} MB compressed")
-        sboms = image.write_sboms(built)
-        for path in sboms:
-            print(f"SBOM    {path}")
-        print(image.scan(sboms[0]) if arguments.scan else "not scanned for vulnerabilities; pass --scan")
+        _build_image(arguments.output, architecture, arguments)
+
+
+def _release(arguments: argparse.Namespace) -> None:
+    # The images take minutes, so everything that can fail sooner comes first.
+    check_version(arguments.git_tag)
+    registry = Registry(arguments.registry.rstrip("/"), insecure=arguments.insecure)
+    say(f"checking that {registry.prefix} accepts pushes")
+    registry.check_access()
+    HELM.find()
+    output = arguments.output.resolve()
+    say("building the wheel and the source distribution")
+    run("env", f"--chdir={REPOSITORY}", sys.executable, "-m", "hatchling", "build", f"--directory={output}")
+    images = [_build_image(output / "image", architecture, arguments) for architecture in image.ARCHITECTURES]
+    release = publish(images, registry, output)
+    print(f"\npushed  {release.image}\npushed  {release.chart}\nfiles   {output}")
+    print(f"To install: kubectl apply --server-side -f {shlex.quote(str(release.install_file))}")
+
+
+def _build_image(output: Path, architecture: str, arguments: argparse.Namespace) -> image.Image:
+    """Build one image with its SBOMs, as the options of :func:`_add_build_options` ask."""
+    folder = output.resolve() / architecture
+    built = image.build(folder, architecture=architecture, base=arguments.base, cached=not arguments.no_cache)
+    print(f"image   oci:{built.layout}\ndigest  {built.digest}\nsize    {built.size / 1e6:.1f} MB compressed")
+    sboms = image.write_sboms(built)
+    for path in sboms:
+        print(f"SBOM    {path}")
+    print(image.scan(sboms[0]) if arguments.scan else "not scanned for vulnerabilities; pass --scan")
+    return built
+
+
+def _add_build_options(build: argparse.ArgumentParser) -> None:
+    build.add_argument("--base", metavar="IMAGE", help="a Debian 13 image to build on (one made from Debian packages)")
+    build.add_argument("--no-cache", action="store_true", help="repeat every step, which picks up Debian's updates")
+    build.add_argument("--scan", action="store_true", help="fail on fixable vulnerabilities of high severity (grype)")
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -45,12 +76,22 @@ def _parser() -> argparse.ArgumentParser:
         description="Build the Containerfile with buildah, and write an OCI layout and two SBOMs to OUTPUT/ARCH.",
         epilog="Exit code: 0 built, 1 the build or the scan failed, 2 wrong arguments.",
     )
-    build.add_argument("--arch", action="append", choices=("amd64", "arm64"), help="may be repeated (this machine's)")
-    build.add_argument("--base", metavar="IMAGE", help="a Debian 13 image to build on (one made from Debian packages)")
+    build.add_argument("--arch", action="append", choices=image.ARCHITECTURES, help="may be repeated (this machine's)")
     build.add_argument("--output", type=Path, default=REPOSITORY / "dist" / "image", help="a folder (dist/image)")
-    build.add_argument("--no-cache", action="store_true", help="repeat every step, which picks up Debian's updates")
-    build.add_argument("--scan", action="store_true", help="fail on fixable vulnerabilities of high severity (grype)")
+    _add_build_options(build)
     build.set_defaults(run=_image)
+    release = commands.add_parser(
+        "release",
+        description="Build the wheel, the image for amd64 and arm64, the chart and install.yaml. Push the image to "
+        "REGISTRY/fivespot and the chart to REGISTRY/charts/fivespot, with the login of `skopeo login`.",
+        epilog="Exit code: 0 pushed, 1 a check, the build or a push failed, 2 wrong arguments.",
+    )
+    release.add_argument("registry", metavar="REGISTRY", help="HOST[:PORT][/PATH], such as registry.example.com/lab")
+    release.add_argument("--insecure", action="store_true", help="accept plain HTTP and any certificate")
+    release.add_argument("--git-tag", metavar="TAG", help="fail unless TAG is v followed by the checkout's version")
+    release.add_argument("--output", type=Path, default=REPOSITORY / "dist", help="a folder (dist)")
+    _add_build_options(release)
+    release.set_defaults(run=_release)
     return parser
 
 

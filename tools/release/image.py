@@ -19,6 +19,8 @@ from .programs import GRYPE, REPOSITORY, SYFT, ReleaseError, cache, require, run
 
 Json = dict[str, Any]
 
+ARCHITECTURES = ("amd64", "arm64")
+
 _SUITE = "trixie"
 _BASE = f"localhost/debian:{_SUITE}"
 
@@ -60,6 +62,11 @@ def native_architecture() -> str:
     return {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
 
 
+def package_version(source: Path = REPOSITORY) -> str:
+    """Return the version of fivespot in a source tree."""
+    return str(runpy.run_path(str(source / "fivespot" / "__init__.py"))["__version__"])
+
+
 def buildah() -> list[str]:
     """Return the command of a buildah whose storage is separate from the user's own images."""
     return ["buildah", f"--root={cache() / 'storage'}", f"--runroot={cache() / 'run'}"]
@@ -85,7 +92,7 @@ def build(
     commit, timestamp = run("git", "-C", REPOSITORY, "log", "-1", "--format=%H %ct", revision).split()
     if context == REPOSITORY and run("git", "-C", REPOSITORY, "status", "--porcelain", "--", ":!docs"):
         commit += "-dirty"
-    version = runpy.run_path(str(context / "fivespot" / "__init__.py"))["__version__"]
+    version = package_version(context)
     arguments = {"BASE": base or _debian_base(), "VERSION": version, "REVISION": commit}
     # buildah 1.28 does not set BUILDPLATFORM for FROM, and would look for a base of the target architecture.
     arguments["BUILDPLATFORM"] = f"linux/{native_architecture()}"

@@ -90,7 +90,7 @@ spec:
       containers:
         - name: agent
           {{- with .Values.image }}
-          image: "{{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}"
+          image: {{ include "fivespot.image" $ | quote }}
           imagePullPolicy: {{ .pullPolicy }}
           {{- end }}
           command: [fivespot]

@@ -44,7 +44,7 @@ spec:
       containers:
         - name: manager
           {{- with $values.image }}
-          image: "{{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}"
+          image: {{ include "fivespot.image" $ | quote }}
           imagePullPolicy: {{ .pullPolicy }}
           {{- end }}
           command: [fivespot]

@@ -83,9 +83,11 @@ class BareCluster(Environment):
         env = {"KUBECONFIG": str(self.plane.admin_kubeconfig), "KUBECACHEDIR": str(self.plane.folder / "helm")}
         return run(HELM.find(), f"--namespace={namespace}", *arguments, env=env, stdin=stdin)
 
-    def install(self, values: Json, *options: str, namespace: str = SYSTEM_NAMESPACE) -> None:
+    def install(
+        self, values: Json, *options: str, namespace: str = SYSTEM_NAMESPACE, chart: str | Path = CHART
+    ) -> None:
         """Install or upgrade the release ``fivespot`` of a namespace."""
-        command = ("upgrade", "--install", "--reset-values", "--values=-", *options, "fivespot", str(CHART))
+        command = ("upgrade", "--install", "--reset-values", "--values=-", *options, "fivespot", chart)
         self.helm(*command, namespace=namespace, stdin=json.dumps(values))
         self.wait_established()
 

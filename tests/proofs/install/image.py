@@ -1,4 +1,4 @@
-"""Build the image twice, inspect it, and have it bring a machine up and down."""
+"""Build the image twice, release it to a registry, and have what was pushed bring a machine up and down."""
 
 from __future__ import annotations
 
@@ -8,12 +8,15 @@ import re
 import time
 from pathlib import Path
 
+from fivespot import __version__
 from harness import SYSTEM_NAMESPACE
 from harness.wait import eventually
 from proofs.proof import REPOSITORY, Proof
-from release.image import Image, build, native_architecture, write_sboms
+from release.image import Image, build, native_architecture
+from release.programs import run
+from support.registry import log_in_helm, log_in_skopeo, running_registry
 
-from .cluster import DEFAULT_IMAGE, BareCluster, Facts, SwitchedMachine, https_status, steps
+from .cluster import BareCluster, Facts, SwitchedMachine, https_status, steps
 from .pod import Pod, Unpacked
 
 _ELF_MACHINES = {"amd64": 62, "arm64": 183}
@@ -35,14 +38,43 @@ def _prove(scratch: Path) -> Facts:
     yield "First build, without cache", f"`{first.digest}`"
     yield "Second build, without cache", f"`{second.digest}`"
     assert first.digest == second.digest, "the builds differ"
-    unpacked = Unpacked.of(first)
-    yield native, _inspect(first, unpacked, native)
-    [other] = _ELF_MACHINES.keys() - {native}
-    foreign = build(scratch / other, architecture=other)
-    yield f"{other} (built, not run)", _inspect(foreign, Unpacked.of(foreign), other)
-    yield "SBOMs", _sboms(first, unpacked)
-    with BareCluster({DEFAULT_IMAGE: unpacked}) as cluster:
+    with running_registry() as host:
+        yield from _release_and_install(host, scratch)
+
+
+def _release_and_install(host: str, scratch: Path) -> Facts:
+    dist = scratch / "dist"
+    log_in_skopeo(host, scratch / "auth.json")
+    login = {"REGISTRY_AUTH_FILE": str(scratch / "auth.json")}
+    run(REPOSITORY / "dev", "release", f"{host}/lab", "--insecure", f"--output={dist}", env=login)
+    assert (dist / f"fivespot-{__version__}-py3-none-any.whl").is_file()
+    [reference] = set(re.findall(r'image: "(\S+@sha256:\w+)"', (dist / "install.yaml").read_text()))
+    yield "Pushed by `./dev release`", f"`{reference.removeprefix(host)}`"
+
+    pulled = {}
+    for architecture in _ELF_MACHINES:
+        image = Image(scratch / architecture / "oci")
+        image.layout.parent.mkdir()
+        copy = ("copy", "--src-tls-verify=false", f"docker://{reference}", f"oci:{image.layout}")
+        run("skopeo", f"--override-arch={architecture}", *copy, env=login)
+        pulled[architecture] = Unpacked.of(image)
+        yield f"{architecture}, pulled by that digest", _inspect(image, pulled[architecture], architecture)
+    native = native_architecture()
+    yield "SBOMs", _sboms(dist / "image" / native, pulled[native])
+
+    with BareCluster({reference: pulled[native]}) as cluster:
+        values = {"metrics": {"readers": [f"{SYSTEM_NAMESPACE}:prometheus"]}}
+        access = log_in_helm(host, scratch / "helm.json")
+        cluster.install(values, *access, f"--version={__version__}", chart=f"oci://{host}/lab/charts/fivespot")
+        yield "Chart", f"installed from the registry; only the {native} image is run"
         yield from _run(cluster)
+    with BareCluster({reference: pulled[native]}) as cluster:
+        cluster.apply("-f", dist / "install.yaml")
+        cluster.wait_established()
+        cluster.pod()
+        SwitchedMachine(cluster, cluster.namespace("single-file")).wait_ready()
+        assert cluster.forbidden() == []
+        yield "install.yaml", "applied with one command; its manager brings a machine up"
 
 
 def _inspect(image: Image, unpacked: Unpacked, architecture: str) -> str:
@@ -63,10 +95,11 @@ def _inspect(image: Image, unpacked: Unpacked, architecture: str) -> str:
     )
 
 
-def _sboms(image: Image, unpacked: Unpacked) -> str:
+def _sboms(folder: Path, unpacked: Unpacked) -> str:
     locked = set(re.findall(r"^([\w-]+)==(\S+)", (REPOSITORY / "requirements/runtime.txt").read_text(), re.MULTILINE))
     debian = {path.stem for path in (unpacked.root / "var/lib/dpkg/status.d").glob("*.md5sums")}
-    cyclonedx, spdx = (json.loads(path.read_text()) for path in write_sboms(image))
+    cyclonedx = json.loads((folder / "sbom.cdx.json").read_text())
+    spdx = json.loads((folder / "sbom.spdx.json").read_text())
     for entries, version in ((cyclonedx["components"], "version"), (spdx["packages"], "versionInfo")):
         listed = {(entry["name"], entry.get(version)) for entry in entries}
         assert locked <= listed, locked - listed
@@ -76,7 +109,6 @@ def _sboms(image: Image, unpacked: Unpacked) -> str:
 
 def _run(cluster: BareCluster) -> Facts:
     cluster.plane.kubectl("create", "serviceaccount", "prometheus", "-n", SYSTEM_NAMESPACE)
-    cluster.install({"metrics": {"readers": [f"{SYSTEM_NAMESPACE}:prometheus"]}})
     namespace = cluster.namespace("image")
     began = time.monotonic()
     leader = cluster.pod()
@@ -117,8 +149,8 @@ def _cpu_seconds(pod: Pod) -> float:
 
 IMAGE = Proof(
     "image",
-    "The image is reproducible and has no shell. Installed by the chart and run under runc with its ServiceAccount's "
-    "token, it brings a machine of the real Cluster API up and down.",
-    steps(_prove),
+    "The image is reproducible and has no shell. Released to a registry, installed from there and run under runc "
+    "with its ServiceAccount's token, it brings a machine of the real Cluster API up and down.",
+    steps(_prove, ("buildah", "runc", "skopeo")),
     600.0,
 )
