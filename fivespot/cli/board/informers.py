@@ -38,6 +38,7 @@ class _Template(msgspec.Struct):
 class _MachineSpec(msgspec.Struct, rename="camel"):
     schedule: Any = None
     kill_switch: Any = None
+    owners: Any = None
     template: _Template | None = None
 
 

@@ -62,7 +62,7 @@ _PAGE: Final = 10
 class Frame:
     """The texts around the tables.
 
-    :param subtitle: a line below the title.
+    :param subtitle: lines below the title.
     :param alert: a warning below the title.
     :param guide: a heading, and lines below it; those that begin with ``$`` are commands.
     """
@@ -113,7 +113,7 @@ class BoardView:
         """Lay the screen out; it never has more lines or columns than the terminal."""
         width, height = self._console.size
         styled = ((frame.title, "bold"), (frame.subtitle, "cyan"), (frame.alert, "bold red"))
-        head = [Text(text, style=style) for text, style in styled if text]
+        head = [Text(line, style=style) for text, style in styled for line in text.splitlines()]
         foot = [*self._guide(frame.guide), Text(frame.keys, style="reverse")]
         room = max(0, height - len(head) - len(foot))
         if self._legend:
@@ -138,12 +138,13 @@ class BoardView:
         page = schedules[self._page * page_size :][:page_size]
         more = f"  {len(page)} of {len(schedules)} schedules; s shows the next" if len(page) < len(schedules) else ""
 
-        fit = max(1, rows - len(page))
-        first = max(0, min(self._cursor(machines) - fit // 2, len(machines) - fit))
-        shown = machines[first : first + fit]
-        part = f"{first + 1}-{first + len(shown)} of " if len(shown) < len(machines) else ""
-        noun = "machine" if len(machines) == len(self._board.machines) else "row"
         totals = Counter(map(_mark, machines))
+        fit = max(1, rows - len(page))
+        ranges = _visible_rows(len(machines), in_trouble=totals[_FAILED], cursor=self._cursor(machines), fit=fit)
+        shown = [machines[index] for indexes in ranges for index in indexes]
+        numbers = " and ".join(f"{indexes.start + 1}-{indexes.stop}" for indexes in ranges)
+        part = f"{numbers} of " if len(shown) < len(machines) else ""
+        noun = "machine" if len(machines) == len(self._board.machines) else "row"
         marks = [Text.assemble(mark, f" {totals[mark]} {meaning}") for mark, meaning in _MARKS.items()]
         return [
             *_table(
@@ -176,13 +177,17 @@ class BoardView:
         board, mark = self._board, _mark(row)
         machine = board.cluster_machine(row)
         cursor, style = (">", "reverse") if (row.kind, row.key) == self.selected else (" ", "")
+        message = in_one_zone(row.headline, board.local)
+        if mark == _FAILED and (owners := board.owners(row)):
+            # A narrow terminal cuts the message off, so the people to be told come first.
+            message = f"owner {owners}; {message}"
         return [
             Text.assemble(mark, cursor, (board.name(row.key.namespace, row.name), style)),
             Text(row.schedule.name),
             Text(row.status.phase, style=mark[1]),
             Text(machine.phase if machine else ""),
             Text(machine.node_state if machine else ""),
-            Text(in_one_zone(row.headline, board.local)),
+            Text(message),
         ]
 
     def _guide(self, guide: Sequence[str]) -> list[Text]:
@@ -214,6 +219,21 @@ class BoardView:
 
     def _next_schedules(self) -> None:
         self._page += 1
+
+
+def _visible_rows(total: int, *, in_trouble: int, cursor: int, fit: int) -> list[range]:
+    """Choose the indexes of at most ``fit`` rows.
+
+    The rows in trouble come first, and stay on the screen while the others scroll with the cursor. If they would fill
+    the screen, one line is left to the cursor, so that every row can still be reached.
+    """
+    pinned = min(in_trouble, fit - 1)
+    scrolling = fit - pinned
+    first = min(cursor - scrolling // 2, total - scrolling)
+    if first <= pinned:
+        return [range(min(fit, total))]
+    around_cursor = range(first, first + scrolling)
+    return [range(pinned), around_cursor] if pinned else [around_cursor]
 
 
 def _fails(row: ScheduleSummary, now: datetime) -> bool:

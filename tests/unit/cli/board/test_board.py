@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import re
 from datetime import datetime
 from typing import Any
 
@@ -167,6 +168,23 @@ def test_of_a_fleet_the_failed_machines_come_first_and_keys_reach_the_rest(told:
     assert "~>m-98" in picture(told, keys=PAGE_DOWN * 20 + UP)
     assert "+ s-04" not in first
     assert "+ s-04" in picture(told, keys="s")
+
+
+@pytest.mark.parametrize("failed", [2, 25])
+def test_trouble_stays_on_a_small_screen_wherever_the_cursor_is(told: Told, failed: int) -> None:
+    for number in range(40):
+        told.see(SCHEDULED_MACHINES, f"m-{number:02}", status={"phase": "Error" if number < failed else "Active"})
+    for number in range(40):
+        shown = picture(told, keys=DOWN * (number + 1))
+        assert f">m-{number:02}" in shown
+        assert re.findall(r"^![ >](m-\d+)", shown, re.MULTILINE)[:2] == ["m-00", "m-01"]
+
+
+def test_a_row_in_trouble_names_its_owners_without_their_escape_sequences(told: Told) -> None:
+    owners = {"users": ["optics@example.com"], "groups": ["staff\x1b[2J"]}
+    told.see(SCHEDULED_MACHINES, "web-1", spec={"owners": owners}, status={"phase": "Error", "message": "long " * 40})
+    assert "optics@example.com, staff" in picture(told)
+    assert "\x1b" not in picture(told)
 
 
 @pytest.mark.parametrize("status", [7, [], {"conditions": 7}, {"active": "yes", "nextTransitionTime": "9999-99"}])
