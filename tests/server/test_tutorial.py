@@ -1,13 +1,16 @@
-"""The tutorial, the guide for forty servers and the demo's own suggestions work as written, with the real kubectl."""
+"""The README, the tutorial, the guide for forty servers and the tour work as written, with the real kubectl."""
 
 from __future__ import annotations
 
 import csv
 import os
+import pty
 import re
 import subprocess
 import sys
+import threading
 from collections.abc import Iterator
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 from zoneinfo import ZoneInfo
@@ -17,7 +20,8 @@ import pytest
 from controlplane import build, kubernetes_version
 from fivespot.cli.demo.tour import STOPS
 from support import eventually
-from support.transcript import replay, shell, shell_environment
+from support.doc_pages import read_page
+from support.transcript import DOCS, replay, shell, shell_environment
 
 pytestmark = pytest.mark.server
 
@@ -54,9 +58,54 @@ def test_forty_servers_are_lent_booked_and_reported(demo: str, tmp_path: Path) -
     assert f"{datetime.fromisoformat(booked).astimezone(ZoneInfo('Europe/Berlin')):%a %H:%M}" == "Thu 18:00"
 
 
-def test_the_example_of_the_readme_works(demo: str, tmp_path: Path) -> None:
+@pytest.fixture
+def screen(tmp_path: Path) -> Iterator[bytearray]:
+    """The demo as the README starts it, on a small terminal and without flags; the value is all that it has drawn."""
+    ours, theirs = pty.openpty()
+    drawn = bytearray()
+
+    def read() -> None:
+        # Linux reports the closing of the other end as an error.
+        with suppress(OSError):
+            while block := os.read(ours, 65536):
+                drawn.extend(block)
+
+    reader = threading.Thread(target=read)
+    command = [sys.executable, "-m", "fivespot.cli", "demo"]
+    terminal = {**os.environ, "TERM": "xterm", "COLUMNS": "80", "LINES": "24", "TMPDIR": "/tmp"}
+    with subprocess.Popen(command, cwd=tmp_path, env=terminal, stdin=theirs, stdout=theirs) as process:
+        os.close(theirs)
+        reader.start()
+        try:
+            yield drawn
+        finally:
+            process.terminate()
+    reader.join()
+    os.close(ours)
+    assert process.returncode == 0
+
+
+def test_the_readme_works_during_the_story_and_after_it(screen: bytearray, tmp_path: Path) -> None:
     kubectl = build(kubernetes_version()).kubectl
-    replay("../README.md", shell_environment(tmp_path, kubectl, tmp_path / "demo.kubeconfig"))
+    second_terminal = {"PATH": f"{kubectl.parent}{os.pathsep}{os.defpath}", "HOME": str(tmp_path), "LANG": "C.UTF-8"}
+    pasted = eventually(lambda: re.findall(rb"second terminal: (\. \S+/env)", bytes(screen))[0], 120).decode()
+    files, steps = read_page(DOCS.parent / "README.md")
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+
+    def follow_the_readme() -> None:
+        # bash -e overlooks a failure on the left of &&.
+        commands = [step.script.replace(" && ", "\n") for step in steps]
+        done = shell("\n".join([pasted, *commands]), second_terminal)
+        assert done.returncode == 0, done.stdout
+        hours = re.findall(r"^\S+ +(\d+\.\d) ", done.stdout, re.MULTILINE)
+        # Every row of the report has at least the five nights of the past week, of nearly twelve hours each.
+        assert min(map(float, hours)) > 55, done.stdout
+
+    follow_the_readme()
+    eventually(lambda: re.search(rb"lab-24 [^\n]*imaging@example.com[^\n]*late", bytes(screen)), 240)
+    assert shell(f"{pasted}; kubectl delete -f gpu.yaml", second_terminal).returncode == 0
+    follow_the_readme()
 
 
 @pytest.mark.long

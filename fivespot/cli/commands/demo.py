@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import click
+from click.core import ParameterSource
 
 from fivespot.cli.extras import require_unix
 
@@ -25,6 +26,11 @@ def _number(ctx: click.Context, param: click.Parameter, value: float) -> float:
 
 
 @click.command(context_settings={"show_default": True})
+@click.option(
+    "--scenario",
+    type=click.Choice(["lab", "office"]),
+    help="What to show; default: lab on a terminal with no other flag, else office.",
+)
 @click.option("--headless", is_flag=True, help="Write lines instead of the full-screen view.")
 @click.option(
     "--speed",
@@ -47,9 +53,12 @@ def _number(ctx: click.Context, param: click.Parameter, value: float) -> float:
 def demo(**given: Any) -> None:
     """Watch machines come and go: the whole system in one process.
 
-    It runs an API server in memory on 127.0.0.1, a simulated Cluster API, the manager, three schedules and six
-    machines. The simulated day begins on a Monday at 07:50 in Berlin, and a working day takes ten minutes. A guide
-    on the screen suggests what to try; kubectl and fivespot can join from a second terminal.
+    It runs an API server in memory on 127.0.0.1, a simulated Cluster API and the manager. kubectl and fivespot can
+    join from a second terminal.
+
+    In the scenario lab, forty servers are lent for a night, which takes about a minute. An owner keeps one, and one
+    comes back late. The scenario office has three schedules, six machines and a guide that suggests what to try. It
+    begins on a Monday at 07:50 in Berlin, and a working day takes ten minutes.
 
     \b
     space   skip to the next event     up, down   choose a machine
@@ -61,4 +70,6 @@ def demo(**given: Any) -> None:
     require_unix("demo")
     from fivespot.cli.demo.command import demo as run
 
-    run(**given)
+    context = click.get_current_context()
+    has_flags = any(context.get_parameter_source(name) is ParameterSource.COMMANDLINE for name in given)
+    run(**given, has_flags=has_flags)

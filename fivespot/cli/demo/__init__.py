@@ -1,5 +1,5 @@
 """``fivespot demo``: the whole system in one process, on an accelerated clock, with a live board.
 
-:mod:`.sample` has the objects and the operator's actions, :mod:`.tour` the suggestions for a first visit,
-:mod:`.controls` the keys, and :mod:`.session` runs all of it.
+There are two scenarios, :mod:`.lab` and :mod:`.office`, which are made of the parts in :mod:`.sample`. :mod:`.tour` has
+the text below the board, :mod:`.controls` the script and the keys, and :mod:`.session` runs all of it.
 """

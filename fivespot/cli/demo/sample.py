@@ -1,22 +1,21 @@
-"""The objects of the demo, and the actions of its operator. Pure."""
+"""What a scenario of the demo is made of: objects, actions of an operator, and chapters. Pure."""
 
 from __future__ import annotations
 
 import json
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
 from typing import Any, Final
 
-from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
-from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.cli.board.model import Board
+from fivespot.cli.zones import start_of
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import Key, Resource
-from fivespot.runtime.objects import rfc3339
-from fivespot.testing.clusterapi import SIMULATED, KindFamily
+from fivespot.schedule import load_zone
+from fivespot.testing.clusterapi import KindFamily
 from fivespot.testing.clusterapi.core import MACHINES
-
-from .pool import POOLS
 
 Json = dict[str, Any]
 
@@ -26,16 +25,14 @@ STAND_INS: Final = KindFamily(
 )
 """Simulated kinds under the names of k0smotron's, so that the manifests of the documentation work in the demo."""
 OWNER: Final = "you"
-"""The user whom the web UI takes its viewer for. They own the two servers of the set."""
+"""The user whom the web UI takes its viewer for. They own some servers in each scenario."""
 ZONE: Final = "Europe/Berlin"
-START_OF_DAY: Final = timedelta(hours=7, minutes=50)
-"""Start of the demo, on a Monday in :data:`ZONE`: ten real seconds before the office opens, at the default speed."""
 
 HOURS: Final = shipped_resource("TimeBasedSpotSchedule")
 MARKET: Final = shipped_resource("CapitalMarketsSchedule")
 MANUAL: Final = shipped_resource("ManualSchedule")
 
-_SHORT: Final = {
+SHORT_NAMES: Final = {
     HOURS: "tbss",
     MARKET: "capitalmarketsschedule",
     MANUAL: "manualschedule",
@@ -49,12 +46,11 @@ _SHORT: Final = {
 class OperatorAction:
     """An action of the operator.
 
-    :param after: time since midnight of the first day.
     :param command: the command that does the same.
     :param change: merge patch of the object; None deletes it.
     """
 
-    after: timedelta
+    at: datetime
     command: str
     resource: Resource
     name: str
@@ -65,111 +61,60 @@ class OperatorAction:
         return Key(NAMESPACE, self.name)
 
 
-def bodies() -> list[tuple[Resource, Json]]:
-    """Build three schedules, a capacity, and six machines; two are a set that must be gone when New York closes."""
-    _, pricing = _machine(
-        "", MARKET, "new-york", grace="10m", seconds=120, handback={"deadline": "0s"}, owners={"users": [OWNER]}
-    )
-    hosts = [{"name": "pricing-1"}, {"name": "pricing-2", "infrastructure": {"createAfterSeconds": 150}}]
-    return [
-        _body(
-            HOURS,
-            "office-hours",
-            {"timezone": ZONE, "windows": [{"days": ["mon-fri"], "start": "08:00", "end": "18:00"}]},
-        ),
-        _body(
-            MARKET,
-            "new-york",
-            {
-                "timezone": "America/New_York",
-                "sessions": [{"daysOfWeek": ["mon-fri"], "open": "09:30", "close": "16:00"}],
-            },
-        ),
-        _body(MANUAL, "build-farm", {"enabled": False}),
-        _body(POOLS, "risk", {"replicas": 0}),
-        _body(
-            SCHEDULED_CAPACITIES,
-            "risk",
-            {
-                "schedule": {"apiVersion": MARKET.api_version, "kind": MARKET.kind, "name": "new-york"},
-                "scaleTargetRef": {"apiVersion": POOLS.api_version, "kind": POOLS.kind, "name": "risk"},
-                "capacity": {"activeValue": 5},
-            },
-        ),
-        _machine("ci-1", MANUAL, "build-farm", grace="2m", seconds=60),
-        _body(SETS, "pricing", {"template": {"spec": pricing["spec"]}, "hosts": hosts, "maxStarting": 1}),
-        _machine("web-1", HOURS, "office-hours", grace="5m", seconds=75),
-        _machine("web-2", HOURS, "office-hours", grace="5m", seconds=90),
-        _machine("web-3", HOURS, "office-hours", grace="5m", seconds=180),
-    ]
+@dataclass(frozen=True, slots=True)
+class Chapter:
+    """A part of a story, which is shown from an instant until the next part begins.
 
-
-def acts(midnight: datetime) -> list[OperatorAction]:
-    """The actions of the first day.
-
-    :param midnight: the start of that day in :data:`ZONE`.
+    :param tell: writes its text from what the board shows.
+    :param command: suggested for a second terminal.
     """
-    until = rfc3339(midnight + timedelta(hours=8, minutes=10))
-    evening = rfc3339(midnight + timedelta(hours=20))
-    early = {"name": "early-build", "active": True, "until": until, "reason": "release 4.2"}
-    late = {"name": "late-shift", "active": True, "until": evening, "reason": "end of quarter"}
-    return [
-        _override(7, 52, MANUAL, "build-farm", early, "08:10"),
-        _patch(10, 0, SCHEDULED_MACHINES, "web-3", {"spec": {"killSwitch": True}}),
-        _patch(10, 30, SCHEDULED_MACHINES, "web-3", {"spec": {"killSwitch": False}}),
-        OperatorAction(_at(12, 0), f"kubectl delete {_SHORT[MACHINES]} web-2", MACHINES, "web-2", None),
-        _patch(13, 0, SCHEDULED_MACHINES, "web-1", {"spec": {"enabled": False}}),
-        _patch(14, 0, SCHEDULED_MACHINES, "web-1", {"spec": {"enabled": True}}),
-        _override(17, 30, HOURS, "office-hours", late, "20:00"),
-    ]
+
+    at: datetime
+    tell: Callable[[Board], str]
+    command: str = ""
 
 
-def kill_switch(name: str, *, on: bool) -> OperatorAction:
-    """The action of the key for the kill switch, which has no time of its own."""
-    return _patch(0, 0, SCHEDULED_MACHINES, name, {"spec": {"killSwitch": on}})
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Scenario:
+    """The objects of a demo and what happens to them. Actions, idle periods and chapters are in the order of time.
+
+    :param start: the time on the clock when the visitor arrives.
+    :param example_machine: the ScheduledMachine that the visitor is told to ask about.
+    :param past: how long the controllers have run the objects by ``start``.
+    :param idle: the beginning and end of each period that is skipped.
+    :param chapters: its story; without one, the board shows the guided tour.
+    """
+
+    start: datetime
+    bodies: Sequence[tuple[Resource, Json]]
+    actions: Sequence[OperatorAction]
+    example_machine: str
+    past: timedelta = timedelta()
+    idle: Sequence[tuple[datetime, datetime]] = ()
+    chapters: Sequence[Chapter] = ()
 
 
-def _patch(hour: int, minute: int, resource: Resource, name: str, change: Json) -> OperatorAction:
+def last_monday(today: date) -> date:
+    """Return the last Monday before today: near the real date, and not ahead of it."""
+    return today - timedelta(days=today.weekday() or 7)
+
+
+def midnight_of(day: date) -> datetime:
+    return start_of(load_zone(ZONE), day)
+
+
+def patch_machine(at: datetime, name: str, spec: Json) -> OperatorAction:
+    """Build the action that changes fields in the spec of a ScheduledMachine."""
+    change = {"spec": spec}
     patch = json.dumps(change, separators=(",", ":"))
-    command = f"kubectl patch {_SHORT[resource]} {name} --type=merge -p '{patch}'"
-    return OperatorAction(_at(hour, minute), command, resource, name, change)
+    command = f"kubectl patch {SHORT_NAMES[SCHEDULED_MACHINES]} {name} --type=merge -p '{patch}'"
+    return OperatorAction(at, command, SCHEDULED_MACHINES, name, change)
 
 
-def _override(hour: int, minute: int, resource: Resource, name: str, entry: Json, until: str) -> OperatorAction:
-    zone = f" --timezone {ZONE}" if resource == MANUAL else ""
-    flags = f'--name {entry["name"]} --on --until {until}{zone} --reason "{entry["reason"]}"'
-    command = f"fivespot override set {_SHORT[resource]}/{name} {flags}"
-    return OperatorAction(_at(hour, minute), command, resource, name, {"spec": {"overrides": [entry]}})
-
-
-def _at(hour: int, minute: int) -> timedelta:
-    return timedelta(hours=hour, minutes=minute)
-
-
-def _machine(
-    name: str, kind: Resource, schedule: str, *, grace: str, seconds: float, **more: Any
-) -> tuple[Resource, Json]:
-    """Build a ScheduledMachine whose machine takes that long to be provisioned, and its Node a minute more."""
-    node = {"createAfterSeconds": 30, "readyAfterSeconds": 20}
-    script = {"createAfterSeconds": seconds, "deleteAfterSeconds": 40, "node": node}
-    return _body(
-        SCHEDULED_MACHINES,
-        name,
-        {
-            "schedule": {"apiVersion": kind.api_version, "kind": kind.kind, "name": schedule},
-            "clusterName": "prod",
-            "gracefulShutdownTimeout": grace,
-            "bootstrapSpec": _embedded(SIMULATED.bootstrap, {"createAfterSeconds": 10}),
-            "infrastructureSpec": _embedded(SIMULATED.machine, script),
-            **more,
-        },
-    )
-
-
-def _embedded(resource: Resource, spec: Json) -> Json:
+def embedded_spec(resource: Resource, spec: Json) -> Json:
     return {"apiVersion": resource.api_version, "kind": resource.kind, "spec": spec}
 
 
-def _body(resource: Resource, name: str, spec: Json) -> tuple[Resource, Json]:
+def manifest(resource: Resource, name: str, spec: Json) -> tuple[Resource, Json]:
     metadata = {"name": name, "namespace": NAMESPACE}
     return resource, {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": metadata, "spec": spec}

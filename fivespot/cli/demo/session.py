@@ -8,10 +8,9 @@ import signal
 import sysconfig
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import AsyncExitStack, ExitStack, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
-from datetime import date, timedelta
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -26,7 +25,7 @@ from fivespot.cli.board.keys import ENTER, on_keys
 from fivespot.cli.board.model import Board, short_time
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.console import unusable
-from fivespot.cli.zones import local, start_of
+from fivespot.cli.zones import local
 from fivespot.controllers.scheduledcapacity import build as build_capacities
 from fivespot.controllers.scheduledmachineset import build as build_sets
 from fivespot.lending.kinds import MACHINES
@@ -41,15 +40,17 @@ from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import PacedLoop
 from fivespot.ui import TokenViewers, UiSettings, WebUi
 
+from . import lab, office
 from .controls import Controls
 from .pool import build_pools, pool_definition
-from .sample import NAMESPACE, OWNER, STAND_INS, START_OF_DAY, ZONE, bodies
-from .tour import FIRST_MACHINE, Tour
+from .sample import NAMESPACE, OWNER, STAND_INS, ZONE, Chapter
+from .tour import FIRST_MACHINE, Tour, story_lines
 
 FAREWELL: Final = (
     "stopped; nothing is left behind\nnext: schedule a machine of your own in ten minutes with docs/guides/tutorial.md"
 )
 
+_SCENARIOS: Final = {"lab": lab.scenario, "office": office.scenario}
 _STRIDE: Final = 60.0
 """Real seconds between two periodic checks."""
 _FRAME: Final = 0.25
@@ -69,6 +70,7 @@ class DemoOptions:
     :param log: file for the controllers' logs; None discards them.
     """
 
+    scenario: str
     view: bool
     speed: float
     seconds: float | None
@@ -84,6 +86,8 @@ def run_demo(options: DemoOptions) -> None:
     """
     with logs_to(options.log), asyncio.Runner(loop_factory=partial(PacedLoop, options.speed)) as runner:
         runner.run(_main(options))
+    with suppress(OSError):
+        click.echo(FAREWELL, err=True)
 
 
 async def _main(options: DemoOptions) -> None:
@@ -92,8 +96,11 @@ async def _main(options: DemoOptions) -> None:
     # The kubeconfig is removed also when the terminal is closed.
     asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, stop.set)
     zone = load_zone(ZONE)
-    midnight = start_of(zone, _monday(local(zone, SystemClock().now()).date()))
-    cluster = EmbeddedCluster(start=midnight + START_OF_DAY, stride=_STRIDE * options.speed)
+    _check_kubeconfig_path(options.kubeconfig)
+    scenario = _SCENARIOS[options.scenario](local(zone, SystemClock().now()).date())
+    # Periodic checks at the visitor's speed would be most of the work of running the past.
+    stride = _STRIDE * (_FASTEST if scenario.past else options.speed)
+    cluster = EmbeddedCluster(start=scenario.start - scenario.past, stride=stride)
     display = _Display(cluster.clock, zone, stop, screen=options.view)
     async with AsyncExitStack() as stack:
         await stack.enter_async_context(cluster)
@@ -110,36 +117,39 @@ async def _main(options: DemoOptions) -> None:
         await stack.enter_async_context(cluster.manager(build_capacities, build_sets, build_pools, name="5spot-fleet"))
         frames = asyncio.Event()
         address = await _serve_page(manager, frames)
-        for resource, body in bodies():
+        for resource, body in scenario.bodies:
             await cluster.client.create(resource, body)
+        session = Session(cluster.connect("demo"))
+        controls = Controls(session.client, display.board, display.feed, scenario, listener.set_speed)
+        await unless_stopped(stop, controls.run_past(_show_progress))
+        if stop.is_set():
+            return
         # Written last: whoever finds the kubeconfig finds the objects too.
         config, environment = _write_access(stack, listener.url, options.kubeconfig)
         join = f". {shlex.quote(str(environment))}"
         display.feed.note(f"API server, simulated Cluster API and manager in one process, at {options.speed:g} times")
         display.feed.note(f"export KUBECONFIG={shlex.quote(str(config))}")
-        display.feed.note(f"in a second terminal: {join}; fivespot why web-1; kubectl get sm -w")
+        display.feed.note(f"in a second terminal: {join}; fivespot why {scenario.example_machine}; kubectl get sm -w")
         display.feed.note(f"in a browser: {address}")
+        if not scenario.chapters:
+            display.feed.note("for the story of a lab that lends forty servers: fivespot demo --scenario lab")
 
-        session = Session(cluster.connect("demo"))
         await BoardInformers(display.board, manager.manager.context.cache, NAMESPACE).discover(session)
         await cluster.until(
             lambda: any(row.status.phase for row in display.board.machines.values()), what="the manager runs"
         )
-        controls = Controls(session.client, display.board, display.feed, midnight, listener.set_speed)
         # Stopping takes simulated time.
         stack.callback(controls.resume)
         with ExitStack() as terminal:
-            draw = display.open_screen(terminal, controls, join, address) if options.view else None
+            draw = display.open_screen(terminal, controls, scenario.chapters, join, address) if options.view else None
             terminal.enter_context(_real_time(draw, frames, options.seconds, stop))
             # The context manager of a manager that ends raises its error.
-            await unless_stopped(stop, run_unless(manager.wait(), controls.run()))
+            await unless_stopped(stop, run_unless(manager.wait(), controls.run(narrate=not options.view)))
+
+
+def _show_progress(day: int, days: int) -> None:
     with suppress(OSError):
-        click.echo(FAREWELL, err=True)
-
-
-def _monday(today: date) -> date:
-    """The last Monday before today: near the real date, and not ahead of it."""
-    return today - timedelta(days=today.weekday() or 7)
+        click.echo(f"running the past week, for the report: day {day} of {days}", err=True)
 
 
 async def _serve_page(manager: RunningManager, frames: asyncio.Event) -> str:
@@ -153,16 +163,21 @@ async def _serve_page(manager: RunningManager, frames: asyncio.Event) -> str:
     return viewers.address(await port)
 
 
-def _write_access(stack: AsyncExitStack, url: str, path: Path | None) -> tuple[Path, Path]:
-    """Write the kubeconfig, and a script that sets up a shell for it; both are removed when the stack is closed.
-
-    :raises ConfigError: the kubeconfig exists or cannot be written.
-    """
+def _check_kubeconfig_path(path: Path | None) -> None:
+    """:raises ConfigError: the file exists, or its directory does not."""
     if path is not None and path.exists():
         raise ConfigError(f"--kubeconfig {path}: the file exists and is not overwritten")
     if path is not None and not path.parent.is_dir():
         # A directory created for it would be left behind.
         raise ConfigError(f"--kubeconfig {path}: there is no such directory")
+
+
+def _write_access(stack: AsyncExitStack, url: str, path: Path | None) -> tuple[Path, Path]:
+    """Write the kubeconfig, and a script that sets up a shell for it; both are removed when the stack is closed.
+
+    :raises ConfigError: the kubeconfig exists or cannot be written.
+    """
+    _check_kubeconfig_path(path)
     with unusable(f"--kubeconfig {path or tempfile.gettempdir()}"):
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="fivespot-demo-")))
         path, script = path or folder / "kubeconfig", folder / "env"
@@ -209,17 +224,23 @@ class _Display:
         self.feed = ActivityFeed(self._stamp) if screen else Lines(self._stamp, stop.set)
         self.board = Board(self.feed.saw, lambda instant: short_time(local(zone, instant), clock.now()))
 
-    def open_screen(self, stack: ExitStack, controls: Controls, join: str, address: str) -> Callable[[], None]:
+    def open_screen(
+        self, stack: ExitStack, controls: Controls, chapters: Sequence[Chapter], join: str, address: str
+    ) -> Callable[[], None]:
         """Take the screen and the keyboard until the stack is closed; return the function that draws a frame."""
         from fivespot.cli.board.view import BoardView, Frame  # noqa: PLC0415 - lines do not need rich
 
-        view, tour = stack.enter_context(BoardView(self.board, self.feed)), Tour(self.board, join)
-        view.selected = MACHINES, FIRST_MACHINE
+        view = stack.enter_context(BoardView(self.board, self.feed))
+        tour = Tour(self.board)
+        if not chapters:
+            view.selected = MACHINES, FIRST_MACHINE
+        subtitle = f"in a browser: {address}\nin a second terminal: {join}"
 
         def draw() -> None:
             now = local(self._zone, self._clock.now())
             title = f"fivespot demo   {now:%A %H:%M} {ZONE}   {controls.pace}"
-            view.draw(Frame(now, title, _KEYS, guide=tour.lines(), subtitle=f"in a browser: {address}"))
+            guide = story_lines(chapters, self.board, now) if chapters else tour.lines()
+            view.draw(Frame(now, title, _KEYS, guide=guide, subtitle=subtitle))
 
         actions = {
             " ": controls.skip,

@@ -1,9 +1,13 @@
-"""The guided tour of the demo: one suggestion at a time, and the next when the board shows that it was followed."""
+"""The text below the board: the chapter of a story, or the guided tour of the scenario ``office``.
+
+The tour makes one suggestion at a time, and the next when the board shows that it was followed.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Final
 
 from fivespot.cli.board.model import Board
@@ -11,7 +15,7 @@ from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import Key
 
-from .sample import MARKET, NAMESPACE
+from .sample import MARKET, NAMESPACE, Chapter
 
 FIRST_MACHINE: Final = Key(NAMESPACE, "web-1")
 """The machine under the cursor at the start."""
@@ -66,14 +70,10 @@ STOPS: Final = (
 
 
 class Tour:
-    """The position in :data:`STOPS`. The last stop stays.
+    """The position in :data:`STOPS`. The last stop stays."""
 
-    :param join: the command that connects a second terminal.
-    """
-
-    def __init__(self, board: Board, join: str) -> None:
+    def __init__(self, board: Board) -> None:
         self._board = board
-        self._join = join
         self._index = 0
 
     def advance(self) -> None:
@@ -86,5 +86,13 @@ class Tour:
         if done is not None and done(self._board):
             self.advance()
         stop = STOPS[self._index]
-        commands = [f"$ {self._join}", f"$ {stop.command}"] if stop.command else []
+        commands = [f"$ {stop.command}"] if stop.command else []
         return [f"try this next ({self._index + 1} of {len(STOPS)}; Enter moves on)", stop.text, *commands]
+
+
+def story_lines(chapters: Sequence[Chapter], board: Board, now: datetime) -> list[str]:
+    """Return the heading and the lines of the chapter that began last."""
+    index = sum(chapter.at <= now for chapter in chapters[1:])
+    chapter = chapters[index]
+    commands = [f"$ {chapter.command}"] if chapter.command else []
+    return ["what is happening", chapter.tell(board), *commands]

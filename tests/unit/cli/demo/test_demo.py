@@ -13,6 +13,7 @@ import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import date, timedelta
 from pathlib import Path
 from urllib.error import URLError
 from urllib.request import Request, urlopen
@@ -20,6 +21,7 @@ from urllib.request import Request, urlopen
 import pytest
 import yaml
 
+from fivespot.cli.demo import lab
 from fivespot.cli.demo.session import FAREWELL
 from fivespot.providers.registry import SHIPPED
 from support.busy_machine import HANG_SECONDS
@@ -112,6 +114,38 @@ def test_machines_come_and_go_and_ctrl_c_leaves_nothing(tmp_path: Path) -> None:
         urlopen(f"{url}/version", timeout=HANG_SECONDS)
 
 
+@pytest.mark.costly
+def test_the_lab_is_lent_for_a_night_and_the_late_server_is_named_with_its_owner(tmp_path: Path) -> None:
+    with demo(tmp_path, "--scenario", "lab", "--speed", "3600") as running:
+        read_until(running, r"Mon 19:.*ScheduledMachineSet/lab .*40 of 40")
+        read_until(running, r"Mon 21:.*ScheduledMachine/lab-3 +Inactive \(Reclaimed\).*genomics@example.com")
+        read_until(running, r"Tue 07:00.*ScheduledMachine/lab-24 .*HandbackOverdue")
+        morning = read_until(running, r"Tue 07:01.*39 of 40.*")[0]
+        assert re.findall(r"lab-\d+|\w+@example.com", morning) == ["lab-24", "imaging@example.com"]
+        read_until(running, r"Tue 17:.* Machine/lab-24 +gone")
+        running.send_signal(signal.SIGINT)
+        running.communicate(timeout=HANG_SECONDS)
+    assert running.returncode == 0
+
+
+def test_ctrl_c_during_the_past_week_leaves_nothing(tmp_path: Path) -> None:
+    with demo(tmp_path, "--scenario", "lab", "--kubeconfig", "mine") as running:
+        assert running.stderr is not None
+        assert "1 of 7" in running.stderr.readline()
+        running.send_signal(signal.SIGINT)
+        _, errors = running.communicate(timeout=HANG_SECONDS)
+    assert running.returncode == 0, errors
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_on_any_date_the_story_of_the_lab_and_its_past_week_are_in_one_month() -> None:
+    for days in range(366):
+        today = date(2028, 1, 1) + timedelta(days=days)
+        story = lab.scenario(today)
+        assert story.start.date() < today
+        assert (story.start - story.past).month == story.chapters[-1].at.month
+
+
 def first_example(kind: str) -> dict:
     found = next(obj for obj in manifests_of(page_of(kind)) if obj["kind"] == kind)
     return {**found, "metadata": {"name": "example", "namespace": "default"}}
@@ -120,15 +154,15 @@ def first_example(kind: str) -> dict:
 @pytest.mark.costly
 def test_the_example_of_the_readme_and_every_kind_of_schedule_work_in_it(tmp_path: Path) -> None:
     readme = (ROOT / "README.md").read_text()
-    example = next(block for block in re.findall(r"```yaml\n(.*?)```", readme, re.DOTALL) if "lab-1" in block)
+    example = next(block for block in re.findall(r"```yaml\n(.*?)```", readme, re.DOTALL) if "gpu-1" in block)
     with demo(tmp_path, "--headless", "--speed", "600") as running:
         config = Path(read_until(running, r"export KUBECONFIG=(\S+)")[1])
         url = yaml.safe_load(config.read_text())["clusters"][0]["cluster"]["server"]
         others = [first_example(kind) for kind in SHIPPED]
-        nights, lab = yaml.safe_load_all(example)
+        nights, servers = yaml.safe_load_all(example)
         # The demo starts in the morning.
         nights["spec"]["overrides"] = [{"name": "today", "active": True, "until": "forever"}]
-        for body in (*others, grant(others[0], "team-a"), nights, lab):
+        for body in (*others, grant(others[0], "team-a"), nights, servers):
             path = (
                 f"{url}/apis/{body['apiVersion']}/namespaces/default/{body['kind'].lower()}s/{body['metadata']['name']}"
             )
@@ -140,7 +174,7 @@ def test_the_example_of_the_readme_and_every_kind_of_schedule_work_in_it(tmp_pat
             )
             with urlopen(request, timeout=HANG_SECONDS):
                 pass
-        read_until(running, r"ScheduledMachine/lab-1 +Active \(MachineReady\)")
+        read_until(running, r"ScheduledMachine/gpu-1 +Active \(MachineReady\)")
         for body in others:
             path = f"{url}/apis/{body['apiVersion']}/namespaces/default/{body['kind'].lower()}s/example"
             with urlopen(path, timeout=HANG_SECONDS) as answer:
