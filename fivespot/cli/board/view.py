@@ -15,6 +15,7 @@ from rich.live import Live
 from rich.text import Text
 
 from fivespot.cli.zones import in_one_zone
+from fivespot.lending.health import Code
 from fivespot.lending.kinds import LendableKind
 from fivespot.runtime import Key
 from fivespot.views.summaries import LendingSummary, ScheduleSummary
@@ -204,7 +205,7 @@ class BoardView:
         rows = [row for rows in self._board.lendings.values() for row in rows.values()]
         if (now := self._now) is not None:
             rows = [row.at(now, self._board.schedules.get(row.schedule)) for row in rows]
-        return sorted(rows, key=lambda row: (_mark(row) != _FAILED, natural((row.key.namespace, row.name))))
+        return sorted(rows, key=lambda row: (_urgency(row), natural((row.key.namespace, row.name))))
 
     def _cursor(self, machines: Sequence[LendingSummary]) -> int:
         return next((index for index, row in enumerate(machines) if (row.kind, row.key) == self.selected), -1)
@@ -238,6 +239,12 @@ def _visible_rows(total: int, *, in_trouble: int, cursor: int, fit: int) -> list
 
 def _fails(row: ScheduleSummary, now: datetime) -> bool:
     return bool(row.problem(now))
+
+
+def _urgency(row: LendingSummary) -> int:
+    """Rank a row by its most urgent problem: late ones first, and those without trouble last."""
+    trouble = row.health.trouble
+    return len(Code) if trouble is None else list(Code).index(trouble.code)
 
 
 def _mark(row: LendingSummary) -> tuple[str, str]:

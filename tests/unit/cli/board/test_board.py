@@ -180,6 +180,13 @@ def test_trouble_stays_on_a_small_screen_wherever_the_cursor_is(told: Told, fail
         assert re.findall(r"^![ >](m-\d+)", shown, re.MULTILINE)[:2] == ["m-00", "m-01"]
 
 
+def test_a_late_server_is_shown_even_if_other_trouble_would_fill_the_screen(told: Told) -> None:
+    for number in range(39):
+        told.see(SCHEDULED_MACHINES, f"m-{number}", status={"phase": "Error"})
+    told.see(SCHEDULED_MACHINES, "m-39", status={"phase": "ShuttingDown", "conditions": conditions(Late="True")})
+    assert "! m-39" in picture(told)
+
+
 def test_a_row_in_trouble_names_its_owners_without_their_escape_sequences(told: Told) -> None:
     owners = {"users": ["optics@example.com"], "groups": ["staff\x1b[2J"]}
     told.see(SCHEDULED_MACHINES, "web-1", spec={"owners": owners}, status={"phase": "Error", "message": "long " * 40})
