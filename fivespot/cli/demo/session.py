@@ -27,6 +27,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.cli.console import unusable
 from fivespot.cli.zones import local
 from fivespot.controllers.scheduledcapacity import build as build_capacities
+from fivespot.controllers.scheduledmachine import Timings
 from fivespot.controllers.scheduledmachineset import build as build_sets
 from fivespot.lending.kinds import MACHINES
 from fivespot.providers.grants import grant_definition
@@ -57,6 +58,8 @@ _FRAME: Final = 0.25
 """Real seconds between two frames."""
 _FASTEST: Final = 3600.0
 """The highest speed that the keys can choose."""
+_RARE_CLOCK_CHECKS: Final = Timings(clock_check=600.0)
+"""Nobody can set the demo's clock, and checking for that every ten seconds would be much of the work of a past week."""
 _KEYS: Final = " space skip   +/- speed   p pause   up/down, k kill switch   ? legend   q quit "
 
 
@@ -98,7 +101,7 @@ async def _main(options: DemoOptions) -> None:
     zone = load_zone(ZONE)
     _check_kubeconfig_path(options.kubeconfig)
     scenario = _SCENARIOS[options.scenario](local(zone, SystemClock().now()).date())
-    # Periodic checks at the visitor's speed would be most of the work of running the past.
+    # Periodic checks at the visitor's speed would prolong the wait for the past week.
     stride = _STRIDE * (_FASTEST if scenario.past else options.speed)
     cluster = EmbeddedCluster(start=scenario.start - scenario.past, stride=stride)
     display = _Display(cluster.clock, zone, stop, screen=options.view)
@@ -113,7 +116,7 @@ async def _main(options: DemoOptions) -> None:
         system = EmbeddedSystem(cluster, more_families=(STAND_INS,), providers=optional)
         await stack.enter_async_context(system)
         await system.add_cluster(NAMESPACE)
-        manager = await stack.enter_async_context(system.manager())
+        manager = await stack.enter_async_context(system.manager(timings=_RARE_CLOCK_CHECKS if scenario.past else None))
         await stack.enter_async_context(cluster.manager(build_capacities, build_sets, build_pools, name="5spot-fleet"))
         frames = asyncio.Event()
         address = await _serve_page(manager, frames)
