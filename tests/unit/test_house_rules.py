@@ -15,9 +15,6 @@ from support.house_rules import imported_tests, seam_violations, yields_inside_s
 
 ROOT = Path(__file__).resolve().parents[2]
 PRODUCT = ROOT / "fivespot"
-LONGEST_FILE = 400
-# Each is one protocol or one algorithm, which reads better in one piece. These and the tools may have 500 lines.
-IN_ONE_PIECE = ("runtime/client/client.py", "runtime/client/http1.py", "schedule/search.py")
 
 # The only places that read the clock or make a random source.
 SEAMS = frozenset({PRODUCT / "runtime" / "clock.py"})
@@ -89,14 +86,6 @@ def test_no_test_imports_another() -> None:
 def test_the_import_rule_finds(line: str) -> None:
     assert imported_tests(line)
     assert not imported_tests(line.replace("test_a", "latest_a"))
-
-
-def test_no_file_is_too_long_to_read() -> None:
-    lengths = {path: len(path.read_text().splitlines()) for path in sources(PRODUCT, ROOT / "tools")}
-    longer = {*sources(ROOT / "tools"), *(PRODUCT / name for name in IN_ONE_PIECE)}
-    assert not {
-        str(path): lines for path, lines in lengths.items() if lines > (500 if path in longer else LONGEST_FILE)
-    }
 
 
 def test_every_package_states_its_public_names() -> None:

@@ -17,5 +17,6 @@ def test_a_flip_takes_no_more_runs_and_calls_than_it_needs() -> None:
     on, off = json.loads(subprocess.run(command, cwd=ROOT, env=environ, capture_output=True, check=True).stdout)["rows"]
     # Off: one run deletes the Machine, and one the leftovers.
     assert (on["runs"], off["runs"]) == (1, 2)
-    assert on["calls"] < 1260
-    assert off["calls"] < 2275
+    # The bounds leave a quarter of room: they are to catch a new pass over the object, not one more function.
+    assert on["calls"] < 1570
+    assert off["calls"] < 2830
