@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from fivespot.contract.handback import Handback
 from fivespot.forecast.forecast import Forecast, Period
-from fivespot.lending.bookings import booking_terms
+from fivespot.lending.deadline import booking_terms
 
 
 class Shutdown(NamedTuple):

@@ -1,4 +1,4 @@
-"""Makes, lists and ends the reclaims of a server, and says when it has to be back (contract B13).
+"""Makes, lists and ends the reclaims of a server (contract B13).
 
 A change is the ``metadata.annotations`` of a merge patch. Send it with the version of the object that it was computed
 from, so that it counts a reclaim that somebody else makes meanwhile.
@@ -8,11 +8,9 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from fivespot.contract.handback import Handback
 from fivespot.contract.reclaim import Reclaim, read_reclaims
 from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.objects import rfc3339
@@ -99,43 +97,3 @@ def first_booking(reclaims: Iterable[Reclaim], now: datetime) -> Reclaim | None:
     """Return the booking that starts first, of those that are in force or still to come."""
     booked = (each for each in reclaims if each.start and each.start.year <= _LAST_YEAR and not each.expired(now))
     return min(booked, key=lambda each: each.start or now, default=None)
-
-
-def booking_terms(handback: Handback | None) -> Handback:
-    """Return the terms of a hand-back for a booking: those of a close at its start, with no time after it."""
-    return Handback(timedelta()) if handback is None else replace(handback, deadline=timedelta())
-
-
-@dataclass(frozen=True, slots=True)
-class Return:
-    """The next time that a lent server goes back to its owner.
-
-    :param drain_start: when its Machine is deleted.
-    :param at: the close, or the start of the booking.
-    :param back_by: when nothing of the machine may be left; None for a close without ``spec.handback``.
-    :param booked: it is for a booking.
-    """
-
-    drain_start: datetime
-    at: datetime
-    back_by: datetime | None
-    booked: bool = False
-
-
-def next_return(
-    *, close: datetime | None, booked: datetime | None, handback: Handback | None, grace: timedelta, drain: timedelta
-) -> Return | None:
-    """Return the close or the booking, whichever drains the server first; None if neither is known.
-
-    :param close: the close that the schedule announces.
-    :param booked: the start of the first booking under any name of the server.
-    :param grace: the grace period, or the administrator's shortest if that is longer.
-    """
-    found = []
-    if booked is not None:
-        found.append(Return(booking_terms(handback).latest_start(booked, drain), booked, booked, booked=True))
-    if close is not None and handback is not None:
-        found.append(Return(handback.drain_start(close, grace, drain), close, handback.gone_by(close)))
-    elif close is not None:
-        found.append(Return(close + grace, close, None))
-    return min(found, key=lambda each: each.drain_start, default=None)

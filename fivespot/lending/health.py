@@ -20,10 +20,11 @@ from fivespot.contract import (
     PROVIDER_UNREADABLE,
     STATUS_ACTIVE_MISSING,
 )
-from fivespot.contract.late import HANDBACK_OVERDUE
+from fivespot.contract.late import HANDBACK_OVERDUE, HELD_PAST_CLOSE
 from fivespot.runtime.objects import rfc3339
 
 from .controls import CAUSES
+from .deadline import NO_DEADLINE, Deadline, DeadlineState, reported_deadline
 from .status import HostCounts, StatedCondition, Status
 
 WORKLOAD_CONDITIONS: Final = (
@@ -173,6 +174,17 @@ class Awaited(NamedTuple):
         return None
 
 
+def unreported_lateness(deadline: Deadline, now: datetime, *, held: bool = False) -> Problem | None:
+    """Return the problem of a server that was last seen lent, if its deadline has passed.
+
+    Condition Late needs a controller to write it, and a manager that is away is one cause of a late server.
+    """
+    if deadline.gone_by is None or deadline.at(now - PATIENCE).state is not DeadlineState.PASSED:
+        return None
+    message = f"it was to be back by {rfc3339(deadline.gone_by)}, and no controller has reported that it is"
+    return Problem(Code.LATE, HELD_PAST_CLOSE if held else HANDBACK_OVERDUE, message, deadline.gone_by)
+
+
 class Health(NamedTuple):
     """The verdict on one object.
 
@@ -180,6 +192,7 @@ class Health(NamedTuple):
     :param wanted: its controls say that it is to be lent now; of a set, that any host is.
     :param settled: its controller has nothing left to do (condition Ready).
     :param current: the status is that of the present spec.
+    :param deadline: as reported, while there is something to hand back.
     """
 
     state: State
@@ -189,12 +202,23 @@ class Health(NamedTuple):
     settled: bool
     current: bool
     awaited: Awaited
+    deadline: Deadline = NO_DEADLINE
 
     def at(self, now: datetime, schedule: Announced | None) -> Health:
-        """Add the problem that only a clock shows. The grade stays, because the health checks have no clock."""
-        if (missed := self.awaited.missed(schedule, now)) is None:
+        """Add the problems that only a clock shows. The grade stays, because the health checks have no clock."""
+        health = self.with_problem(self.awaited.missed(schedule, now))
+        if self.deadline.gone_by is None or self.late:
+            return health
+        held = self.problem(Code.HELD) is not None
+        return health.with_problem(unreported_lateness(self.deadline, now, held=held))
+
+    def with_problem(self, problem: Problem | None) -> Health:
+        """Return the verdict with one more problem. Lateness takes the place of the warning that foretold it."""
+        if problem is None:
             return self
-        found = {each.code: each for each in (*self.problems, missed)}
+        found = {each.code: each for each in (*self.problems, problem)}
+        if problem.code is Code.LATE:
+            found.pop(Code.AT_RISK, None)
         return self._replace(problems=tuple(found[code] for code in Code if code in found))
 
     def problem(self, code: Code) -> Problem | None:
@@ -255,7 +279,9 @@ def health_of(status: Status, generation: int) -> Health:
         state = _state(status, wanted=wanted, held=Code.HELD in codes)
     grade = _grade(status, codes, settled=settled) if current else Grade.CHANGING
     awaited = _awaited(status, codes, state) if current else Awaited()
-    return Health(state, problems, grade, wanted, settled, current, awaited)
+    to_hand_back = status.has_objects or status.condition(CapacityCondition.HANDBACK_COMPLETE).is_false
+    deadline = reported_deadline(status) if to_hand_back else NO_DEADLINE
+    return Health(state, problems, grade, wanted, settled, current, awaited, deadline)
 
 
 def _awaited(status: Status, codes: set[Code], state: State) -> Awaited:

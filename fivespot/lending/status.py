@@ -232,6 +232,11 @@ class Status:
         return read_instant(self.raw.get("handbackDeadline"))
 
     @property
+    def booked_from(self) -> datetime | None:
+        """The start of the server's first booking, under whichever name."""
+        return read_instant(self.raw.get("bookedFrom"))
+
+    @property
     def refusal(self) -> RefusedRequest | None:
         """The request whose refusal phase Error, or else condition Launchable, reports."""
         return read_refusal(self.raw)

@@ -6,7 +6,7 @@ a value of the wrong type counts as absent.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import islice
@@ -15,7 +15,9 @@ from typing import Any, Final
 from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import Resolved, read_provider
 from fivespot.contract.reclaim import Reclaim, deciding, with_emergency
-from fivespot.lending.health import PATIENCE, Announced, Code, Health, health_of
+from fivespot.lending.bookings import first_booking
+from fivespot.lending.deadline import Deadline
+from fivespot.lending.health import PATIENCE, Announced, Code, Health, health_of, unreported_lateness
 from fivespot.lending.kinds import MACHINES, LendableKind, ScheduleId
 from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.status import Status, read_instant, text_at, value_at
@@ -166,7 +168,24 @@ class LendingSummary:
     def at(self, now: datetime, schedule: ScheduleSummary | None) -> LendingSummary:
         """Return it with the health that it has at an instant, beside its schedule."""
         health = self.health.at(now, schedule.announced if schedule is not None else None)
+        booking = first_booking(self.reclaims, now) if self.reclaims else None
+        if booking is not None and self.status.has_objects and not health.late:
+            # Status knows nothing of a booking that was made while no manager ran.
+            health = health.with_problem(unreported_lateness(Deadline(gone_by=booking.start), now))
         return self if health is self.health else replace(self, health=health)
+
+    def with_members(self, members: Iterable[LendingSummary]) -> LendingSummary:
+        """Return a set as late if one of its members is. Its own status counts only those that were reported late.
+
+        :param members: as :meth:`at` returns them.
+        """
+        if self.health.late:
+            return self
+        for member in members:
+            if (late := member.health.problem(Code.LATE)) is not None:
+                of_set = late._replace(message=f"{member.name}: {late.message}")
+                return replace(self, health=self.health.with_problem(of_set))
+        return self
 
     def reclaimed(self, now: datetime) -> Reclaim | None:
         """Return the reclaim that is in force."""

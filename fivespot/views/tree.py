@@ -86,8 +86,16 @@ async def _roots(reader: ClusterReader, schedules: list[ScheduleId], lendings: _
     for schedule in sorted(named, key=natural):
         roots[schedule], found[schedule] = await _schedule(reader, schedule, now)
     sets: dict[tuple[ScheduleId, Key], Branch] = {}
-    for summary, obj in lendings:
-        branch, parent = await _lending(reader, summary.at(now, found[summary.schedule]), obj), roots[summary.schedule]
+    timed = [(summary.at(now, found[summary.schedule]), obj) for summary, obj in lendings]
+    late_machines = [
+        (summary, set_of(obj)) for summary, obj in timed if summary.kind is MACHINES and summary.health.late
+    ]
+    for summary, obj in timed:
+        shown = summary
+        if summary.kind.children is Children.MEMBERS:
+            shown = summary.with_members(machine for machine, owner in late_machines if owner == summary.key)
+        branch = await _lending(reader, shown, obj)
+        parent = roots[summary.schedule]
         if summary.kind is MACHINES:
             parent = sets.get((summary.schedule, set_of(obj)), parent)
         elif summary.kind.children is Children.MEMBERS:

@@ -28,7 +28,7 @@ from fivespot.controllers.scheduledmachine.decide.plan import (
     Plan,
 )
 from fivespot.controllers.scheduledmachine.limits import limits, refusals
-from fivespot.controllers.scheduledmachine.observe import world
+from fivespot.controllers.scheduledmachine.observe import snapshot, world
 from fivespot.controllers.scheduledmachine.observe.snapshot import Snapshot
 from fivespot.controllers.scheduledmachine.report import reporter
 from fivespot.controllers.scheduledmachine.report.reporter import Reporter
@@ -68,16 +68,16 @@ def unresolved_is_inactive(patch: pytest.MonkeyPatch) -> None:
         found = effective_verdict(resolution, *rest, **more)
         return found if isinstance(resolution, Resolved) else replace(found, active=False, may_begin=True)
 
-    patch.setattr(decision, "effective_verdict", forget)
+    patch.setattr(snapshot, "effective_verdict", forget)
 
 
 def _wanted_as_if(patch: pytest.MonkeyPatch, **spec: Any) -> None:
-    want = decision._want
+    want = decision.wanted
 
-    def ignore(s: Snapshot, verdict: EffectiveVerdict) -> Any:
-        return want(replace(s, spec=replace(s.spec, **spec)), verdict)
+    def ignore(s: Snapshot) -> Any:
+        return want(replace(s, spec=replace(s.spec, **spec)))
 
-    patch.setattr(decision, "_want", ignore)
+    patch.setattr(decision, "wanted", ignore)
 
 
 def disabled_is_ignored(patch: pytest.MonkeyPatch) -> None:

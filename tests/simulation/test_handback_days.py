@@ -8,7 +8,8 @@ import pytest
 
 from fivespot.contract import history
 from fivespot.contract.handback import Handback
-from fivespot.controllers.scheduledmachine.decide import handback, late
+from fivespot.controllers.scheduledmachine.decide import late
+from fivespot.lending import deadline
 from support.sweeps import first
 
 from .handback_day import HandbackDay
@@ -34,8 +35,8 @@ MUTANTS = {
     "starts early": ("deletions", 12, shifted("latest_start", -30)),
     "cuts late": ("deadlines", 12, shifted("cut_off", 150)),
     "cuts early": ("drains", 12, shifted("cut_off", -60)),
-    "comes back": ("creations", 3, (handback, "went_early", lambda s: False)),
-    "stays silent": ("lateness", 12, (late, "_going", lambda s, plan, found: found)),
+    "comes back": ("creations", 3, (deadline, "_went_early", lambda *_: False)),
+    "stays silent": ("lateness", 12, (late, "_with_overdue", lambda s, plan, found: found)),
     "counts twice": ("totals", 12, (history, "_count", counted_twice)),
 }
 

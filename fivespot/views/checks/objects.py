@@ -73,7 +73,8 @@ class _Lendings:
             self._schedules[found.schedule] = (await schedule_state(self._scope.session, found.schedule)).summary
         timed = found.at(self._scope.now, self._schedules[found.schedule])
         # The check of providers reports a schedule that is overdue, once.
-        return found if any(each.reason == Silent.SCHEDULE for each in timed.health.problems) else timed
+        schedule_overdue = any(each.reason == Silent.SCHEDULE for each in timed.health.problems)
+        return found.at(self._scope.now, None) if schedule_overdue else timed
 
 
 async def check_providers(scope: Scope, result: CheckResult) -> None:

@@ -15,8 +15,9 @@ from fivespot.api import ConditionType, names
 from fivespot.contract.reclaim import Reclaim, reclaim_in_force
 from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace, server_named
 from fivespot.forecast.lending import ShutdownTerms
-from fivespot.lending.bookings import MAX_RECLAIMS, booking_terms, list_reclaims
+from fivespot.lending.bookings import MAX_RECLAIMS, list_reclaims
 from fivespot.lending.controls import Want
+from fivespot.lending.deadline import booking_terms
 from fivespot.lending.health import OUTRANK_SCHEDULE, Code, Health, State, health_of
 from fivespot.lending.kinds import MACHINES, Children, LendableKind
 from fivespot.lending.owners import owners_of

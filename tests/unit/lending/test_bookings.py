@@ -6,16 +6,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fivespot.contract.handback import Handback
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, Reclaim, read_reclaims, reclaim_in_force
 from fivespot.lending.bookings import (
-    Return,
     add_reclaim,
     drop_expired,
     first_booking,
     list_reclaims,
     new_reclaim,
-    next_return,
     reclaimed_until,
 )
 from fivespot.lending.owners import owners_of
@@ -114,21 +111,6 @@ def test_reclaims_that_overlap_adjoin_or_leave_too_little_time_are_one_absence()
     assert reclaimed_until(reclaims, NOW, 7 * MINUTE) == at(7)
     assert reclaimed_until(reclaims, at(8)) == at(8)
     assert reclaimed_until(reclaims, at(9)) is None
-
-
-@pytest.mark.parametrize(
-    ("close", "booked", "handback", "expected"),
-    [
-        (None, None, None, None),
-        (7, 9, None, Return(at(7) + 5 * MINUTE, at(7), None)),
-        (7, 7.25, None, Return(at(7.25) - 22 * MINUTE, at(7.25), at(7.25), booked=True)),
-        (7, None, Handback(15 * MINUTE), Return(at(7) - 7 * MINUTE, at(7), at(7.25))),
-        (7, 7, Handback(15 * MINUTE, 10 * MINUTE), Return(at(6.5), at(7), at(7), booked=True)),
-    ],
-)
-def test_the_next_return_is_whichever_drains_first(close, booked, handback, expected):
-    terms = {"handback": handback, "grace": 5 * MINUTE, "drain": 20 * MINUTE}
-    assert next_return(close=at(close), booked=at(booked), **terms) == expected
 
 
 def test_a_user_is_not_taken_for_a_group_of_the_same_name():

@@ -7,17 +7,15 @@ from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
 from fivespot.api import names
-from fivespot.contract import EffectiveVerdict
 from fivespot.contract.countdown import countdown
-from fivespot.lending.bookings import next_return
 from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import HOLD, Want
+from fivespot.lending.deadline import SLACK
 from fivespot.lending.status import read_instant
 
 from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
-from .down import grace_end, grace_period
-from .handback import SLACK, close_of
+from .down import grace_end
 from .plan import DeleteMachine, DropFinalizer, Plan
 
 _LABELS: Final = (names.LABEL_MINUTES_LEFT, names.LABEL_UNTIL)
@@ -35,9 +33,9 @@ class Announcement(NamedTuple):
     wake: datetime | None = None
 
 
-def first_labels(snapshot: Snapshot, verdict: EffectiveVerdict) -> tuple[tuple[str, str], ...]:
+def first_labels(snapshot: Snapshot) -> tuple[tuple[str, str], ...]:
     """Return the labels of a Machine that is created now."""
-    drain = _planned_drain(snapshot, verdict)
+    drain = _planned_drain(snapshot)
     return () if drain is None else tuple(_labels(snapshot, drain)[0].items())
 
 
@@ -87,9 +85,9 @@ def _next_drain(snapshot: Snapshot, plan: Plan) -> datetime | None:
     The administrator's stop and limits, and a hold without an end, may give way at any moment and so add nothing.
     """
     if plan.want is Want.ACTIVE:
-        drain = _planned_drain(snapshot, plan.verdict)
+        drain = _planned_drain(snapshot)
     else:
-        drain = grace_end(snapshot, plan.verdict, plan.want, plan.shutdown_requested or whole_second(snapshot.now))
+        drain = grace_end(snapshot, plan.want, plan.shutdown_requested or whole_second(snapshot.now))
     hold, booking = snapshot.own_pause, snapshot.booking
     if drain is None or hold is None or hold.until is None or HOLD not in snapshot.ruling().freezes:
         return drain
@@ -98,16 +96,14 @@ def _next_drain(snapshot: Snapshot, plan: Plan) -> datetime | None:
     return max(drain, ends) if ends.timestamp() < _LAST_SECOND else drain
 
 
-def _planned_drain(snapshot: Snapshot, verdict: EffectiveVerdict) -> datetime | None:
-    """Return when a machine that is wanted now is deleted for a close or a booking; None if neither is known."""
-    found = next_return(
-        close=close_of(snapshot, verdict),
-        booked=snapshot.booked,
-        handback=snapshot.spec.handback,
-        grace=grace_period(snapshot)[0],
-        drain=snapshot.spec.drain_timeout,
-    )
-    return None if found is None else found.drain_start
+def _planned_drain(snapshot: Snapshot) -> datetime | None:
+    """Return when a machine that is wanted now is deleted for its deadline; None while its close is unknown.
+
+    A schedule that announces no close, such as a switch, may close at any moment. A booking then says how long the
+    Node stays at most, whereas the labels promise how long it stays at least.
+    """
+    deadline = snapshot.deadline
+    return None if deadline.close is None else deadline.drain_start
 
 
 def _shown_drain(labels: Mapping[str, str]) -> datetime | None:

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 
-from fivespot.api import ConditionType, Phase, Reason
+from fivespot.api import Phase, Reason
 from fivespot.contract import EffectiveVerdict
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
-from fivespot.runtime import find_condition
 from fivespot.runtime.objects import replace
 
 from ..observe.snapshot import Child, ChildRole, Question, Refusal, Snapshot
@@ -176,10 +175,6 @@ def is_our_status(stored: StoredStatus) -> bool:
     A status with an error proves nothing, because it may have been written before anything could be searched; nor does
     one of a run without a conclusion.
     """
-    ready = find_condition(stored.raw.get("conditions"), ConditionType.READY) or {}
-    if ready.get("reason") == Reason.RECONCILE_FAILED:
+    if stored.ready_reason == Reason.RECONCILE_FAILED:
         return False
-    # Read from the raw status, because ``stored.schedule`` may come from a status whose write failed.
-    shown = stored.raw.get("spotSchedule")
-    reference = shown.get("reference") if isinstance(shown, dict) else None
-    return stored.phase not in ("", Phase.ERROR) and isinstance(reference, dict) and bool(reference)
+    return stored.phase not in ("", Phase.ERROR) and stored.names_schedule

@@ -6,19 +6,18 @@ gone. Ids such as B1.10 in comments are those of the contract.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from datetime import timedelta
+from collections.abc import Iterator
+from datetime import datetime, timedelta
 
-from fivespot.api import Phase, Reason, names
+from fivespot.api import Phase, Reason
 from fivespot.contract import (
     PROVIDER_NOT_FOUND,
     STATUS_ACTIVE_MISSING,
-    EffectiveVerdict,
+    Resolved,
     Unreadable,
     Unresolved,
-    effective_verdict,
 )
-from fivespot.contract.reclaim import may_have_reclaims
+from fivespot.contract.reclaim import Reclaim, may_have_reclaims
 from fivespot.lending.bookings import MAX_RECLAIMS, list_reclaims
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import PAUSE, STOP, Want
@@ -30,7 +29,6 @@ from ..observe.snapshot import Snapshot
 from .adoption import with_adoption
 from .common_plans import unprepared, unreadable, waiting, waking
 from .down import decide_down
-from .handback import goes_early, hand_back_from
 from .plan import CreateChildren, DeleteMachine, DropFinalizer, PatchMachine, Plan
 from .up import decide_up
 
@@ -38,31 +36,59 @@ _WHILE_RECREATED = (PROVIDER_NOT_FOUND, STATUS_ACTIVE_MISSING)
 
 
 def decide(snapshot: Snapshot) -> Plan:
-    """Return the plan for one ScheduledMachine at the instant of its snapshot."""
-    snapshot = _without_earlier_shutdown(_without_future_replacement(snapshot))
-    verdict, want = wanted(snapshot)
-    annotations = snapshot.head.annotations
-    plan = (decide_down if want.down else decide_up)(snapshot, verdict, want)
+    """Return the plan for one ScheduledMachine at the instant of its snapshot.
+
+    1. *Want.* The table of controls says whether the machine should exist. The deadline is one of its inputs.
+    2. *Steps.* ``up`` or ``down`` plans the way there as if nothing held it back, so that status can say what waits.
+    3. *Restraints* take away the steps that may not be taken now.
+    4. *Restores.* What only looks missing or foreign, because it was created anew, is bridged. This depends on the
+       steps that remain.
+    5. *Reminders* add wake-ups and warnings. They come last, because a restraint may replace the whole plan.
+    """
+    snapshot = _without_future_replacement(snapshot)
+    snapshot = _without_earlier_shutdown(snapshot)
+    want = wanted(snapshot)
+    plan_steps = decide_down if want.down else decide_up
+    plan = plan_steps(snapshot, snapshot.verdict, want)
+    plan = _apply_restraints(snapshot, plan)
+    plan = _bridge_restores(snapshot, plan)
+    return _add_reminders(snapshot, plan)
+
+
+def wanted(snapshot: Snapshot) -> Want:
+    """Return the control that decides whether the machine should exist."""
+    return snapshot.ruling(active=snapshot.verdict.active, handing_back=snapshot.deadline.handing_back).want
+
+
+def _apply_restraints(snapshot: Snapshot, plan: Plan) -> Plan:
+    """Withhold what may not be done or reported now. No restraint adds a step."""
+    # This silences only plans without steps, so it has to see the steps before a pause or the stop removes them.
     plan = _wait_when_unreadable(snapshot, plan)
+    # A pause forbids patches too, which the stop allows. Under both, the pause gives the reason.
     plan = _respect_pause(snapshot, plan)
     plan = _respect_stop(snapshot, plan)
-    plan = _await_due_change(snapshot, plan)
+    # This wait writes no status. Were it earlier, it would hide that a pause or the stop holds the step back.
+    return _await_due_change(snapshot, plan)
+
+
+def _bridge_restores(snapshot: Snapshot, plan: Plan) -> Plan:
+    """Adopt a restored Machine, and keep quiet about a schedule that is missing for a moment."""
+    # An adoption is a step, and a plan with a step is never kept quiet.
     plan = with_adoption(snapshot, plan)
-    plan = _bridge_recreation(snapshot, plan)
-    plan = _retry_preparation(snapshot, plan)
-    if snapshot.booking or snapshot.others.taken_back or (annotations and may_have_reclaims(annotations)):
-        plan = _follow_reclaims(snapshot, plan)
-    if snapshot.spec.handback is not None:
-        plan = _await_hand_back(snapshot, plan)
-    if plan.recheck or not isinstance(snapshot.world.resolution, Unresolved | Unreadable):
-        return plan
-    return replace(plan, recheck=True)
+    return _bridge_recreation(snapshot, plan)
 
 
-def wanted(snapshot: Snapshot) -> tuple[EffectiveVerdict, Want]:
-    """Return the effective verdict, and what is wanted after precedence."""
-    verdict = _effective(snapshot)
-    return verdict, _want(snapshot, verdict)
+def _add_reminders(snapshot: Snapshot, plan: Plan) -> Plan:
+    """Ask for a run whenever the decision can change without a watch event. The earliest wins, in any order."""
+    plan = waking(plan, _next_preparation(snapshot))
+    plan = waking(plan, _next_turn_of_close(snapshot, plan.want))
+    if snapshot.booking or snapshot.others.taken_back or may_have_reclaims(snapshot.head.annotations):
+        reclaims = list_reclaims(snapshot.head.annotations, snapshot.now)
+        plan = waking(plan, _next_turn_of_reclaims(snapshot, reclaims))
+        plan = replace(plan, events=(*plan.events, *_reclaim_warnings(snapshot, reclaims)))
+    if not isinstance(snapshot.world.resolution, Resolved):
+        plan = replace(plan, recheck=True)
+    return plan
 
 
 def _without_future_replacement(snapshot: Snapshot) -> Snapshot:
@@ -85,52 +111,49 @@ def _without_earlier_shutdown(snapshot: Snapshot) -> Snapshot:
     return replace(snapshot, stored=replace(stored, shutdown_requested=None))
 
 
-def _effective(snapshot: Snapshot) -> EffectiveVerdict:
-    made_for = None
-    machine = snapshot.machine
-    if machine is not None:
-        made_for = machine.head.annotations.get(names.ANNOTATION_SCHEDULE_REF, "")
-    return effective_verdict(
-        snapshot.world.resolution, snapshot.stored.schedule, snapshot.spec.schedule, machine_made_for=made_for
-    )
-
-
-def _want(snapshot: Snapshot, verdict: EffectiveVerdict) -> Want:
-    return snapshot.ruling(active=verdict.active, handing_back=verdict.active and goes_early(snapshot)).want
-
-
-def _follow_reclaims(snapshot: Snapshot, plan: Plan) -> Plan:
-    """B13.4, B13.5: wake when a reclaim or the hand-back for one begins or ends, and report those that fail."""
-    own = list_reclaims(snapshot.head.annotations, snapshot.now)
-    booking, other = snapshot.booking, snapshot.others.taken_back
-    changes = [other.until if other else None, *(at for each in own for at in (each.start, each.until))]
-    if booking is not None:
+def _next_turn_of_reclaims(snapshot: Snapshot, reclaims: list[Reclaim]) -> datetime | None:
+    """B13.4, B13.5: return when a reclaim, or the hand-back for a booking, next begins or ends."""
+    changes = [at for reclaim in reclaims for at in (reclaim.start, reclaim.until)]
+    if (under_other_name := snapshot.others.taken_back) is not None:
+        changes.append(under_other_name.until)
+    if (booking := snapshot.booking) is not None:
         changes += [snapshot.unwanted_for(booking), booking.start, booking.until]
-    plan = waking(plan, min((at for at in changes if at is not None and at > snapshot.now), default=None))
-    for each in [each for each in own if each.problem][:MAX_RECLAIMS]:
+    return min((at for at in changes if at is not None and at > snapshot.now), default=None)
+
+
+def _reclaim_warnings(snapshot: Snapshot, reclaims: list[Reclaim]) -> Iterator[EventNote]:
+    """Warn of reclaims that are malformed, or that the deletion of the ScheduledMachine takes with it."""
+    malformed = [each for each in reclaims if each.problem]
+    for each in malformed[:MAX_RECLAIMS]:
         message = f"{each}; correct it, or remove it with fivespot reclaim --end={each.name}"
-        event = EventNote(
+        yield EventNote(
             reason=Reason.RECLAIM_MALFORMED, message=message, warning=True, once=f"{each.key}/{each.problem}"
         )
-        plan = replace(plan, events=(*plan.events, event))
-    for each in [each for each in own if each.name][:MAX_RECLAIMS] if snapshot.head.deleting else ():
-        message = f"the deletion of this object ends a reclaim, so tell its author or make it again: {each}"
-        event = EventNote(reason=Reason.RECLAIM_UNMET, message=message, warning=True, once=each.key)
-        plan = replace(plan, events=(*plan.events, event))
-    return plan
+    if snapshot.head.deleting:
+        named = [each for each in reclaims if each.name]
+        for each in named[:MAX_RECLAIMS]:
+            message = f"the deletion of this object ends a reclaim, so tell its author or make it again: {each}"
+            yield EventNote(reason=Reason.RECLAIM_UNMET, message=message, warning=True, once=each.key)
 
 
-def _await_hand_back(snapshot: Snapshot, plan: Plan) -> Plan:
-    """B11.2, B11.5: wake when the hand-back begins, at the close that it was for, and when that fails to come."""
-    if plan.want is Want.ACTIVE:
-        return waking(
-            plan,
-            snapshot.now + timedelta(seconds=snapshot.due_wait) if snapshot.due_wait > 0 else hand_back_from(snapshot),
-        )
-    close = snapshot.stored.handback_close
-    return (
-        waking(plan, close) if plan.want is Want.HANDING_BACK and close is not None and snapshot.now < close else plan
-    )
+def _next_turn_of_close(snapshot: Snapshot, want: Want) -> datetime | None:
+    """B11.2, B11.5: return when the hand-back begins, when its close comes, or when that close counts as unreported."""
+    if snapshot.spec.handback is None:
+        return None
+    if want is Want.ACTIVE:
+        if snapshot.due_wait > 0:
+            return snapshot.now + timedelta(seconds=snapshot.due_wait)
+        return snapshot.deadline.handing_back_from
+    kept_close = snapshot.stored.handback_close
+    if want is Want.HANDING_BACK and kept_close is not None and snapshot.now < kept_close:
+        return kept_close
+    return None
+
+
+def _next_preparation(snapshot: Snapshot) -> datetime | None:
+    """Return when a refused patch of the Machine is tried again. Each run replaces the wake-up of the one before."""
+    refused = unprepared(snapshot)
+    return None if refused is None else snapshot.now + timedelta(seconds=refused.due - snapshot.monotonic)
 
 
 def _wait_when_unreadable(snapshot: Snapshot, plan: Plan) -> Plan:
@@ -165,30 +188,16 @@ def _await_due_change(snapshot: Snapshot, plan: Plan) -> Plan:
 
 def _bridge_recreation(snapshot: Snapshot, plan: Plan) -> Plan:
     """A8: a schedule that is deleted and created again is not reported as missing in between."""
-    resolution, left = snapshot.world.resolution, snapshot.timings.recreation - snapshot.unresolved_for
-    if not isinstance(resolution, Unresolved) or resolution.reason not in _WHILE_RECREATED or left <= 0:
+    resolution = snapshot.world.resolution
+    seconds_left = snapshot.timings.recreation - snapshot.unresolved_for
+    if not isinstance(resolution, Unresolved) or resolution.reason not in _WHILE_RECREATED or seconds_left <= 0:
         return plan
-    shown = snapshot.stored.raw.get("spotSchedule")
-    reported = not isinstance(shown, Mapping) or shown.get("resolved") is not True
-    if (
-        reported
-        or plan.steps
-        or plan.events
-        or plan.ask is not None
-        or snapshot.head.deleting
-        or not plan.verdict.known
-    ):
+    was_resolved = snapshot.stored.schedule_resolved and plan.verdict.known
+    has_work = plan.steps or plan.events or plan.ask is not None or snapshot.head.deleting
+    if has_work or not was_resolved:
         return plan
-    due = snapshot.now + timedelta(seconds=left)
+    due = snapshot.now + timedelta(seconds=seconds_left)
     return replace(plan, quiet=True, why_waiting=resolution.message, wake=min(plan.wake or due, due))
-
-
-def _retry_preparation(snapshot: Snapshot, plan: Plan) -> Plan:
-    """Wake when a refused preparation is due: a run in between replaces the wake-up that the refusal asked for."""
-    refused = unprepared(snapshot)
-    if refused is None:
-        return plan
-    return waking(plan, snapshot.now + timedelta(seconds=refused.due - snapshot.monotonic))
 
 
 def _respect_pause(snapshot: Snapshot, plan: Plan) -> Plan:

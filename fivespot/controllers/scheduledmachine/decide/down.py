@@ -5,10 +5,11 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 from fivespot.api import Phase, Reason
-from fivespot.contract import EffectiveVerdict, Unreadable, Unresolved
+from fivespot.contract import EffectiveVerdict, Unresolved
 from fivespot.contract.reclaim import EMERGENCY_DRAIN
 from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import CAUSES, Drain, Want
+from fivespot.lending.deadline import DeadlineCause
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.runtime.telemetry import EventNote
@@ -28,8 +29,7 @@ from .common_plans import (
     waiting,
     waking,
 )
-from .drain import drain_message, drain_patch
-from .handback import close_of, cut_off, deadline_of, early_message
+from .drain import drain_end, drain_message, drain_patch
 from .plan import DeleteChildren, DeleteMachine, DropFinalizer, Plan
 from .release import name_bootstrap_data, releasing, with_release
 from .stalls import while_removing
@@ -81,16 +81,6 @@ def _must_not_begin(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -
     return want is Want.INACTIVE and not verdict.may_begin and snapshot.stored.shutdown_requested is None
 
 
-def _not_read_yet(snapshot: Snapshot, want: Want) -> bool:
-    """A15, B5.3: whether the schedule may become readable in a moment, as after a start.
-
-    A verdict from before a restart may be outdated, and the Machine may be wanted again.
-    """
-    resolution = snapshot.world.resolution
-    soon = isinstance(resolution, Unreadable) and snapshot.unreadable_for < snapshot.timings.unreadable_limit
-    return want.by_schedule and soon
-
-
 def _grace(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView) -> Plan:
     """B1.9, B1.20, B1.21: grace counts from the first decision to shut down."""
     if _must_not_begin(snapshot, verdict, want):
@@ -98,9 +88,10 @@ def _grace(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: M
     begun = snapshot.shutdown_begun or whole_second(snapshot.now)
     events: tuple[EventNote, ...] = ()
     never_resolved = want is Want.INACTIVE and not verdict.known
-    due = grace_end(snapshot, verdict, want, begun)
+    due = grace_end(snapshot, want, begun)
     if due <= begun or due <= snapshot.now:
-        if _not_read_yet(snapshot, want):
+        if want.by_schedule and snapshot.schedule_briefly_unreadable:
+            # A15, B5.3: a verdict from before a restart may be outdated, and the Machine may be wanted again.
             return replace(unreadable(snapshot, _base(snapshot, verdict, want, machine)), shutdown_requested=begun)
         if want.by_schedule and snapshot.schedule_relisting:
             # After a restore of etcd the caches list again one by one, and this verdict may be from the lost history.
@@ -111,8 +102,7 @@ def _grace(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: M
         events = (_unresolved_event(snapshot, machine, due),)
     grace, what = grace_period(snapshot)
     if due != begun + grace and not never_resolved:
-        deadline = deadline_of(snapshot, verdict)
-        what = "for a booking" if deadline is not None and deadline.booked else "spec.handback"
+        what = "for a booking" if snapshot.deadline.cause is DeadlineCause.BOOKING else "spec.handback"
         what = "the manager's --shortest-grace" if due == begun + snapshot.shortest_grace else what
     return replace(
         _base(snapshot, verdict, want, machine),
@@ -125,18 +115,19 @@ def _grace(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: M
     )
 
 
-def grace_end(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, begun: datetime) -> datetime:
+def grace_end(snapshot: Snapshot, want: Want, begun: datetime) -> datetime:
     """Return when the Machine is to be deleted, for a shutdown that began at ``begun``."""
     if not snapshot.ruling().grace:
         return begun
-    close = close_of(snapshot, verdict) if want is Want.HANDING_BACK else None
+    deadline = snapshot.deadline
+    close = deadline.close if want is Want.HANDING_BACK else None
     usual = (begun if close is None else max(begun, close)) + grace_period(snapshot)[0]
-    if want is Want.INACTIVE and not verdict.known:
+    if want is Want.INACTIVE and not snapshot.verdict.known:
         # B1.22: grace that began for another cause does not shorten the time since the reference was changed.
         usual = max(usual, (reference_changed(snapshot) or begun) + timedelta(seconds=snapshot.timings.reference_grace))
-    if (deadline := deadline_of(snapshot, verdict)) is None:
+    if deadline.gone_by is None:
         return usual
-    latest = deadline.terms.latest_start(deadline.close, snapshot.spec.drain_timeout)
+    latest = snapshot.terms.latest_drain_start(deadline.gone_by)
     # B11.3: a deadline shortens the grace period, but not below the administrator's shortest grace.
     return max(min(usual, latest), begun + snapshot.shortest_grace)
 
@@ -195,7 +186,7 @@ def _rate_limited(
 def _expected_turn(snapshot: Snapshot) -> datetime:
     """Return the time already shown in status, unless it is off by more than a few seconds."""
     turn = whole_second(snapshot.now + timedelta(seconds=snapshot.deletion_wait))
-    shown = read_instant(snapshot.stored.raw.get("nextCleanup"))
+    shown = snapshot.stored.next_cleanup
     return shown if shown is not None and abs(shown - turn) <= timedelta(seconds=5) else turn
 
 
@@ -213,11 +204,7 @@ def _delete(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: 
 
     What could not be set before the deletion is set during it: Cluster API rereads it at each step of the drain.
     """
-    ends = cut_off(snapshot, verdict, machine) if snapshot.spec.handback or snapshot.booking else None
-    if snapshot.ruling().drain is Drain.BRIEF:
-        # F13: a drain that was under way has had its time.
-        limit = (read_instant(machine.head.deletion_timestamp) or snapshot.now) + EMERGENCY_DRAIN
-        ends = min(ends or limit, limit)
+    ends = drain_end(snapshot, machine)
     patch = drain_patch(snapshot, want, machine, ends)
     deletion = () if machine.deleting else (DeleteMachine(machine),)
     return replace(
@@ -230,6 +217,7 @@ def _delete(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: 
 
 
 def _leftovers(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+    """With the Machine gone, find out whether its bootstrap or infrastructure object is left."""
     world = snapshot.world
     may_exist = not snapshot.fresh and (
         bool(snapshot.stored.bootstrap or snapshot.stored.infrastructure) or search_needed(snapshot)
@@ -251,16 +239,21 @@ def _leftovers(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Pla
             # B3.2: once the finalizer is gone, an object that a watch brings late is an orphan.
             return ask(snapshot, verdict, want, Question.UNSEEN_CHILDREN)
         return _settled(snapshot, verdict, want)
+    return _delete_leftovers(snapshot, verdict, want)
+
+
+def _delete_leftovers(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+    """Delete the bootstrap and infrastructure objects that have outlived their Machine."""
     refused = known_refusal(snapshot, verdict, want)
     if refused is not None:
         return refused
-    begun = tuple(child for child in snapshot.ours if not child.deleting)
-    if begun and _must_not_begin(snapshot, verdict, want):
+    to_delete = tuple(child for child in snapshot.ours if not child.deleting)
+    if to_delete and _must_not_begin(snapshot, verdict, want):
         return unreadable(snapshot, _base(snapshot, verdict, want, None))
-    if snapshot.may_be_in_use(begun):
+    if snapshot.may_be_in_use(to_delete):
         return ask(snapshot, verdict, want, Question.MACHINE_GONE)
     plan = _removing_leftovers(snapshot, verdict, want)
-    return with_release(snapshot, replace(plan, steps=(DeleteChildren(begun),) if begun else ()))
+    return with_release(snapshot, replace(plan, steps=(DeleteChildren(to_delete),) if to_delete else ()))
 
 
 def _removing_leftovers(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
@@ -283,7 +276,7 @@ def _settled(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     reclaimed = want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED)
     phase = Phase.DISABLED if reclaimed and not snapshot.spec.enabled else cause.rests_in
     unknown = want is Want.INACTIVE and not verdict.known
-    message = _without_verdict(snapshot) if unknown else in_words(cause.rests, snapshot, verdict, want)
+    message = _without_verdict(snapshot) if unknown else in_words(cause.rests, snapshot, want)
     if snapshot.others.in_use and not snapshot.head.deleting and snapshot.stored.blocks_server(cause):
         # B15.3: the owner has asked for the server, and does not have it yet.
         waits = Plan(want, verdict, Phase.SHUTTING_DOWN, Reason.WAITING_FOR_SERVER, snapshot.others.in_use)
@@ -301,15 +294,23 @@ def _settled(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     )
 
 
-def in_words(text: str, snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> str:
+def in_words(text: str, snapshot: Snapshot, want: Want) -> str:
     """Fill in a text of the cause's row in the table of controls."""
     if want is Want.HANDING_BACK:
-        details = early_message(snapshot, verdict)
+        details = _why_handing_back(snapshot)
     elif want is Want.BOOKED:
         details = str(snapshot.booking)
     else:
         details = str(snapshot.reclaim or (snapshot.others.taken_back and snapshot.others.taken_back.words))
     return text.format(schedule=snapshot.spec.schedule, cluster=snapshot.spec.cluster, details=details)
+
+
+def _why_handing_back(snapshot: Snapshot) -> str:
+    """Say why a machine is down, or going, while its schedule is active."""
+    close = snapshot.deadline.close
+    if close is None or close <= snapshot.now:
+        return f"{snapshot.spec.schedule} announced its close, and now gives no verdict"
+    return f"{snapshot.spec.schedule} closes at {rfc3339(close)}, and spec.handback leaves no more time for the machine"
 
 
 def _without_verdict(snapshot: Snapshot) -> str:

@@ -7,13 +7,14 @@ from datetime import datetime
 from typing import Final
 
 from fivespot.api import names
+from fivespot.contract.reclaim import EMERGENCY_DRAIN
 from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, MachineView
 from fivespot.lending.controls import CAUSES, Drain, Want
+from fivespot.lending.deadline import SLACK
 from fivespot.lending.status import read_instant
 
 from ..observe.snapshot import Snapshot
 from .common_plans import unprepared
-from .handback import SLACK
 from .plan import PatchMachine
 
 _NO_DRAIN_BY_KILL: Final = (
@@ -23,6 +24,18 @@ _NO_DRAIN_BY_KILL: Final = (
 )
 DRAIN_AGAIN: Final = ((EXCLUDE_DRAIN, None), (EXCLUDE_VOLUMES, None), (names.ANNOTATION_DRAIN_EXCLUDED_BY, None))
 """Annotations that undo those of the kill switch, for a machine that outlives it."""
+
+
+def drain_end(snapshot: Snapshot, machine: MachineView) -> datetime | None:
+    """Return when a deadline or an emergency ends the drain and the wait for volumes; None if neither does."""
+    deleted = read_instant(machine.head.deletion_timestamp) or snapshot.now
+    limits = []
+    if (gone_by := snapshot.deadline.gone_by) is not None:
+        limits.append(snapshot.terms.drain_end(gone_by, deleted))
+    if snapshot.ruling().drain is Drain.BRIEF:
+        # F13: it counts from the deletion, because a drain that was under way has had its time.
+        limits.append(deleted + EMERGENCY_DRAIN)
+    return min(limits, default=None)
 
 
 def drain_patch(

@@ -9,7 +9,7 @@ import msgspec
 
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import Resolved, Unreadable, Unresolved, clean
-from fivespot.contract.handback import Handback, announced_close
+from fivespot.contract.handback import announced_close
 from fivespot.contract.late import (
     HANDBACK_AT_RISK,
     HANDBACK_OVERDUE,
@@ -17,19 +17,17 @@ from fivespot.contract.late import (
     LATE,
     NODE_LOST,
     NOT_READY_IN_TIME,
-    late_reason,
 )
-from fivespot.lending.bookings import booking_terms
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import HOLD, PAUSE, STOP, Drain, Want
+from fivespot.lending.deadline import SLACK, DeadlineCause, DeadlineState, planned_deadline
 from fivespot.lending.status import read_instant
-from fivespot.runtime import Condition, find_condition
+from fivespot.runtime import Condition
 from fivespot.runtime.objects import replace, rfc3339
 
 from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot
 from .down import allowance, grace_end, grace_period
-from .handback import SLACK, Deadline, close_of, deadline_of, no_verdict, went_early
 from .plan import DeleteMachine, Plan
 
 
@@ -60,108 +58,136 @@ _ON_TIME: Final = Timeliness()
 
 def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
     """Return what is true once the plan is carried out."""
-    wanted, handback = plan.want is Want.ACTIVE, snapshot.spec.handback
-    found = _starting(snapshot, plan) if wanted else _ON_TIME
-    left = wanted or _something_left(snapshot, plan)
-    close = close_of(snapshot, plan.verdict) if handback is not None else None
-    if handback is not None or "bookedFrom" in snapshot.stored.raw:
-        found = replace(found, missed=_missed(snapshot, close) or _missed_booking(snapshot))
-    deadline = _shown_deadline(snapshot, plan, close) if left and (close or snapshot.booking) else None
-    if deadline is None and handback is not None and close is not None and went_early(snapshot):
-        deadline = Deadline(handback, close)
-    if deadline is not None:
-        start = _drain_start(snapshot, plan, deadline, close)
-        found = replace(found, close=close, drain_start=start, deadline=deadline.gone_by)
-        if wanted and not deadline.booked and no_verdict(snapshot) and _something_left(snapshot, plan):
-            found = _without_verdict(snapshot, deadline.terms, deadline.close, found)
-        if found.condition is None and left:
-            found = replace(found, condition=_at_risk(snapshot, plan, deadline.terms, deadline.close, start))
-    elif close is not None and plan.verdict.active and (no_verdict(snapshot) or not plan.want.by_schedule):
-        # B11.7: the machine must not come back after this close, should the schedule fail in the meantime.
-        found = replace(found, close=close)
-    if not left and "lastNode" in snapshot.stored.raw and snapshot.spec.access:
-        return _returned(snapshot, found)
-    return _going(snapshot, plan, found) if left and not wanted else found
-
-
-def _shown_deadline(snapshot: Snapshot, plan: Plan, close: datetime | None) -> Deadline | None:
-    """Return the deadline of this lending. A booking is none if a close without a deadline ends the lending first."""
-    deadline = deadline_of(snapshot, plan.verdict)
-    if deadline is None or close is not None or (booking := snapshot.booking) is None:
-        return deadline
     if plan.want is Want.ACTIVE:
-        begun = announced_close(snapshot.world.resolution, snapshot.now)
+        found = _while_wanted(snapshot, plan)
+    elif _something_left(snapshot, plan):
+        found = _while_leaving(snapshot, plan)
     else:
-        begun = plan.shutdown_requested or _unwanted_since(snapshot)
-    unwanted = snapshot.unwanted_for(booking)
-    near = begun is None or unwanted <= max(snapshot.now, begun + grace_period(snapshot)[0])
-    return deadline if near else None
+        found = _once_gone(snapshot, plan)
+    missed = missed_deadline(snapshot)
+    return found if missed is None else replace(found, missed=missed)
 
 
-def _returned(snapshot: Snapshot, found: Timeliness) -> Timeliness:
-    """B12.6: add that the server is not back although nothing is left, if the workload controller has seen its Node."""
-    seen = find_condition(snapshot.stored.raw.get("conditions"), ConditionType.NODE_RETURNED) or {}
-    if seen.get("status") != "True":
+def _while_wanted(snapshot: Snapshot, plan: Plan) -> Timeliness:
+    """Judge the start of a wanted machine, and the prospects of its hand-back."""
+    found = _with_deadline(snapshot, plan, _judge_start(snapshot, plan))
+    deadline = snapshot.deadline
+    if deadline.cause is DeadlineCause.CLOSE and deadline.schedule_silent and _something_left(snapshot, plan):
+        found = _with_silent_schedule(snapshot, found)
+    return _with_risk(snapshot, plan, found)
+
+
+def _while_leaving(snapshot: Snapshot, plan: Plan) -> Timeliness:
+    """Judge the hand-back of an unwanted machine of which some object is left."""
+    found = _with_deadline(snapshot, plan, _ON_TIME)
+    found = _with_risk(snapshot, plan, found)
+    return _with_overdue(snapshot, plan, found)
+
+
+def _once_gone(snapshot: Snapshot, plan: Plan) -> Timeliness:
+    """Keep in status what prevents a machine that is gone from coming back too soon."""
+    deadline = snapshot.deadline
+    found = _ON_TIME
+    if deadline.went_early:
+        # B11.5: the times of that hand-back stay until its close is over, whatever has been booked since.
+        gone_by = planned_deadline(snapshot.terms, close=deadline.close).gone_by
+        found = Timeliness(close=deadline.close, drain_start=_drain_start(snapshot, plan), deadline=gone_by)
+    elif plan.verdict.active and (deadline.schedule_silent or not plan.want.by_schedule):
+        # B11.7: the machine must not come back after this close, should the schedule fail in the meantime.
+        found = Timeliness(close=deadline.close)
+    return _with_returned_node(snapshot, found)
+
+
+def _with_deadline(snapshot: Snapshot, plan: Plan, found: Timeliness) -> Timeliness:
+    """Add the instants of the deadline, if it concerns this lending."""
+    deadline = snapshot.deadline
+    if deadline.gone_by is None or _ends_before_booking(snapshot, plan):
         return found
-    message = clean(str(seen.get("message", "")), 768)
-    return replace(found, condition=Condition(LATE, "True", HANDBACK_OVERDUE, message), returned=True)
+    return replace(found, close=deadline.close, drain_start=_drain_start(snapshot, plan), deadline=deadline.gone_by)
 
 
-def _missed(snapshot: Snapshot, close: datetime | None) -> datetime | None:
-    """B11.8: return a deadline that the Machine has outlasted unreported, and that the schedule has replaced since."""
-    if (
-        close == snapshot.stored.handback_close
-        or snapshot.machine is None
-        or snapshot.machine.head.uid != snapshot.stored.machine_uid
-    ):
+def _ends_before_booking(snapshot: Snapshot, plan: Plan) -> bool:
+    """Whether a booking is the only deadline, and a shutdown without one ends this lending before it matters."""
+    if snapshot.deadline.close is not None or snapshot.booking is None:
+        return False
+    if plan.want is Want.ACTIVE:
+        shutdown = announced_close(snapshot.world.resolution, snapshot.now)
+    else:
+        shutdown = plan.shutdown_requested or _unwanted_since(snapshot)
+    if shutdown is None:
+        return False
+    grace, _ = grace_period(snapshot)
+    return max(snapshot.now, shutdown + grace) < snapshot.unwanted_for(snapshot.booking)
+
+
+def _with_returned_node(snapshot: Snapshot, found: Timeliness) -> Timeliness:
+    """B12.6: add that the server is not back although nothing is left, if the workload controller has seen its Node."""
+    if not snapshot.spec.access or not snapshot.stored.last_node:
+        return found
+    returned = snapshot.stored.condition(ConditionType.NODE_RETURNED)
+    if returned is None or returned.status != "True":
+        return found
+    overdue = Condition(LATE, "True", HANDBACK_OVERDUE, clean(returned.message, 768))
+    return replace(found, condition=overdue, returned=True)
+
+
+def missed_deadline(snapshot: Snapshot) -> datetime | None:
+    """B11.8: return a deadline that the Machine outlasted while no manager ran, and that no longer applies.
+
+    The schedule has opened again, or the booking has ended, so condition Late will never tell of it.
+    """
+    stored = snapshot.stored
+    booked_from = stored.booked_from
+    if snapshot.spec.handback is None and booked_from is None:
         return None
-    deadline = read_instant(snapshot.stored.raw.get("handbackDeadline"))
-    reported = late_reason(snapshot.stored.raw) in (HANDBACK_OVERDUE, HELD_PAST_CLOSE)
-    if snapshot.stored.raw.get("handbackDeadline") == snapshot.stored.raw.get("bookedFrom") and (
-        deadline == snapshot.booked
-    ):
-        # That booking is still in force, so condition Late says it.
+    if snapshot.machine is None or snapshot.machine.head.uid != stored.machine_uid:
         return None
-    replaced = close is None or snapshot.stored.handback_close is None or close > snapshot.stored.handback_close
-    return deadline if deadline is not None and deadline + SLACK < snapshot.now and replaced and not reported else None
-
-
-def _missed_booking(snapshot: Snapshot) -> datetime | None:
-    """B11.8: return the start of a booking that the Machine has outlasted unreported, and that is over by now."""
-    stored, machine = snapshot.stored, snapshot.machine
-    start = read_instant(stored.raw.get("bookedFrom"))
-    if start is None or start == snapshot.booked or machine is None or machine.head.uid != stored.machine_uid:
+    if stored.late_reason in (HANDBACK_OVERDUE, HELD_PAST_CLOSE):
         return None
-    reported = late_reason(stored.raw) in (HANDBACK_OVERDUE, HELD_PAST_CLOSE)
-    return start if start + SLACK < snapshot.now and not reported else None
+    ended_booking = booked_from if booked_from != snapshot.booked else None
+    for gone_by in (_superseded_deadline(snapshot), ended_booking):
+        if gone_by is not None and gone_by + SLACK < snapshot.now:
+            return gone_by
+    return None
 
 
-def _starting(snapshot: Snapshot, plan: Plan) -> Timeliness:
-    machine, before = plan.machine, snapshot.stored.raw
+def _superseded_deadline(snapshot: Snapshot) -> datetime | None:
+    """Return the deadline in status if the schedule has withdrawn its close since, or announces a later one."""
+    stored = snapshot.stored
+    close = snapshot.deadline.close
+    if close == stored.handback_close:
+        return None
+    if close is not None and stored.handback_close is not None and close < stored.handback_close:
+        return None
+    if stored.handback_deadline == stored.booked_from == snapshot.booked:
+        # The deadline is that of a booking which is still in force, so condition Late says it.
+        return None
+    return stored.handback_deadline
+
+
+def _judge_start(snapshot: Snapshot, plan: Plan) -> Timeliness:
+    """B12.2, B12.3: return whether the Node of a wanted machine is overdue or lost."""
+    machine = plan.machine
+    stored = snapshot.stored
     if snapshot.machines_outage or snapshot.world.machine_known is Known.UNKNOWN:
         # Nothing is known of the node, so what was last said of it stands.
-        return Timeliness(
-            _still(snapshot, NODE_LOST, NOT_READY_IN_TIME), start_requested=snapshot.stored.start_requested
-        )
-    # In Cluster API's v1beta1 a Machine stays ready while it is deleted.
-    if _kept_down(snapshot, plan) if machine is None else (machine.ready and not machine.deleting):
+        return Timeliness(_still_late(snapshot, NODE_LOST, NOT_READY_IN_TIME), start_requested=stored.start_requested)
+    if machine is None and _kept_down(snapshot, plan):
         return _ON_TIME
-    since = min(
-        snapshot.stored.start_requested or _unready_since(snapshot) or whole_second(snapshot.now),
-        whole_second(snapshot.now),
-    )
-    if _was_lost(snapshot, plan) or late_reason(before) == NODE_LOST:
+    # In Cluster API's v1beta1 a Machine stays ready while it is deleted.
+    if machine is not None and machine.ready and not machine.deleting:
+        return _ON_TIME
+    now = whole_second(snapshot.now)
+    since = min(stored.start_requested or _unready_since(snapshot) or now, now)
+    if _was_lost(snapshot, plan) or stored.late_reason == NODE_LOST:
         message = f"the machine was ready, and has not been since {rfc3339(since)}"
         return Timeliness(Condition(LATE, "True", NODE_LOST, message), start_requested=since)
     due = since + (snapshot.spec.ready_timeout or snapshot.ready_timeout)
     if snapshot.now < due:
         return Timeliness(due=due, start_requested=since)
-    if (
-        isinstance(snapshot.world.resolution, Unreadable)
-        and snapshot.unreadable_for < snapshot.timings.unreadable_limit
-    ):
+    if snapshot.schedule_briefly_unreadable:
         # A new leader has not read the schedule yet, which may have closed long ago.
-        return Timeliness(_still(snapshot, NOT_READY_IN_TIME), start_requested=since)
+        return Timeliness(_still_late(snapshot, NOT_READY_IN_TIME), start_requested=since)
     message = f"the machine has been wanted since {rfc3339(since)}, and was to be ready by {rfc3339(due)}"
     return Timeliness(Condition(LATE, "True", NOT_READY_IN_TIME, message), start_requested=since)
 
@@ -173,27 +199,24 @@ def _kept_down(snapshot: Snapshot, plan: Plan) -> bool:
 
 def _was_lost(snapshot: Snapshot, plan: Plan) -> bool:
     """Whether a ready machine has lost its node, or was deleted for another cause than a shutdown."""
-    machine, was_ready = plan.machine, snapshot.stored.raw.get("ready") is True
+    machine = plan.machine
+    was_ready = snapshot.stored.node_ready is True
     if machine is not None and not machine.deleting:
         return was_ready and bool(machine.node) and machine.head.uid == snapshot.stored.machine_uid
     if snapshot.stored.shutdown_requested is not None or plan.shutdown_requested is not None:
         return False
     if machine is not None:
         return (was_ready or machine.ready) and bool(machine.node)
-    return was_ready and "nodeRef" in snapshot.stored.raw and snapshot.stored.machine_uid != snapshot.cancelled_uid
+    return was_ready and snapshot.stored.has_node and snapshot.stored.machine_uid != snapshot.cancelled_uid
 
 
 def _unready_since(snapshot: Snapshot) -> datetime | None:
     """Date a start by the conditions, for a status that an older release wrote or an older definition has pruned."""
-    if (
-        not snapshot.stored.machine_uid
-        or snapshot.stored.scheduled_reason != Want.ACTIVE
-        or snapshot.stored.raw.get("ready") is not False
-    ):
+    stored = snapshot.stored
+    if not stored.machine_uid or stored.scheduled_reason != Want.ACTIVE or stored.node_ready is not False:
         return None
-    types = ConditionType.SCHEDULED, ConditionType.MACHINE_READY
-    found = (find_condition(snapshot.stored.raw.get("conditions"), each) or {} for each in types)
-    return max(filter(None, (read_instant(each.get("lastTransitionTime")) for each in found)), default=None)
+    changes = map(stored.condition_since, (ConditionType.SCHEDULED, ConditionType.MACHINE_READY))
+    return max(filter(None, changes), default=None)
 
 
 def _something_left(snapshot: Snapshot, plan: Plan) -> bool:
@@ -206,7 +229,7 @@ def _something_left(snapshot: Snapshot, plan: Plan) -> bool:
     return snapshot.world.children_known is Known.UNKNOWN and snapshot.stored.infrastructure is not None
 
 
-def _going(snapshot: Snapshot, plan: Plan, found: Timeliness) -> Timeliness:
+def _with_overdue(snapshot: Snapshot, plan: Plan, found: Timeliness) -> Timeliness:
     """Add whether a machine that is not wanted should be gone by now."""
     frozen = (plan.paused or plan.stopped) and bool(snapshot.ruling().freezes)
     if frozen and (machine := plan.machine) is not None and machine.drained:
@@ -214,8 +237,9 @@ def _going(snapshot: Snapshot, plan: Plan, found: Timeliness) -> Timeliness:
         frozen = snapshot.world.cluster.paused or machine.paused
     due = found.deadline
     if due is None or found.close is None or not plan.want.by_schedule:
+        # B12.4: this shutdown is not for a close with a deadline. It is overdue once it takes unusually long.
         begun = plan.shutdown_requested or _unwanted_since(snapshot)
-        usual = grace_end(snapshot, plan.verdict, plan.want, begun)
+        usual = grace_end(snapshot, plan.want, begun)
         if not frozen or plan.machine is None or plan.machine.deleting:
             usual += allowance(snapshot)
         due = min(usual, due or usual)
@@ -232,46 +256,53 @@ def _going(snapshot: Snapshot, plan: Plan, found: Timeliness) -> Timeliness:
 
 def _unwanted_since(snapshot: Snapshot) -> datetime:
     """Return the start of a shutdown that could not even begin, such as one whose Machine cannot be read."""
-    scheduled = find_condition(snapshot.stored.raw.get("conditions"), ConditionType.SCHEDULED) or {}
-    since = scheduled.get("lastTransitionTime") if scheduled.get("status") == "False" else None
-    return read_instant(snapshot.head.deletion_timestamp or since) or snapshot.now.replace(microsecond=0)
+    since = read_instant(snapshot.head.deletion_timestamp)
+    scheduled = snapshot.stored.condition(ConditionType.SCHEDULED)
+    if since is None and scheduled is not None and scheduled.status == "False":
+        since = snapshot.stored.condition_since(ConditionType.SCHEDULED)
+    return since or snapshot.now.replace(microsecond=0)
 
 
-def _drain_start(snapshot: Snapshot, plan: Plan, deadline: Deadline, close: datetime | None) -> datetime | None:
-    drain = snapshot.spec.drain_timeout
-    latest = deadline.terms.latest_start(deadline.close, drain)
-    shown, machine = snapshot.stored.handback_start, snapshot.machine
+def _drain_start(snapshot: Snapshot, plan: Plan) -> datetime | None:
+    """Return when the Machine was deleted, or will be as the controls stand; None if nobody can tell."""
+    shown = snapshot.stored.handback_start
+    machine = snapshot.machine
     if plan.want is Want.ACTIVE:
-        start = latest if close is None else min(close + grace_period(snapshot)[0], latest)
+        start = snapshot.deadline.drain_start
     elif machine is None:
         return shown
     elif machine.deleting or DeleteMachine in map(type, plan.steps):
-        start = read_instant(machine.head.deletion_timestamp) or whole_second(snapshot.now)
-        return shown if shown is not None and abs(shown - start) <= SLACK else start
+        deleted = read_instant(machine.head.deletion_timestamp) or whole_second(snapshot.now)
+        return shown if shown is not None and abs(shown - deleted) <= SLACK else deleted
     else:
         begun = plan.shutdown_requested or whole_second(snapshot.now)
-        start = plan.next_cleanup or grace_end(snapshot, plan.verdict, plan.want, begun)
-    if not (plan.paused or plan.stopped):
+        start = plan.next_cleanup or grace_end(snapshot, plan.want, begun)
+    if start is None or not (plan.paused or plan.stopped):
         return start
-    if (hold := snapshot.own_pause) is None or snapshot.ruling().freezes != (HOLD,):
-        return None
-    ends = hold.until
-    if snapshot.booking is not None:
-        # A booking outranks a hold, also one that has kept the machine past an earlier close.
-        booked = booking_terms(snapshot.spec.handback).latest_start(snapshot.booking.start, drain)
-        ends = min(ends or booked, booked)
-    return ends and max(start, ends)
+    freeze_end = _freeze_end(snapshot)
+    return None if freeze_end is None else max(start, freeze_end)
 
 
-def _at_risk(
-    snapshot: Snapshot, plan: Plan, handback: Handback, close: datetime, start: datetime | None
-) -> Condition | None:
-    """Say ahead that the drain cannot end before the reserve begins, and why."""
-    if plan.machine is None or snapshot.ruling().drain is Drain.NONE or plan.want is Want.CLUSTER_DELETING:
+def _freeze_end(snapshot: Snapshot) -> datetime | None:
+    """Return when a frozen Machine may be deleted. Only a hold can have a known end; a pause and the stop have none."""
+    hold = snapshot.own_pause
+    if hold is None or snapshot.ruling().freezes != (HOLD,):
         return None
-    drain = min(handback.min_drain, snapshot.spec.drain_timeout)
-    if start is not None and start <= handback.latest_start(close, drain) + min(SLACK, handback.reserve / 4):
-        return None
+    if snapshot.booking is None:
+        return hold.until
+    # A booking outranks a hold, also one that has kept the machine past an earlier close.
+    drain_for_booking = snapshot.terms.latest_drain_start(snapshot.booking.start)
+    return min(hold.until or drain_for_booking, drain_for_booking)
+
+
+def _with_risk(snapshot: Snapshot, plan: Plan, found: Timeliness) -> Timeliness:
+    """B11.6: add a warning if not even the shortest drain can end before the reserve begins."""
+    if found.deadline is None or found.condition is not None or plan.machine is None:
+        return found
+    if snapshot.ruling().drain is Drain.NONE or plan.want is Want.CLUSTER_DELETING:
+        return found
+    if found.drain_start is not None and found.drain_start <= snapshot.terms.at_risk_after(found.deadline):
+        return found
     if (plan.paused or plan.stopped) and not plan.machine.deleting:
         cause = f"it is kept by {_frozen_by(snapshot)}"
     elif plan.reason == Reason.DELETION_RATE_LIMITED:
@@ -280,51 +311,58 @@ def _at_risk(
         cause = "the manager's --shortest-grace comes first"
     else:
         cause = "too little time is left for minDrain and the reserve"
-    message = f"the machine may not be gone by {rfc3339(handback.gone_by(close))}: {cause}"
-    return Condition(LATE, "False", HANDBACK_AT_RISK, message)
+    return replace(found, condition=_at_risk(found.deadline, cause))
 
 
-def _without_verdict(snapshot: Snapshot, handback: Handback, close: datetime, found: Timeliness) -> Timeliness:
+def _at_risk(gone_by: datetime, cause: str) -> Condition:
+    return Condition(LATE, "False", HANDBACK_AT_RISK, f"the machine may not be gone by {rfc3339(gone_by)}: {cause}")
+
+
+def _with_silent_schedule(snapshot: Snapshot, found: Timeliness) -> Timeliness:
     """B11.7: add that a wanted machine stays past its announced close unless the schedule gives a verdict."""
-    resolution, due = snapshot.world.resolution, handback.gone_by(close)
-    if snapshot.due_wait > 0 or (
-        isinstance(resolution, Unreadable) and snapshot.unreadable_for < snapshot.timings.unreadable_limit
-    ):
+    if snapshot.schedule_report_expected:
         # A new leader keeps the lateness that the last one reported. If it cleared it and set it again, the history
         # would count it twice.
-        reported = _still(snapshot, HANDBACK_OVERDUE) if snapshot.stored.scheduled_reason == Want.ACTIVE else None
-        return replace(found, condition=reported or found.condition or _still_at_risk(snapshot))
-    if isinstance(resolution, Unresolved):
-        cause, known = f"its schedule gives no verdict: {resolution.message}", snapshot.now
-    elif isinstance(resolution, Resolved) and resolution.display.behind:
-        # Every edit of a schedule causes this for a moment, so it is reported only once the hand-back is due.
-        cause = f"the controller of {snapshot.spec.schedule} has not seen its last edit"
-        known = min(handback.unwanted_from(close, snapshot.spec.drain_timeout, snapshot.shortest_grace) + SLACK, due)
-    elif isinstance(resolution, Resolved):
-        cause, known = f"{snapshot.spec.schedule} has not reported the close that it announced", snapshot.now
-    else:
-        cause, known = f"{snapshot.spec.schedule} cannot be read", snapshot.now
-    if handback.despite_failure:
+        was_wanted = snapshot.stored.scheduled_reason == Want.ACTIVE
+        overdue = _still_late(snapshot, HANDBACK_OVERDUE) if was_wanted else None
+        return replace(found, condition=overdue or found.condition or _still_at_risk(snapshot))
+    deadline = snapshot.deadline
+    gone_by = deadline.gone_by
+    if gone_by is None or deadline.close is None or snapshot.terms.hands_back_on_failure:
         return found
-    if snapshot.now < known:
-        return replace(found, due=min(known, found.due or known))
-    if snapshot.now >= due:
-        message = f"the machine was to be gone by {rfc3339(due)}: {cause}"
+    resolution = snapshot.world.resolution
+    if isinstance(resolution, Resolved) and resolution.display.behind:
+        # Every edit of a schedule causes this for a moment, so it is reported only once the hand-back is due.
+        report_from = min(snapshot.terms.unwanted_for_close(deadline.close) + SLACK, gone_by)
+        if snapshot.now < report_from:
+            return replace(found, due=min(report_from, found.due or report_from))
+    cause = _why_silent(snapshot)
+    if deadline.state is DeadlineState.PASSED:
+        message = f"the machine was to be gone by {rfc3339(gone_by)}: {cause}"
         return replace(found, condition=Condition(LATE, "True", HANDBACK_OVERDUE, message))
-    risk = Condition(LATE, "False", HANDBACK_AT_RISK, f"the machine may not be gone by {rfc3339(due)}: {cause}")
-    return replace(found, condition=found.condition or risk, due=min(due, found.due or due))
+    return replace(found, condition=found.condition or _at_risk(gone_by, cause), due=min(gone_by, found.due or gone_by))
+
+
+def _why_silent(snapshot: Snapshot) -> str:
+    resolution = snapshot.world.resolution
+    if isinstance(resolution, Unresolved):
+        return f"its schedule gives no verdict: {resolution.message}"
+    if isinstance(resolution, Unreadable):
+        return f"{snapshot.spec.schedule} cannot be read"
+    if resolution.display.behind:
+        return f"the controller of {snapshot.spec.schedule} has not seen its last edit"
+    return f"{snapshot.spec.schedule} has not reported the close that it announced"
 
 
 def _still_at_risk(snapshot: Snapshot) -> Condition | None:
-    kept = find_condition(snapshot.stored.raw.get("conditions"), LATE) or {}
-    at_risk = kept.get("reason") == HANDBACK_AT_RISK
-    return Condition(LATE, "False", HANDBACK_AT_RISK, str(kept.get("message", ""))) if at_risk else None
+    """Return the stored condition Late if it warns of a risk."""
+    late = snapshot.stored.condition(LATE)
+    return late if late is not None and late.reason == HANDBACK_AT_RISK else None
 
 
-def _still(snapshot: Snapshot, *reasons: str) -> Condition | None:
-    """Return the stored condition if it is true for one of the reasons."""
-    kept, reason = find_condition(snapshot.stored.raw.get("conditions"), LATE) or {}, late_reason(snapshot.stored.raw)
-    return Condition(LATE, "True", reason, str(kept.get("message", ""))) if reason in reasons else None
+def _still_late(snapshot: Snapshot, *reasons: str) -> Condition | None:
+    """Return the stored condition Late if it is true for one of the reasons."""
+    return snapshot.stored.condition(LATE) if snapshot.stored.late_reason in reasons else None
 
 
 def _frozen_by(snapshot: Snapshot) -> str:

@@ -295,7 +295,7 @@ def _create(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, replaced:
         return _delayed(snapshot.creation_delay, base)
     missing = tuple(role for role in ChildRole if role not in {child.role for child in ready})
     handback = snapshot.spec.handback
-    labels = first_labels(snapshot, verdict) if handback is not None and handback.announce else ()
+    labels = first_labels(snapshot) if handback is not None and handback.announce else ()
     return replace(
         base,
         phase=Phase.ACTIVE,

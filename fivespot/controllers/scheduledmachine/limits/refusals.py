@@ -74,7 +74,7 @@ def fingerprint(snapshot: Snapshot) -> str:
     children = sorted((str(c.group_kind), c.head.uid, c.deleting, c.ours) for c in world.children)
     machine = (world.machine.head.uid, world.machine.deleting) if world.machine else None
     # The schedule matters only where it decides, so that it cannot end a back-off by flapping.
-    _, want = wanted(snapshot)
+    want = wanted(snapshot)
     parts = (
         snapshot.head.uid,
         snapshot.head.generation,

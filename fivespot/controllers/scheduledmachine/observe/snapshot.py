@@ -6,19 +6,20 @@ import math
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from enum import Enum, StrEnum
+from functools import cached_property
 
 import msgspec
 
 from fivespot.api import names
-from fivespot.contract import Resolution
+from fivespot.contract import EffectiveVerdict, Resolution, Unreadable, effective_verdict
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import Emergency, Reclaim, reclaim_in_force
-from fivespot.lending.bookings import booking_terms
 from fivespot.lending.cluster_api import ClusterApi, ClusterView, Known, MachineView
 from fivespot.lending.controls import HOLD, Controls, Ruling, Want, rule
+from fivespot.lending.deadline import NO_DEADLINE, Deadline, DeadlineFacts, DeadlineTerms, deadline_of
 from fivespot.lending.ownership import machine_is_ours, machine_is_restored, machine_was_ours
 from fivespot.lending.pause import Pause, pause_in_force
-from fivespot.lending.status import RefusedRequest
+from fivespot.lending.status import RefusedRequest, read_instant
 from fivespot.runtime import GroupKind, Head, Resource
 
 from ..timings import Timings
@@ -186,8 +187,10 @@ class World(msgspec.Struct, frozen=True):
     templates: TemplateState = msgspec.field(default_factory=lambda: TemplateState(Known.YES))
 
 
-class Snapshot(msgspec.Struct, frozen=True):
+class Snapshot(msgspec.Struct, frozen=True, dict=True):
     """One ScheduledMachine and its world at one instant.
+
+    Its Machine, verdict and deadline are computed once, when first read. A copy with other fields computes its own.
 
     :param monotonic: seconds on the loop's clock at ``now``.
     :param refusal: the last refused step, while nothing relevant has changed since.
@@ -241,7 +244,52 @@ class Snapshot(msgspec.Struct, frozen=True):
     leading_for: float = math.inf
     booking: Booking | None = None
 
+    @cached_property
+    def verdict(self) -> EffectiveVerdict:
+        """Return whether the schedule is active: by its own word, or else by the last one that is known."""
+        machine = self.machine
+        made_for = None if machine is None else machine.head.annotations.get(names.ANNOTATION_SCHEDULE_REF, "")
+        return effective_verdict(
+            self.world.resolution, self.stored.schedule, self.spec.schedule, machine_made_for=made_for
+        )
+
+    @cached_property
+    def deadline(self) -> Deadline:
+        """Return the deadline that the decision, condition Late and the Node's labels all go by."""
+        if self.spec.handback is None and self.booking is None:
+            return NO_DEADLINE
+        machine = self.machine
+        facts = DeadlineFacts(
+            now=self.now,
+            terms=self.terms,
+            schedule=self.world.resolution,
+            verdict=self.verdict,
+            report_expected=self.schedule_report_expected,
+            remembered=self.stored.remembered(self.spec.schedule),
+            machine_running=machine is not None and not machine.deleting,
+            machine_created=None if machine is None else read_instant(machine.head.creation_timestamp),
+            booked_from=self.booked,
+        )
+        return deadline_of(facts)
+
     @property
+    def terms(self) -> DeadlineTerms:
+        spec = self.spec
+        return DeadlineTerms(
+            handback=spec.handback, grace=spec.grace, drain=spec.drain_timeout, shortest_grace=self.shortest_grace
+        )
+
+    @property
+    def schedule_briefly_unreadable(self) -> bool:
+        """A15: whether the schedule is unreadable, but not for long enough to report it, as after a manager's start."""
+        return isinstance(self.world.resolution, Unreadable) and self.unreadable_for < self.timings.unreadable_limit
+
+    @property
+    def schedule_report_expected(self) -> bool:
+        """Whether the schedule's status is about to be written, or about to be read."""
+        return self.due_wait > 0 or self.schedule_briefly_unreadable
+
+    @cached_property
     def machine(self) -> MachineView | None:
         """Return the Machine that has our name, if it is ours or about to be, and stands for a machine."""
         found = self.world.machine
@@ -309,8 +357,7 @@ class Snapshot(msgspec.Struct, frozen=True):
 
     def unwanted_for(self, booking: Booking) -> datetime:
         """Return when the hand-back for a booking begins; no machine is created from then on."""
-        terms = booking_terms(self.spec.handback)
-        return terms.unwanted_from(booking.start, self.spec.drain_timeout, self.shortest_grace)
+        return self.terms.unwanted_for_booking(booking.start)
 
     def ruling(self, *, active: bool = True, handing_back: bool = False) -> Ruling:
         """Return what the controls decide. Freezes and pace are the same whatever the schedule says."""

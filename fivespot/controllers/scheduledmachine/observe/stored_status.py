@@ -13,10 +13,12 @@ from typing import Any, TypedDict
 import msgspec
 
 from fivespot.api import ConditionType, Phase
-from fivespot.contract import HeldVerdict
+from fivespot.contract import HeldVerdict, Reference
+from fivespot.contract.late import late_reason
 from fivespot.contract.verdict_status import last_verdict
 from fivespot.lending.cluster_api import ChildRef
 from fivespot.lending.controls import Cause
+from fivespot.lending.deadline import Remembered
 from fivespot.lending.large_objects import with_status_only
 from fivespot.lending.status import RefusedRequest, read_instant, read_refusal
 from fivespot.runtime import Condition, GroupKind, Object, find_condition
@@ -42,6 +44,9 @@ class LaunchCheck(msgspec.Struct, frozen=True):
 class StoredStatus(msgspec.Struct, frozen=True):
     """The typed part of ``status`` that decisions rest on, and the raw rest that new statuses start from.
 
+    After a status write that failed, most fields hold what was to be written. ``raw``, and the properties that read
+    it, always say what the API server has.
+
     :param unwritten_want: the reason of condition Scheduled in a later status that could not be written.
     """
 
@@ -59,6 +64,74 @@ class StoredStatus(msgspec.Struct, frozen=True):
     handback_close: datetime | None = None
     handback_start: datetime | None = None
     unwritten_want: str = ""
+
+    def remembered(self, schedule: Reference) -> Remembered:
+        """Return what the deadline needs of the last run, for a machine that now follows ``schedule``."""
+        held = self.schedule or HeldVerdict()
+        return Remembered(
+            close=self.handback_close,
+            drain_start=self.handback_start,
+            want=self.last_want,
+            same_schedule=held.reference == schedule,
+            schedule_active=held.active,
+        )
+
+    def condition(self, type_: str) -> Condition | None:
+        """Return a condition word for word, so that reporting it again changes nothing."""
+        found = find_condition(self.raw.get("conditions"), type_)
+        if found is None:
+            return None
+        return Condition(type_, found.get("status", "Unknown"), _text(found.get("reason")), _text(found.get("message")))
+
+    def condition_since(self, type_: str) -> datetime | None:
+        """Return the ``lastTransitionTime`` of a condition."""
+        found = find_condition(self.raw.get("conditions"), type_) or {}
+        return read_instant(found.get("lastTransitionTime"))
+
+    @property
+    def late_reason(self) -> str:
+        """The reason of condition Late; "" unless it is true."""
+        return late_reason(self.raw)
+
+    @property
+    def ready_reason(self) -> str:
+        return self._reason(ConditionType.READY)
+
+    @property
+    def node_ready(self) -> bool | None:
+        """None if the Machine could not be read, or nothing was reported yet."""
+        ready = self.raw.get("ready")
+        return ready if isinstance(ready, bool) else None
+
+    @property
+    def has_node(self) -> bool:
+        return "nodeRef" in self.raw
+
+    @property
+    def last_node(self) -> str:
+        """The Node of the present or last Machine; noted only with access to the workload cluster."""
+        return _text(self.raw.get("lastNode"))
+
+    @property
+    def next_cleanup(self) -> datetime | None:
+        return read_instant(self.raw.get("nextCleanup"))
+
+    @property
+    def handback_deadline(self) -> datetime | None:
+        return read_instant(self.raw.get("handbackDeadline"))
+
+    @property
+    def booked_from(self) -> datetime | None:
+        return read_instant(self.raw["bookedFrom"]) if "bookedFrom" in self.raw else None
+
+    @property
+    def schedule_resolved(self) -> bool:
+        return _mapping(self.raw.get("spotSchedule")).get("resolved") is True
+
+    @property
+    def names_schedule(self) -> bool:
+        """Whether it says which schedule its verdict came from, which a status of 5-Spot does not."""
+        return bool(_mapping(_mapping(self.raw.get("spotSchedule")).get("reference")))
 
     @property
     def launch_check(self) -> LaunchCheck | None:

@@ -211,7 +211,7 @@ def _schedule_conditions(snapshot: Snapshot, plan: Plan) -> list[Condition]:
             else f"{snapshot.spec.schedule} has never given a verdict"
         )
     else:
-        who = in_words(CAUSES[plan.want].says, snapshot, plan.verdict, plan.want)
+        who = in_words(CAUSES[plan.want].says, snapshot, plan.want)
     status: ConditionStatus = "False" if plan.want.down else "True"
     scheduled = Condition(ConditionType.SCHEDULED, status, plan.want.value, who)
     # A15: while the schedule cannot be read, the last message stays.

@@ -9,11 +9,11 @@ import pytest
 from fivespot.contract import Display, Resolved, Unresolved
 from fivespot.contract.handback import Handback
 from fivespot.controllers.scheduledmachine import read_handback
-from fivespot.controllers.scheduledmachine.decide.handback import deadline_of, hand_back_from, no_verdict, went_early
 from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteMachine
 from fivespot.controllers.scheduledmachine.observe.booking import Booking
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.lending.controls import Want
+from fivespot.lending.deadline import DeadlineCause
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     BLIND,
@@ -261,20 +261,20 @@ def test_the_terms_are_read_leniently(given, read):
 
 @pytest.mark.contract("B11.7")
 @pytest.mark.parametrize(
-    ("resolution", "changes", "begins"),
+    ("resolution", "changes", "kept_down"),
     [
-        (closing(-1), {}, -13),
-        (closing(-0.999), {}, -13),
-        (closing(-1), {"due_wait": 1.0}, None),
-        (closing(-1), {"machine": ready_machine()}, None),
-        (closing(-1, generation=2, observed_generation=1), {}, None),
-        (Resolved(False, until=minute(-1)), {}, None),
-        (LOST, {}, None),
-        (closing(-1), {"stored": stored_status(handbackClose=shown(-5))}, -17),
+        (closing(-1), {}, True),
+        (closing(-0.999), {}, True),
+        (closing(-1), {"due_wait": 1.0}, False),
+        (closing(-1), {"machine": ready_machine()}, False),
+        (closing(-1, generation=2, observed_generation=1), {}, False),
+        (Resolved(False, until=minute(-1)), {}, False),
+        (LOST, {}, False),
+        (closing(-1), {"stored": stored_status(handbackClose=shown(-5))}, True),
     ],
 )
-def test_the_last_close_of_a_stopped_provider_keeps_new_machines_down(resolution, changes, begins):
-    assert hand_back_from(lent(resolution, **GONE | changes)) == (begins and minute(begins))
+def test_the_last_close_of_a_stopped_provider_keeps_new_machines_down(resolution, changes, kept_down):
+    assert lent(resolution, **GONE | changes).deadline.handing_back is kept_down
 
 
 @pytest.mark.contract("A3.1")
@@ -292,15 +292,15 @@ def test_the_last_close_of_a_stopped_provider_keeps_new_machines_down(resolution
     ],
 )
 def test_a_schedule_is_silent_while_it_neither_confirms_nor_withdraws_its_close(resolution, silent):
-    assert no_verdict(lent(resolution)) is silent
+    assert lent(resolution).deadline.schedule_silent is silent
 
 
 @pytest.mark.contract("B13.5")
 @pytest.mark.parametrize(("start", "due", "booked"), [(89, 89, True), (90, 90, False), (91, 90, False)])
 def test_a_booking_sets_the_deadline_only_if_it_starts_before_that_of_the_close(start, due, booked):
     s = lent(closing(60), 30, booking=Booking(minute(start), None, "booked"))
-    found = deadline_of(s, judged(s)[0].verdict)
-    assert (found.gone_by, found.booked) == (minute(due), booked)
+    found = s.deadline
+    assert (found.gone_by, found.cause is DeadlineCause.BOOKING) == (minute(due), booked)
 
 
 @pytest.mark.contract("B11.5")
@@ -320,6 +320,6 @@ def test_a_machine_went_early_if_its_drain_began_for_a_close_of_this_schedule_th
     times = {"handbackClose": shown(close), "handbackStart": shown(start)}
     stored = stored_status(conditions=entries(("Scheduled", "False", cause.value)), **times)
     s = lent(UP, stored=stored, **GONE)
-    assert went_early(s) is early
-    assert not went_early(replace(s, spec=replace(s.spec, schedule=OTHER)))
-    assert not went_early(lent(UP, stored=stored))
+    assert s.deadline.went_early is early
+    assert not replace(s, spec=replace(s.spec, schedule=OTHER)).deadline.went_early
+    assert not lent(UP, stored=stored).deadline.went_early

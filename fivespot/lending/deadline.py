@@ -1,0 +1,385 @@
+"""The deadline of a machine: when its server has to be back with its owner, and why (contract B11, B13.5). Pure.
+
+A worked night
+--------------
+A schedule is active from 19:00 to 07:00. The machine has ``handback: {deadline: 5m}`` with the default reserve of 2m,
+a ``nodeDrainTimeout`` of 20m and a grace period of 5m. Counting back from 07:05, its drain has to start at 06:43.
+
+=====  ===========  ====================================================================================================
+19:00  ANNOUNCED    The schedule opens and announces its close, 07:00. Status keeps that close for the runs that follow.
+02:00  UNCONFIRMED  The schedule's provider fails. The kept close stands, and condition Late warns that it is at risk.
+02:10  ANNOUNCED    The provider is back. Had it moved or withdrawn the close, the deadline would have followed.
+06:43  DUE          The Machine is deleted although the schedule is active, and Cluster API drains its Node.
+                    If the window were extended now, no Machine would be created before 07:00.
+07:00  DUE          The schedule closes.
+07:03  DUE          The reserve begins. A drain that still runs is ended, so that the provider can tear the host down.
+07:05  PASSED       If any object of the machine is left, it is late.
+=====  ===========  ====================================================================================================
+
+Two things set a deadline: the schedule's *close*, for a machine with ``spec.handback``, and the start of a *booking*,
+for every machine. If there are both, the earlier deadline counts. A reclaim without a start, ``enabled: false``, the
+kill switch and a deletion set none, but their grace and drain do not run past a deadline that exists.
+
+A deadline says when the machine is to go, and :mod:`.controls` says whether it may. The administrator's stop and a
+pause keep a machine past any deadline; a hold keeps it past a close, but not past a booking. The deadline does not
+move for them, so the machine is then late.
+
+:func:`deadline_of` computes the value from what the controller sees, :func:`planned_deadline` gives that of a future
+window, and :func:`reported_deadline` reads it back from a status.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace as replace_fields
+from datetime import datetime, timedelta
+from enum import Enum, StrEnum, auto
+from functools import lru_cache
+from typing import Final
+
+import msgspec
+
+from fivespot.api import ConditionType
+from fivespot.contract import EffectiveVerdict, Resolution, Resolved, Unreadable, Unresolved
+from fivespot.contract.handback import Handback, announced_close
+from fivespot.runtime.objects import replace
+
+from .controls import Want
+from .status import Status, read_instant
+
+SLACK: Final = timedelta(seconds=30)
+"""A difference between two instants that is not worth a request: Cluster API looks at a drain every 20 seconds."""
+_OUTRANK_SCHEDULE: Final = frozenset(want for want in Want if not want.by_schedule)
+
+
+class DeadlineState(StrEnum):
+    """How near a deadline is, and how sure."""
+
+    NONE = "none"
+    """Neither a close nor a booking is known, as under a switch that is on."""
+    ANNOUNCED = "announced"
+    """It lies ahead. It follows if the close or the booking is moved or withdrawn."""
+    UNCONFIRMED = "unconfirmed"
+    """It counts from the last known close, which the schedule now neither confirms nor withdraws."""
+    DUE = "due"
+    """The hand-back is due: a Machine is in its grace period or drains, and none is created."""
+    PASSED = "passed"
+    """Its instant has come. The machine is late if any of its objects is left."""
+
+
+class DeadlineCause(StrEnum):
+    """What a deadline counts from."""
+
+    CLOSE = "close"
+    BOOKING = "booking"
+
+
+class Deadline(msgspec.Struct, frozen=True, kw_only=True):
+    """The deadline of one machine at one instant."""
+
+    state: DeadlineState = DeadlineState.NONE
+    cause: DeadlineCause | None = None
+    gone_by: datetime | None = None
+    """When nothing of the machine may be left."""
+    drain_start: datetime | None = None
+    """When the Machine is to be deleted, unless another control removes it sooner or keeps it."""
+
+    # The remaining fields are about the schedule's close, also where a booking is the cause.
+    close: datetime | None = None
+    """The close, announced or past. None if it is unknown, and without ``spec.handback``."""
+    handing_back_from: datetime | None = None
+    """When the close will make a wanted machine unwanted. None if the close is not acted on."""
+    handing_back: bool = False
+    """The machine is unwanted for the sake of the close, although the schedule still counts as active."""
+    went_early: bool = False
+    """The Machine was deleted ahead of a close that is not over, so status has to keep that close."""
+    schedule_silent: bool = False
+    """The schedule neither confirms nor withdraws a close."""
+
+    def at(self, now: datetime) -> Deadline:
+        """Return the deadline as passed if its instant has come."""
+        if self.gone_by is None or now < self.gone_by:
+            return self
+        return replace(self, state=DeadlineState.PASSED)
+
+
+NO_DEADLINE: Final = Deadline()
+
+
+@lru_cache(maxsize=256)
+def booking_terms(handback: Handback | None) -> Handback:
+    """Return the terms for a booking: those of a close at its start with ``deadline: 0s``."""
+    return Handback(timedelta()) if handback is None else replace_fields(handback, deadline=timedelta())
+
+
+class DeadlineTerms(msgspec.Struct, frozen=True, kw_only=True):
+    """The settings from which the instants of a hand-back follow.
+
+    Where time is short, as when a switch is turned off without notice, the grace period gives way first, down to the
+    administrator's shortest. The drain gives way next, down to ``minDrain``. After that the deadline is missed.
+    """
+
+    handback: Handback | None
+    grace: timedelta
+    """``gracefulShutdownTimeout``: how long a machine stays after the close, if the deadline leaves time for it."""
+    drain: timedelta
+    """``nodeDrainTimeout``."""
+    shortest_grace: timedelta = timedelta()
+    """The manager's ``--shortest-grace``. A machine becomes unwanted this long ahead of its drain."""
+
+    @property
+    def hands_back_on_failure(self) -> bool:
+        """Whether ``onScheduleFailure`` is ``HandBack``."""
+        return self.handback is not None and self.handback.despite_failure
+
+    def latest_drain_start(self, gone_by: datetime) -> datetime:
+        """Return the last instant at which the whole drain and the reserve still fit."""
+        return booking_terms(self.handback).latest_start(gone_by, self.drain)
+
+    def at_risk_after(self, gone_by: datetime) -> datetime:
+        """Return the last start of a drain that leaves ``minDrain`` and nearly the whole reserve."""
+        terms = booking_terms(self.handback)
+        shortest_drain = min(terms.min_drain, self.drain)
+        return terms.latest_start(gone_by, shortest_drain) + min(SLACK, terms.reserve / 4)
+
+    def drain_end(self, gone_by: datetime, deleted: datetime) -> datetime:
+        """Return when the drain is ended: as the reserve begins, or ``minDrain`` after the deletion if later."""
+        return booking_terms(self.handback).cut_off(gone_by, deleted, self.drain)
+
+    def unwanted_for_close(self, close: datetime) -> datetime:
+        """Return when the hand-back for a close is due. It is never later than the close."""
+        if self.handback is None:
+            return close
+        return self.handback.unwanted_from(close, self.drain, self.shortest_grace)
+
+    def unwanted_for_booking(self, start: datetime) -> datetime:
+        """Return when the hand-back for a booking is due."""
+        return booking_terms(self.handback).unwanted_from(start, self.drain, self.shortest_grace)
+
+
+class Remembered(msgspec.Struct, frozen=True, kw_only=True):
+    """What the last run left in status. A restart of the manager therefore changes no deadline."""
+
+    close: datetime | None = None
+    drain_start: datetime | None = None
+    want: str = ""
+    """The control that decided: the reason of condition Scheduled."""
+    same_schedule: bool = False
+    """``spec.schedule`` still names the schedule of that run."""
+    schedule_active: bool | None = None
+
+
+class DeadlineFacts(msgspec.Struct, frozen=True, kw_only=True):
+    """Everything that a deadline depends on."""
+
+    now: datetime
+    terms: DeadlineTerms
+    schedule: Resolution
+    """The schedule as it reads now."""
+    verdict: EffectiveVerdict
+    """Whether the schedule is active. While it does not say, its last answer is held."""
+    report_expected: bool = False
+    """The schedule's report is only seconds overdue, or a new leader has yet to read it. That is no failure yet."""
+    remembered: Remembered = Remembered()
+    machine_running: bool = False
+    """A Machine exists and is not being deleted."""
+    machine_created: datetime | None = None
+    booked_from: datetime | None = None
+    """The start of the first booking that has not ended, under any name of the server."""
+
+
+def deadline_of(facts: DeadlineFacts) -> Deadline:
+    """Return the deadline of a machine now."""
+    of_close = NO_DEADLINE if facts.terms.handback is None else _follow_close(facts)
+    planned = planned_deadline(facts.terms, close=of_close.close, booked_from=facts.booked_from)
+
+    # A booking needs no confirmation and leaves no memory: once it is cancelled, the server may be lent again.
+    state = of_close.state
+    if facts.booked_from is not None and facts.terms.unwanted_for_booking(facts.booked_from) <= facts.now:
+        state = DeadlineState.DUE
+    elif planned.cause is DeadlineCause.BOOKING and state is not DeadlineState.DUE:
+        state = DeadlineState.ANNOUNCED
+
+    found = replace(
+        of_close, state=state, cause=planned.cause, gone_by=planned.gone_by, drain_start=planned.drain_start
+    )
+    return found.at(facts.now)
+
+
+def planned_deadline(terms: DeadlineTerms, *, close: datetime | None, booked_from: datetime | None = None) -> Deadline:
+    """Return the deadline for a close and a booking that are known in good time. In a tie the close is the cause."""
+    cause = DeadlineCause.CLOSE
+    gone_by = None
+    if terms.handback is None:
+        close = None
+    elif close is not None:
+        gone_by = terms.handback.gone_by(close)
+    if booked_from is not None and (gone_by is None or booked_from < gone_by):
+        cause = DeadlineCause.BOOKING
+        gone_by = booked_from
+    if gone_by is None:
+        return NO_DEADLINE
+
+    drain_start = terms.latest_drain_start(gone_by)
+    if close is not None:
+        # A generous deadline does not prolong the lending: the drain still starts when the grace period ends.
+        drain_start = min(drain_start, close + max(terms.grace, terms.shortest_grace))
+    return Deadline(
+        state=DeadlineState.ANNOUNCED,
+        cause=cause,
+        gone_by=gone_by,
+        drain_start=drain_start,
+        close=close,
+        handing_back_from=None if close is None else terms.unwanted_for_close(close),
+    )
+
+
+def reported_deadline(status: Status) -> Deadline:
+    """Return the deadline as the controller last reported it. Use :meth:`Deadline.at` to see whether it has passed.
+
+    Status has the cause and the instants, and its ``drain_start`` takes holds and limits into account. It has no
+    deadline once a hand-back is over, nor for a booking that starts after a lending without ``spec.handback`` ends.
+    Only a schedule that is missing, unreadable or not Ready shows as unconfirmed here, not one whose status is stale.
+    """
+    gone_by = status.handback_deadline
+    if gone_by is None:
+        return NO_DEADLINE
+    booked = gone_by == status.booked_from
+    want = status.decided_by
+    if want in (Want.HANDING_BACK, Want.INACTIVE, Want.BOOKED):
+        state = DeadlineState.DUE
+    elif booked or status.condition(ConditionType.SPOT_SCHEDULE_RESOLVED).is_true:
+        state = DeadlineState.ANNOUNCED
+    else:
+        state = DeadlineState.UNCONFIRMED
+    return Deadline(
+        state=state,
+        cause=DeadlineCause.BOOKING if booked else DeadlineCause.CLOSE,
+        gone_by=gone_by,
+        drain_start=status.handback_start,
+        close=status.handback_close,
+        handing_back=want == Want.HANDING_BACK,
+    )
+
+
+class _Report(Enum):
+    """The worth of a schedule's status. Only a current one can withdraw a close."""
+
+    CURRENT = auto()
+    STALE = auto()
+    """It cannot be read, is that of an earlier spec, or still announces a change whose time has passed."""
+    FAILED = auto()
+    """The schedule is missing or not Ready."""
+    CLOSE_ONLY = auto()
+    """The schedule is not Ready, but vouches for a coming close (condition CloseCertain), which counts as announced."""
+
+
+def _follow_close(facts: DeadlineFacts) -> Deadline:
+    """Return which close counts and what it asks of the machine. The first situation that applies decides."""
+    kept_close = facts.remembered.close
+    announced = announced_close(facts.schedule, facts.now)
+    report = _judge_report(facts, announced)
+    silent = report in (_Report.STALE, _Report.FAILED)
+    went_early = _went_early(facts, report)
+    base = Deadline(schedule_silent=silent, went_early=went_early)
+
+    if not facts.verdict.known:
+        # spec.schedule names a schedule that has never answered, perhaps by a typo. Nothing wants the machine, and the
+        # close of the previous schedule still limits its shutdown.
+        return base if kept_close is None else replace(base, state=DeadlineState.DUE, close=kept_close)
+
+    if not facts.verdict.active:
+        # The schedule has closed, with or without notice.
+        return replace(base, state=DeadlineState.DUE, close=_past_close(facts))
+
+    if went_early and kept_close is not None:
+        # The Machine is already deleted, and the owner may count on the server. The close can only move earlier now.
+        close = min(kept_close, announced or kept_close)
+        return replace(base, state=DeadlineState.DUE, close=close, handing_back=True)
+
+    return _before_close(facts, report, replace(base, close=_last_known_close(facts) if silent else announced))
+
+
+def _before_close(facts: DeadlineFacts, report: _Report, found: Deadline) -> Deadline:
+    """Add the state while the schedule counts as active, and no Machine has been deleted for its close."""
+    # When a schedule fails, onScheduleFailure: Keep (the default) leaves a running Machine alone, even past its
+    # deadline, and HandBack removes it as planned. Under both, no new Machine is created once the hand-back is due.
+    kept_on_failure = facts.machine_running and not facts.terms.hands_back_on_failure
+
+    # The last run found the hand-back due, but deleted nothing: the shortest grace was running, a hold kept the
+    # Machine, or there was none. A stale status cannot call that off, and a failure does so only under Keep.
+    was_due = facts.remembered.same_schedule and facts.remembered.want == Want.HANDING_BACK
+    failing = report in (_Report.FAILED, _Report.CLOSE_ONLY)
+    if was_due and (report is _Report.STALE or (failing and not kept_on_failure)):
+        return replace(found, state=DeadlineState.DUE, handing_back=True)
+
+    if found.close is None:
+        return found
+
+    if found.schedule_silent and (kept_on_failure or facts.report_expected):
+        return replace(found, state=DeadlineState.UNCONFIRMED)
+
+    due_from = facts.terms.unwanted_for_close(found.close)
+    if due_from <= facts.now:
+        # This also skips a window that is too short for a drain and the reserve.
+        return replace(found, state=DeadlineState.DUE, handing_back=True)
+
+    state = DeadlineState.UNCONFIRMED if found.schedule_silent else DeadlineState.ANNOUNCED
+    return replace(found, state=state, handing_back_from=due_from)
+
+
+def _judge_report(facts: DeadlineFacts, announced: datetime | None) -> _Report:
+    schedule = facts.schedule
+    if isinstance(schedule, Unresolved):
+        return _Report.FAILED if announced is None else _Report.CLOSE_ONLY
+    if isinstance(schedule, Unreadable) or schedule.display.behind:
+        return _Report.STALE
+    if schedule.until is None or facts.now < schedule.until:
+        return _Report.CURRENT
+    # The announced change is in the past. Either the provider has stopped, or it made the change and left the field.
+    last_change = read_instant(schedule.display.last_transition_time)
+    return _Report.STALE if last_change is None or last_change < schedule.until else _Report.CURRENT
+
+
+def _went_early(facts: DeadlineFacts, report: _Report) -> bool:
+    """B11.5: whether the Machine was deleted ahead of a close that is not over.
+
+    A close is over once its time has come and the schedule has reported since. A provider that stopped at night still
+    says "active" in the morning, and must not lend the server again just when its owner needs it.
+    """
+    last = facts.remembered
+    if last.close is None or not last.same_schedule or facts.machine_running:
+        return False
+    if last.close <= facts.now and report is _Report.CURRENT:
+        return False
+    if last.want == Want.HANDING_BACK:
+        return True
+    # A reclaim or a switch that came during the hand-back has replaced the reason in status. The start of the drain
+    # still tells that it was for the close, so ending that reclaim does not bring the machine back.
+    if last.want not in _OUTRANK_SCHEDULE or last.drain_start is None or facts.now < last.drain_start:
+        return False
+    return facts.terms.unwanted_for_close(last.close) <= last.drain_start < last.close
+
+
+def _last_known_close(facts: DeadlineFacts) -> datetime | None:
+    """B11.7: return the close that status has kept, or else the one that a stopped provider still shows."""
+    if facts.remembered.close is not None:
+        return facts.remembered.close
+    schedule = facts.schedule
+    if isinstance(schedule, Resolved) and schedule.until is not None and not schedule.display.behind:
+        return schedule.until.replace(microsecond=0)
+    return None
+
+
+def _past_close(facts: DeadlineFacts) -> datetime:
+    """B11.1: return when an inactive schedule closed. The earliest evidence counts, so an outage gains no time."""
+    last = facts.remembered
+    now = facts.now.replace(microsecond=0)
+    close = min(now, last.close or now)
+    already_dated = last.close is not None and last.schedule_active is False
+    if already_dated or not last.same_schedule or not isinstance(facts.schedule, Resolved):
+        return close
+    # The schedule may have closed while no manager ran. A change from before the Machine existed is not that close.
+    last_change = read_instant(facts.schedule.display.last_transition_time)
+    if last_change is None or facts.machine_created is None or last_change <= facts.machine_created:
+        return close
+    return min(close, last_change.replace(microsecond=0))
