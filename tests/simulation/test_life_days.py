@@ -6,8 +6,9 @@ import msgspec
 import pytest
 
 from fivespot.contract.handback import Handback
-from fivespot.controllers.scheduledmachine.decide import handback, late
+from fivespot.controllers.scheduledmachine.decide import late
 from fivespot.controllers.scheduledmachine.observe import servers, snapshot
+from fivespot.lending import deadline
 from fivespot.lending.controls import rule
 from support.sweeps import first
 
@@ -23,11 +24,11 @@ def ruled(**answers):
 
 
 MUTANTS = {
-    "forgets the close": ("deadline/erased", 3, (handback, "_unconfirmed_close", lambda s: None)),
-    "warns nobody": ("deadline/at_risk", 3, (late, "_without_verdict", lambda s, terms, close, found: found)),
-    "is never late": ("deadline/untold", 3, (late, "_going", lambda s, plan, found: found)),
-    "overlooks an outage": ("deadline/uncounted", 33, (late, "_missed", lambda s, close: None)),
-    "always keeps": ("deadline/kept", 17, (handback, "_has_failed", lambda s: False)),
+    "forgets the close": ("deadline/erased", 3, (deadline, "_last_known_close", lambda facts: None)),
+    "warns nobody": ("deadline/at_risk", 3, (late, "_with_silent_schedule", lambda s, found: found)),
+    "is never late": ("deadline/untold", 3, (late, "_with_overdue", lambda s, plan, found: found)),
+    "overlooks an outage": ("deadline/uncounted", 33, (late, "_superseded_deadline", lambda s: None)),
+    "always keeps": ("deadline/kept", 17, (deadline.DeadlineTerms, "hands_back_on_failure", False)),
     "claims no server": ("server/doubled", 4, (servers.ServerUsers, "claim", lambda *_: None)),
     "stops one name": ("server/lent_against_owner", 1, ignored(taken_back=False)),
     "adopts nothing": ("back/stays", 3, (snapshot.Snapshot, "restored_machine", property(lambda s: None))),
@@ -35,7 +36,7 @@ MUTANTS = {
     "never freezes": ("order/created", 29, ruled(freezes=())),
     "ignores a reclaim": ("order/obeyed", 1, ignored(reclaimed=False)),
     "ignores a booking": ("booking/kept", 3, ignored(booked=False)),
-    "sets no deadline for a booking": ("booking/announced", 3, (late, "_shown_deadline", lambda *_: None)),
+    "sets no deadline for a booking": ("booking/announced", 3, (late, "_with_deadline", lambda s, plan, found: found)),
     "never drains": ("order/drained", 3, (Handback, "cut_off", lambda terms, close, started, drain: started)),
 }
 

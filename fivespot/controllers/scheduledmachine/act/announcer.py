@@ -71,7 +71,7 @@ class Announcer:
         self._failures: dict[Key, _Failures] = {}
 
     def begin_term(self) -> None:
-        """Go by the Machines again: another leader may have written since."""
+        """Drop queued label writes when leadership starts: another leader may have written since."""
         self.lanes.clear()
         self._failures.clear()
 

@@ -84,31 +84,17 @@ class StepRunner:
             blocked = results.refused is not None or results.failure is not None
             if blocked and not (isinstance(step, DropFinalizer) and step.forced):
                 continue
+            last = step is plan.steps[-1]
             try:
                 work = self._step(snapshot, obj, step, machines, templates, results)
-                if isinstance(step, PatchMachine) and step.optional and step is not plan.steps[-1]:
-                    work = _within(_OPTIONAL_SECONDS, "the patch of the Machine", work)
-                elif isinstance(step, DeleteMachine | DeleteChildren):
-                    work = _within(_DELETION_SECONDS, "the deletion", work)
-                await work
+                await _with_time_limit(step, work, last=last)
             except Refused as refused:
-                if isinstance(step, PatchMachine) and step.optional:
+                if _is_optional(step):
                     results.unprepared = refused.step
                 else:
                     results.refused = refused.step
             except FivespotError as error:
-                # No step depends on the last one, so a conflict is not a failed preparation: the next run rereads the
-                # Machine and patches it.
-                outdated = isinstance(error, ConflictError | StaleReadError) and step is plan.steps[-1]
-                if isinstance(step, PatchMachine) and step.optional and not outdated:
-                    results.unprepared = RefusedStep(
-                        Reason.MACHINE_DELETION_FAILED,
-                        str(error),
-                        stalled=False,
-                        cause=f"{type(error).__name__} {type(step).__name__}",
-                    )
-                else:
-                    results.failure = results.failure or error
+                _note_failure(results, step, error, last=last)
         return results
 
     async def _reread(self, snapshot: Snapshot, plan: Plan, machines: Resource, results: StepResults) -> None:
@@ -204,6 +190,31 @@ class StepRunner:
             raise Refused(refusal(error, Reason.MACHINE_DELETION_FAILED)) from None
         if left is not None:
             results.vanished = False
+
+
+def _is_optional(step: Step) -> bool:
+    return isinstance(step, PatchMachine) and step.optional
+
+
+def _with_time_limit(step: Step, work: Coroutine[Any, Any, None], *, last: bool) -> Coroutine[Any, Any, None]:
+    """Limit a deletion, and an optional patch that other steps wait for. The rest have the client's own limit."""
+    if _is_optional(step) and not last:
+        return _within(_OPTIONAL_SECONDS, "the patch of the Machine", work)
+    if isinstance(step, DeleteMachine | DeleteChildren):
+        return _within(_DELETION_SECONDS, "the deletion", work)
+    return work
+
+
+def _note_failure(results: StepResults, step: Step, error: FivespotError, *, last: bool) -> None:
+    """Record an error that may pass. That of an optional patch does not hold back the steps after it."""
+    # When the last patch conflicts, no step is waiting for it. It then counts as a failure of the run, so that the
+    # next run reads the Machine and patches it at once, without the back-off of a refused preparation.
+    retry_at_once = last and isinstance(error, ConflictError | StaleReadError)
+    if _is_optional(step) and not retry_at_once:
+        cause = f"{type(error).__name__} {type(step).__name__}"
+        results.unprepared = RefusedStep(Reason.MACHINE_DELETION_FAILED, str(error), stalled=False, cause=cause)
+    else:
+        results.failure = results.failure or error
 
 
 async def _within(seconds: float, what: str, request: Coroutine[Any, Any, None]) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 
-from fivespot.api import Phase, Reason
+from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import EffectiveVerdict
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
@@ -175,6 +175,6 @@ def is_our_status(stored: StoredStatus) -> bool:
     A status with an error proves nothing, because it may have been written before anything could be searched; nor does
     one of a run without a conclusion.
     """
-    if stored.ready_reason == Reason.RECONCILE_FAILED:
+    if stored.reason_of(ConditionType.READY) == Reason.RECONCILE_FAILED:
         return False
     return stored.phase not in ("", Phase.ERROR) and stored.names_schedule

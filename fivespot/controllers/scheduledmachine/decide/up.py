@@ -35,7 +35,7 @@ def decide_up(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan
         return waiting(snapshot, verdict, want, capi.why)
     if capi.installed is Known.NO or not capi.version:
         remedy = capi.why or "Cluster API is not installed: install version 1.9 or newer"
-        return error(snapshot, verdict, want, Reason.MACHINE_CREATION_FAILED, remedy, stalled=True)
+        return _cannot_create(snapshot, remedy)
     if snapshot.world.machine_known is Known.UNKNOWN:
         return waiting(snapshot, verdict, want, snapshot.world.machine_why or "Machines are not listed yet")
     machine = snapshot.machine
@@ -46,7 +46,7 @@ def decide_up(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan
     elif snapshot.releasing_machine is not None:
         plan = releasing(snapshot, _awaiting_leftovers(snapshot, verdict), snapshot.releasing_machine)
     elif snapshot.world.machine is not None:
-        taken = error(snapshot, verdict, want, Reason.MACHINE_CREATION_FAILED, foreign_objects(snapshot), stalled=True)
+        taken = _cannot_create(snapshot, foreign_objects(snapshot))
         plan = left_alone(snapshot, verdict, want) or taken
     else:
         plan = _absent(snapshot, verdict, want)
@@ -54,6 +54,7 @@ def decide_up(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan
 
 
 def _present(snapshot: Snapshot, verdict: EffectiveVerdict, machine: MachineView) -> Plan:
+    """Keep the Machine that exists, unless it has to be replaced."""
     if machine.remediate:
         message = "a MachineHealthCheck found the machine unhealthy; it is deleted and replaced"
         return replacing(snapshot, verdict, machine, Reason.REMEDIATING, message, "Remediated")
@@ -64,42 +65,50 @@ def _present(snapshot: Snapshot, verdict: EffectiveVerdict, machine: MachineView
         message = "the Machine was about to be deleted and cannot start any more; it is replaced"
         return replacing(snapshot, verdict, machine, Reason.MACHINE_DELETING, message)
     plan = _active(snapshot, verdict, Want.ACTIVE, machine)
-    if not verdict.may_begin:
-        return plan
+    return _check_start(snapshot, plan, machine) if verdict.may_begin else plan
+
+
+def _check_start(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan:
+    """Complete or replace a Machine that cannot start as it is. Any other keeps its plan."""
     made_from = machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH)
-    taken = any(child.role is ChildRole.INFRASTRUCTURE and not child.ours for child in snapshot.world.children)
-    if (
-        taken
-        and made_from == snapshot.spec.template_hash
-        and not machine.provisioned
-        and (foreign := foreign_objects(snapshot))
-    ):
-        return error(snapshot, verdict, Want.ACTIVE, Reason.MACHINE_CREATION_FAILED, foreign, stalled=True)
+    up_to_date = made_from == snapshot.spec.template_hash
+    # A Machine that 5-Spot made has no hash, so it is neither up to date nor outdated.
+    outdated = made_from is not None and not up_to_date
+    name_taken = any(child.role is ChildRole.INFRASTRUCTURE and not child.ours for child in snapshot.world.children)
+    if name_taken and up_to_date and not machine.provisioned and (foreign := foreign_objects(snapshot)):
+        return _cannot_create(snapshot, foreign)
     missing = missing_objects(snapshot, machine)
     never_made = snapshot.stored.infrastructure is None and not machine.provisioned
     if missing == [ChildRole.INFRASTRUCTURE] and made_from is not None and never_made:
-        if made_from == snapshot.spec.template_hash:
-            return _complete(snapshot, plan, machine)
-    elif missing:
-        # Caches lag independently: the Machine may have been provisioned long before the object was deleted. The
-        # resourceVersion precondition of the deletion catches that case.
-        ref = machine.bootstrap if missing[0] is ChildRole.BOOTSTRAP else machine.infrastructure
-        what = f"{ref.group_kind.kind if ref else missing[0]} {snapshot.head.name}"
-        when = "and the machine is not ready" if machine.provisioned else "before the machine was provisioned"
-        message = f"{what} was deleted {when}; the Machine is deleted and replaced"
-        return replacing(snapshot, verdict, machine, Reason.MACHINE_DELETING, message, "Lost")
-    else:
-        plan = while_starting(snapshot, plan, machine)
-        if plan.reason != Reason.PROVISIONING_STALLED or made_from in (None, snapshot.spec.template_hash):
-            return plan
-    # B2.10: the edit may be the correction, and a machine that never started has nothing to lose.
-    return replacing(
-        snapshot,
-        verdict,
-        machine,
-        Reason.MACHINE_DELETING,
-        "the Machine did not start; it is created from the edited spec",
-    )
+        return _replace_outdated(snapshot, machine) if outdated else _complete(snapshot, plan, machine)
+    if missing:
+        return _replace_incomplete(snapshot, machine, missing[0])
+    plan = while_starting(snapshot, plan, machine)
+    if outdated and plan.reason == Reason.PROVISIONING_STALLED:
+        return _replace_outdated(snapshot, machine)
+    return plan
+
+
+def _replace_outdated(snapshot: Snapshot, machine: MachineView) -> Plan:
+    """B2.10: replace a Machine that never started and whose template was edited, since the edit may be the cure."""
+    message = "the Machine did not start; it is created from the edited spec"
+    return replacing(snapshot, snapshot.verdict, machine, Reason.MACHINE_DELETING, message)
+
+
+def _replace_incomplete(snapshot: Snapshot, machine: MachineView, lost: ChildRole) -> Plan:
+    """Replace a Machine whose bootstrap or infrastructure object was deleted."""
+    # Caches lag independently: the Machine may have been provisioned long before the object was deleted. The
+    # resourceVersion precondition of the deletion catches that case.
+    ref = machine.bootstrap if lost is ChildRole.BOOTSTRAP else machine.infrastructure
+    what = f"{ref.group_kind.kind if ref else lost} {snapshot.head.name}"
+    when = "and the machine is not ready" if machine.provisioned else "before the machine was provisioned"
+    message = f"{what} was deleted {when}; the Machine is deleted and replaced"
+    return replacing(snapshot, snapshot.verdict, machine, Reason.MACHINE_DELETING, message, "Lost")
+
+
+def _cannot_create(snapshot: Snapshot, why: str) -> Plan:
+    """Report an obstacle to the creation that only a person can remove."""
+    return error(snapshot, snapshot.verdict, Want.ACTIVE, Reason.MACHINE_CREATION_FAILED, why, stalled=True)
 
 
 def _complete(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan:
@@ -233,77 +242,99 @@ def _absent(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
 
 
 def _create(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, replaced: ReplacementCount) -> Plan:
+    """Create the Machine and its objects, or say what has to happen first."""
     world = snapshot.world
     if world.children_error:
-        return error(snapshot, verdict, want, Reason.MACHINE_CREATION_FAILED, world.children_why, stalled=True)
+        return _cannot_create(snapshot, world.children_why)
     if world.children_known is Known.UNKNOWN:
         return waiting(snapshot, verdict, want, world.children_why)
     if search_needed(snapshot):
         return ask(snapshot, verdict, want, Question.LEFTOVERS)
-    ready, unusable = _leftovers(snapshot)
-    base = _pending(snapshot, verdict, want)
-    # B1.21: a shutdown lasts until its leftovers are gone.
-    if unusable or ready:
-        base = replace(base, shutdown_requested=snapshot.stored.shutdown_requested)
+    reusable, unusable = _leftovers(snapshot)
+    pending = _pending(snapshot, verdict, want)
+    if unusable or reusable:
+        # B1.21: a shutdown lasts until its leftovers are gone.
+        pending = replace(pending, shutdown_requested=snapshot.stored.shutdown_requested)
     if unusable:
-        # B1.5
-        refused = known_refusal(snapshot, verdict, want)
-        if refused is not None:
-            return refused
-        if not verdict.may_begin and snapshot.stored.shutdown_requested is None:
-            return unreadable(snapshot, base)
-        begun = tuple(child for child in unusable if not child.deleting)
-        if snapshot.may_be_in_use(begun):
-            return ask(snapshot, verdict, want, Question.MACHINE_GONE)
-        plan = _awaiting_leftovers(snapshot, verdict, unusable)
-        return with_release(snapshot, replace(plan, steps=(DeleteChildren(begun),) if begun else ()))
-    if world.cluster.exists is Known.UNKNOWN:
-        return waiting(snapshot, verdict, want, world.cluster.why)
-    if world.cluster.exists is Known.NO:
-        message = f"{cluster_missing(snapshot)}; the machine is created when it does"
-        return replace(base, reason=Reason.CLUSTER_NOT_FOUND, message=message)
-    if world.templates.usable is Known.UNKNOWN:
-        return waiting(snapshot, verdict, want, world.templates.why)
-    if foreign := foreign_objects(snapshot):
-        return error(snapshot, verdict, want, Reason.MACHINE_CREATION_FAILED, foreign, stalled=True)
-    if world.templates.usable is Known.NO:
-        return error(snapshot, verdict, want, Reason.MACHINE_CREATION_FAILED, world.templates.why, stalled=True)  # B2.4
-    if problem := version_problem(snapshot):
-        return error(snapshot, verdict, want, Reason.MACHINE_CREATION_FAILED, problem, stalled=True)
-    if not verdict.may_begin:
-        return unreadable(snapshot, base)
-    if snapshot.spec.kata_pending is not None:
-        return _delayed(CreationDelay(Reason.KATA_PENDING, kata_missing(snapshot)), base)  # F7
-    # Checked before the delay: B2.7 refuses and delays at once, and the remedy is what a person needs to read.
-    refused = known_refusal(snapshot, verdict, want)
-    if refused is not None:
-        return refused
-    braked = delayed_until(snapshot, replaced)
-    if braked is not None:
-        message = f"replacement {replaced.count} is created at {rfc3339(braked)}; each loss doubles the delay"
-        return replace(base, reason="ReplacementDelayed", message=message, wake=braked)
-    if (taken := _server_delay(snapshot)) is not None:
-        return _delayed(taken, base)
-    gate = snapshot.head.annotations.get(names.ANNOTATION_AWAIT_TURN)
-    if gate is not None and (owner := snapshot.head.labels.get(names.LABEL_SET)):
-        # D5, D9.1
-        message = f"waiting for its turn: {names.SET_KIND} {owner} limits how many hosts start at once (maxStarting)"
-        if gate == names.AWAITS_MOVE:
-            message = f"{names.SET_KIND} {owner} names another server for it; it moves there after its last booking"
-        return replace(base, reason=Reason.WAITING_FOR_TURN, message=message)
-    if snapshot.creation_delay is not None:
-        return _delayed(snapshot.creation_delay, base)
-    missing = tuple(role for role in ChildRole if role not in {child.role for child in ready})
+        return _delete_unusable(snapshot, pending, unusable)
+    # What a person has to repair is reported ahead of what only takes time.
+    held_back = _missing_prerequisite(snapshot, pending) or _wait_before_creation(snapshot, pending, replaced)
+    if held_back is not None:
+        return held_back
+    reused_roles = {child.role for child in reusable}
+    missing = tuple(role for role in ChildRole if role not in reused_roles)
     handback = snapshot.spec.handback
     labels = first_labels(snapshot) if handback is not None and handback.announce else ()
     return replace(
-        base,
+        pending,
         phase=Phase.ACTIVE,
         reason=Reason.MACHINE_CREATED,
         message=_WAITING_FOR_NODE,
         steps=(CreateChildren(missing, rehearse=snapshot.spec.taints_on_machine, labels=labels),),
         shutdown_requested=None,
     )
+
+
+def _delete_unusable(snapshot: Snapshot, pending: Plan, unusable: tuple[Child, ...]) -> Plan:
+    """B1.5: delete the leftovers of an earlier Machine, which occupy the names that the new one needs."""
+    verdict = pending.verdict
+    refused = known_refusal(snapshot, verdict, pending.want)
+    if refused is not None:
+        return refused
+    if not verdict.may_begin and snapshot.stored.shutdown_requested is None:
+        return unreadable(snapshot, pending)
+    to_delete = tuple(child for child in unusable if not child.deleting)
+    if snapshot.may_be_in_use(to_delete):
+        return ask(snapshot, verdict, pending.want, Question.MACHINE_GONE)
+    plan = _awaiting_leftovers(snapshot, verdict, unusable)
+    return with_release(snapshot, replace(plan, steps=(DeleteChildren(to_delete),) if to_delete else ()))
+
+
+def _missing_prerequisite(snapshot: Snapshot, pending: Plan) -> Plan | None:
+    """Return the plan while the Cluster, a kind, a free name or a Kubernetes version is lacking; else None."""
+    world = snapshot.world
+    if world.cluster.exists is Known.UNKNOWN:
+        return waiting(snapshot, pending.verdict, pending.want, world.cluster.why)
+    if world.cluster.exists is Known.NO:
+        message = f"{cluster_missing(snapshot)}; the machine is created when it does"
+        return replace(pending, reason=Reason.CLUSTER_NOT_FOUND, message=message)
+    if world.templates.usable is Known.UNKNOWN:
+        return waiting(snapshot, pending.verdict, pending.want, world.templates.why)
+    if foreign := foreign_objects(snapshot):
+        return _cannot_create(snapshot, foreign)
+    if world.templates.usable is Known.NO:
+        return _cannot_create(snapshot, world.templates.why)  # B2.4
+    if problem := version_problem(snapshot):
+        return _cannot_create(snapshot, problem)
+    return None
+
+
+def _wait_before_creation(snapshot: Snapshot, pending: Plan, replaced: ReplacementCount) -> Plan | None:
+    """Return the plan of a creation that is possible but has to wait; None if it may begin."""
+    if not pending.verdict.may_begin:
+        return unreadable(snapshot, pending)
+    if snapshot.spec.kata_pending is not None:
+        return _delayed(CreationDelay(Reason.KATA_PENDING, kata_missing(snapshot)), pending)  # F7
+    # Checked before the delay: B2.7 refuses and delays at once, and the remedy is what a person needs to read.
+    refused = known_refusal(snapshot, pending.verdict, pending.want)
+    if refused is not None:
+        return refused
+    delay_end = delayed_until(snapshot, replaced)
+    if delay_end is not None:
+        message = f"replacement {replaced.count} is created at {rfc3339(delay_end)}; each loss doubles the delay"
+        return replace(pending, reason="ReplacementDelayed", message=message, wake=delay_end)
+    if (taken := _server_delay(snapshot)) is not None:
+        return _delayed(taken, pending)
+    gate = snapshot.head.annotations.get(names.ANNOTATION_AWAIT_TURN)
+    if gate is not None and (owner := snapshot.head.labels.get(names.LABEL_SET)):
+        # D5, D9.1
+        message = f"waiting for its turn: {names.SET_KIND} {owner} limits how many hosts start at once (maxStarting)"
+        if gate == names.AWAITS_MOVE:
+            message = f"{names.SET_KIND} {owner} names another server for it; it moves there after its last booking"
+        return replace(pending, reason=Reason.WAITING_FOR_TURN, message=message)
+    if snapshot.creation_delay is not None:
+        return _delayed(snapshot.creation_delay, pending)
+    return None
 
 
 def _awaiting_leftovers(snapshot: Snapshot, verdict: EffectiveVerdict, leftovers: tuple[Child, ...] = ()) -> Plan:

@@ -94,10 +94,6 @@ class StoredStatus(msgspec.Struct, frozen=True):
         return late_reason(self.raw)
 
     @property
-    def ready_reason(self) -> str:
-        return self._reason(ConditionType.READY)
-
-    @property
     def node_ready(self) -> bool | None:
         """None if the Machine could not be read, or nothing was reported yet."""
         ready = self.raw.get("ready")
@@ -147,23 +143,24 @@ class StoredStatus(msgspec.Struct, frozen=True):
     @property
     def scheduled_reason(self) -> str:
         """The reason of condition Scheduled as last written."""
-        return self._reason("Scheduled")
+        return self.reason_of("Scheduled")
 
     @property
     def last_want(self) -> str:
         """The reason of condition Scheduled as last decided, written or not."""
-        return self.unwritten_want or self._reason("Scheduled")
+        return self.unwritten_want or self.reason_of("Scheduled")
 
     @property
     def problem_reason(self) -> str:
         """The reason for which the machine is not as wanted, as last written."""
-        return self._reason("Stalled") or self._reason("Reconciling")
+        return self.reason_of("Stalled") or self.reason_of("Reconciling")
 
     def blocks_server(self, cause: Cause) -> bool:
         """B15.4: whether a cause keeps the server down under its other names; not if an older release reported it."""
         return cause.blocks_server and (self.raw.get("blocksServer") is True or self.scheduled_reason != cause.want)
 
-    def _reason(self, type_: str) -> str:
+    def reason_of(self, type_: str) -> str:
+        """Return the reason of a condition as last written; "" if it is absent."""
         conditions = self.raw.get("conditions")
         for condition in conditions if isinstance(conditions, list) else ():
             if isinstance(condition, dict) and condition.get("type") == type_:

@@ -20,10 +20,7 @@ def calendar_warning(snapshot: Snapshot, plan: Plan) -> Condition | None:
     if not plan.want.by_schedule:
         return None
     if isinstance(resolution, Unreadable):
-        kept = find_condition(snapshot.stored.raw.get("conditions"), ConditionType.CALENDAR_ENDING)
-        if kept is None:
-            return None
-        return Condition(ConditionType.CALENDAR_ENDING, "True", kept.get("reason", ""), kept.get("message", ""))
+        return snapshot.stored.condition(ConditionType.CALENDAR_ENDING)
     if not isinstance(resolution, Resolved) or resolution.calendar_end is None:
         return None
     end = resolution.calendar_end.of(str(snapshot.spec.schedule))
@@ -34,9 +31,6 @@ def calendar_warning(snapshot: Snapshot, plan: Plan) -> Condition | None:
 def calendar_events(snapshot: Snapshot, new: Mapping[str, Any]) -> list[EventNote]:
     """Return the Warning of a status in which the condition appears."""
     found = find_condition(new.get("conditions"), ConditionType.CALENDAR_ENDING)
-    if (
-        found is None
-        or find_condition(snapshot.stored.raw.get("conditions"), ConditionType.CALENDAR_ENDING) is not None
-    ):
+    if found is None or snapshot.stored.condition(ConditionType.CALENDAR_ENDING) is not None:
         return []
     return [EventNote(reason=ConditionType.CALENDAR_ENDING, message=found["message"], warning=True)]

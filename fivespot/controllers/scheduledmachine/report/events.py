@@ -15,7 +15,7 @@ from fivespot.runtime.objects import field_writer, rfc3339
 from fivespot.runtime.objects.managed_fields import FieldWriter
 from fivespot.runtime.telemetry import EventNote
 
-from ..decide.late import timeliness
+from ..decide.late import missed_deadline
 from ..decide.plan import Plan
 from ..observe.snapshot import Snapshot
 from .calendar_end import calendar_events
@@ -38,20 +38,20 @@ def status_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> lis
         warning = plan.phase is Phase.ERROR
         events.append(EventNote(reason=plan.reason, message=plan.message[:MESSAGE_LIMIT], warning=warning))
     resolved = find_condition(new.get("conditions"), ConditionType.SPOT_SCHEDULE_RESOLVED)
-    before = find_condition(snapshot.stored.raw.get("conditions"), ConditionType.SPOT_SCHEDULE_RESOLVED)
-    if resolved is not None and resolved["status"] != (before or {}).get("status", "True"):
+    before = snapshot.stored.condition(ConditionType.SPOT_SCHEDULE_RESOLVED)
+    if resolved is not None and resolved["status"] != ("True" if before is None else before.status):
         lost = resolved["status"] != "True"
         message = resolved["message"] or f"{snapshot.spec.schedule} gives a verdict again"
         events.append(EventNote(reason=resolved["reason"], message=message, warning=lost))
     launch = find_condition(new.get("conditions"), ConditionType.LAUNCHABLE) or {}
-    known = find_condition(snapshot.stored.raw.get("conditions"), ConditionType.LAUNCHABLE) or {}
-    if launch.get("status") == "False" and launch["reason"] != known.get("reason") and plan.phase is not Phase.ERROR:
+    new_obstacle = launch.get("status") == "False" and launch["reason"] != snapshot.stored.reason_of(launch["type"])
+    if new_obstacle and plan.phase is not Phase.ERROR:
         events.append(EventNote(reason=Reason.NOT_LAUNCHABLE, message=launch["message"], warning=True))
     events += [*_late_events(snapshot, plan, new), *_deadline_events(snapshot, plan)]
     fields = (
         find_condition(new.get("conditions"), ConditionType.UNSUPPORTED_FIELDS) if snapshot.spec.unsupported else None
     )
-    if fields is not None and find_condition(snapshot.stored.raw.get("conditions"), fields["type"]) is None:
+    if fields is not None and snapshot.stored.condition(fields["type"]) is None:
         events.append(EventNote(reason="UnsupportedFields", message=fields["message"], warning=True))
     return events
 
@@ -59,9 +59,7 @@ def status_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> lis
 def _late_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
     """B12.1: return one Warning for each new reason of condition Late."""
     late = find_condition(new.get("conditions"), ConditionType.LATE)
-    if late is None or late["reason"] == (
-        find_condition(snapshot.stored.raw.get("conditions"), late["type"]) or {}
-    ).get("reason"):
+    if late is None or late["reason"] == snapshot.stored.reason_of(ConditionType.LATE):
         return []
     message = f"{late['message']}; now: {plan.message}" if late["status"] == "True" else late["message"]
     return [EventNote(reason=late["reason"], message=message[:MESSAGE_LIMIT], warning=True)]
@@ -70,8 +68,7 @@ def _late_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list
 def _deadline_events(snapshot: Snapshot, plan: Plan) -> Iterator[EventNote]:
     """Yield the Warnings for what no condition shows: a missed deadline, a skipped window, an unmet reclaim."""
     before, machine = snapshot.stored.scheduled_reason, snapshot.machine
-    had_deadline = snapshot.spec.handback is not None or "bookedFrom" in snapshot.stored.raw
-    if had_deadline and (missed := timeliness(snapshot, plan).missed) is not None:
+    if (missed := missed_deadline(snapshot)) is not None:
         message = f"the machine was to be gone by {rfc3339(missed)}, and stayed: no manager acted at that time"
         yield EventNote(reason=HANDBACK_OVERDUE, message=message, warning=True)
     if plan.want is Want.HANDING_BACK and plan.nothing_left and before == Want.INACTIVE:

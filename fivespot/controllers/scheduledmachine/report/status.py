@@ -17,7 +17,7 @@ from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.health import WORKLOAD_CONDITIONS
 from fivespot.lending.pause import Pause
 from fivespot.lending.servers import read_server
-from fivespot.runtime import Condition, find_condition, set_conditions
+from fivespot.runtime import Condition, set_conditions
 from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
 
 from ..decide.down import in_words, reference_changed
@@ -37,79 +37,131 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
     :param times: the timeliness of the plan, for a caller that has it already.
     """
     times = times or timeliness(snapshot, plan)
-    machine, unreadable = plan.machine, _machine_unreadable(snapshot, plan)
-    check = shown_check(snapshot, plan)
+    unreadable = _machine_unreadable(snapshot, plan)
     status: dict[str, Any] = {
         "phase": plan.phase.value,
         "message": _message(plan, unreadable),
         "observedGeneration": snapshot.head.generation,
         "inSchedule": plan.verdict.active,
-        "ready": None if unreadable else machine is not None and machine.ready,
-        "lastScheduledTime": snapshot.stored.raw.get("lastScheduledTime"),
-        "shortestGraceSeconds": int(snapshot.shortest_grace.total_seconds()) or None,
+        "ready": None if unreadable else plan.machine is not None and plan.machine.ready,
         "spotSchedule": _spot_schedule(snapshot, plan),
-        "launchCheckHash": check.inputs if check is not None else None,
-        "kataHash": snapshot.stored.raw.get("kataHash") if snapshot.spec.access else None,
-        "kubeconfig": snapshot.stored.raw.get("kubeconfig") if snapshot.spec.access else None,
+        **_launch_fields(snapshot, plan),
+        **_workload_fields(snapshot, plan),
+        **_control_fields(snapshot, plan),
+        **_machine_fields(snapshot, plan, unreadable),
+        **_child_fields(snapshot, plan),
+        **_time_fields(plan, times),
+        "replacements": _replacements(plan),
+        "conditions": _conditions(snapshot, plan, unreadable, times.condition),
     }
-    if status["kubeconfig"] is not None:
-        # F8: noted in a write that is sent anyway.
-        status["lastNode"] = (machine is not None and machine.node) or snapshot.stored.raw.get("lastNode")
+    present = {name: value for name, value in status.items() if value is not None}
+    return with_history(snapshot, plan, times, present)
+
+
+def _carried_over(snapshot: Snapshot, *fields: str) -> dict[str, Any]:
+    """Return fields of the stored status as they are."""
+    return {field: snapshot.stored.raw.get(field) for field in fields}
+
+
+def _launch_fields(snapshot: Snapshot, plan: Plan) -> dict[str, Any]:
+    """Return the hash of the last dry runs, and the request that was refused: in this run, or else in those."""
+    check = shown_check(snapshot, plan)
+    refused = None if check is None else check.refused
+    if plan.phase is Phase.ERROR:
+        refused = plan.refused
+    return {
+        "launchCheckHash": None if check is None else check.inputs,
+        "refusal": None if refused is None else refused._asdict(),
+    }
+
+
+def _workload_fields(snapshot: Snapshot, plan: Plan) -> dict[str, Any]:
+    """Return the fields of the workload controller, which last as long as the access to its cluster."""
+    if not snapshot.spec.access:
+        return {}
+    fields = _carried_over(snapshot, "kataHash", "kubeconfig")
+    if fields["kubeconfig"] is not None:
+        # F8: that controller watches for the Node to come back. Noting its name here saves it a write.
+        node = plan.machine.node if plan.machine is not None else ""
+        fields["lastNode"] = node or snapshot.stored.last_node or None
+    return fields
+
+
+def _control_fields(snapshot: Snapshot, plan: Plan) -> dict[str, Any]:
+    """Return the controls that a reader cannot see on this object: the manager's, and those of the whole server."""
+    fields: dict[str, Any] = {"shortestGraceSeconds": int(snapshot.shortest_grace.total_seconds()) or None}
     if snapshot.stored.blocks_server(CAUSES[plan.want]):
-        status |= {"blocksServer": True, "stoppedOn": _stopped_on(snapshot)}
-    if (booking := snapshot.booking) is not None:
-        status |= booking.to_status()
-    if refused := plan.refused if plan.phase is Phase.ERROR else check and check.refused:
-        status["refusal"] = refused._asdict()
+        fields["blocksServer"] = True
+        fields["stoppedOn"] = _stopped_on(snapshot)
+    if snapshot.booking is not None:
+        fields |= snapshot.booking.to_status()
     if plan.want is Want.TAKEN_BACK and snapshot.others.taken_back is not None:
-        status["takenBackBy"] = snapshot.others.taken_back.by or None
+        fields["takenBackBy"] = snapshot.others.taken_back.by or None
     if plan.stopped:
-        status["stopLease"] = snapshot.stop_lease or None
-    if machine is not None:
-        status["machineRef"] = {
-            "apiVersion": machine.api_version,
-            "kind": "Machine",
-            "name": machine.head.name,
-            "namespace": machine.head.namespace,
-            "uid": machine.head.uid,
-        }
-        status["lastScheduledTime"] = machine.head.creation_timestamp or status["lastScheduledTime"]
-        status["providerID"] = machine.provider_id or None
-        if machine.node:
-            status["nodeRef"] = {"apiVersion": "v1", "kind": "Node", "name": machine.node}
-            if machine.node_uid:
-                status["nodeRef"]["uid"] = machine.node_uid
-    elif plan.undecided or (snapshot.world.machine_known is Known.UNKNOWN and not plan.nothing_left):
-        status["machineRef"] = snapshot.stored.raw.get("machineRef")
+        fields["stopLease"] = snapshot.stop_lease or None
+    return fields
+
+
+def _machine_fields(snapshot: Snapshot, plan: Plan, unreadable: str) -> dict[str, Any]:
+    """Return the references to the Machine and its Node. They stay while it is unknown whether the Machine is gone."""
+    machine = plan.machine
+    fields = _carried_over(snapshot, "lastScheduledTime")
+    if machine is None:
+        if plan.undecided or (snapshot.world.machine_known is Known.UNKNOWN and not plan.nothing_left):
+            fields |= _carried_over(snapshot, "machineRef")
         if unreadable:
-            status |= {field: snapshot.stored.raw.get(field) for field in ("providerID", "nodeRef")}
-    # B5.2: Cluster API deletes the other two while the Machine goes; reporting each would cost two more writes.
+            fields |= _carried_over(snapshot, "providerID", "nodeRef")
+        return fields
+    fields["machineRef"] = {
+        "apiVersion": machine.api_version,
+        "kind": "Machine",
+        "name": machine.head.name,
+        "namespace": machine.head.namespace,
+        "uid": machine.head.uid,
+    }
+    if machine.head.creation_timestamp:
+        fields["lastScheduledTime"] = machine.head.creation_timestamp
+    fields["providerID"] = machine.provider_id or None
+    if machine.node:
+        fields["nodeRef"] = {"apiVersion": "v1", "kind": "Node", "name": machine.node}
+        if machine.node_uid:
+            fields["nodeRef"]["uid"] = machine.node_uid
+    return fields
+
+
+def _child_fields(snapshot: Snapshot, plan: Plan) -> dict[str, Any]:
+    """Return the references to the bootstrap and infrastructure objects. In three cases they outlast the objects."""
+    machine = plan.machine
     # B1.6: until the Machine has started, only the reference tells a lost object from one that was never created.
     starting = machine is not None and not machine.provisioned and machine.head.uid == snapshot.stored.machine_uid
-    kept = starting or (machine is not None and machine.deleting)
-    for field, child in (("bootstrapRef", plan.bootstrap), ("infrastructureRef", plan.infrastructure)):
-        if child is not None:
-            status[field] = _reference(snapshot, child)
-        elif kept or plan.undecided or (snapshot.world.children_known is Known.UNKNOWN and not plan.nothing_left):
-            status[field] = snapshot.stored.raw.get(field)
-    for field, instant in (
-        ("startRequestedTime", times.start_requested),
-        ("shutdownRequestedTime", plan.shutdown_requested),
-        ("nextCleanup", plan.next_cleanup),
-        ("handbackClose", times.close),
-        ("handbackStart", times.drain_start),
-        ("handbackDeadline", times.deadline),
-    ):
-        if instant is not None:
-            status[field] = rfc3339(instant)
-    if plan.replaced.count and plan.replaced.last is not None:
-        status["replacements"] = {
-            "count": plan.replaced.count,
-            "lastTime": rfc3339(plan.replaced.last),
-            "uid": plan.replaced.uid,
-        }
-    status["conditions"] = _conditions(snapshot, plan, unreadable, times.condition)
-    return with_history(snapshot, plan, times, {name: value for name, value in status.items() if value is not None})
+    # B5.2: Cluster API deletes both objects while the Machine goes; reporting each would cost two more writes.
+    deleting = machine is not None and machine.deleting
+    unknown = plan.undecided or (snapshot.world.children_known is Known.UNKNOWN and not plan.nothing_left)
+    fields = _carried_over(snapshot, "bootstrapRef", "infrastructureRef") if starting or deleting or unknown else {}
+    if plan.bootstrap is not None:
+        fields["bootstrapRef"] = _reference(snapshot, plan.bootstrap)
+    if plan.infrastructure is not None:
+        fields["infrastructureRef"] = _reference(snapshot, plan.infrastructure)
+    return fields
+
+
+def _time_fields(plan: Plan, times: Timeliness) -> dict[str, str]:
+    instants = {
+        "startRequestedTime": times.start_requested,
+        "shutdownRequestedTime": plan.shutdown_requested,
+        "nextCleanup": plan.next_cleanup,
+        "handbackClose": times.close,
+        "handbackStart": times.drain_start,
+        "handbackDeadline": times.deadline,
+    }
+    return {field: rfc3339(instant) for field, instant in instants.items() if instant is not None}
+
+
+def _replacements(plan: Plan) -> dict[str, Any] | None:
+    replaced = plan.replaced
+    if not replaced.count or replaced.last is None:
+        return None
+    return {"count": replaced.count, "lastTime": rfc3339(replaced.last), "uid": replaced.uid}
 
 
 def _stopped_on(snapshot: Snapshot) -> str | None:
@@ -147,19 +199,11 @@ def _reference(snapshot: Snapshot, child: Child) -> dict[str, Any]:
     }
 
 
-def _quiet(snapshot: Snapshot) -> bool:
-    """A15: whether the provider is unreadable, but not for long enough to report it."""
-    return (
-        isinstance(snapshot.world.resolution, Unreadable)
-        and snapshot.unreadable_for < snapshot.timings.unreadable_limit
-    )
-
-
 def _spot_schedule(snapshot: Snapshot, plan: Plan) -> dict[str, Any] | None:
-    resolution, before = snapshot.world.resolution, snapshot.stored.raw.get("spotSchedule")
-    if _quiet(snapshot):
+    if snapshot.schedule_briefly_unreadable:
+        before = snapshot.stored.raw.get("spotSchedule")
         return before if isinstance(before, dict) else None
-    shown = shown_verdict(resolution, plan.verdict, snapshot.spec.schedule)
+    shown = shown_verdict(snapshot.world.resolution, plan.verdict, snapshot.spec.schedule)
     if not plan.verdict.known and (changed := reference_changed(snapshot)) is not None:
         shown["referenceChangedTime"] = rfc3339(changed)
     return shown
@@ -200,10 +244,10 @@ def _conditions(snapshot: Snapshot, plan: Plan, unreadable: str, late: Condition
 
 def _schedule_conditions(snapshot: Snapshot, plan: Plan) -> list[Condition]:
     resolution = snapshot.world.resolution
-    existing = snapshot.stored.raw.get("conditions")
-    conditions = (
-        _kept(existing, ConditionType.SPOT_SCHEDULE_RESOLVED) if _quiet(snapshot) else [resolved_condition(resolution)]
-    )
+    if snapshot.schedule_briefly_unreadable:
+        resolved = snapshot.stored.condition(ConditionType.SPOT_SCHEDULE_RESOLVED)
+    else:
+        resolved = resolved_condition(resolution)
     if not isinstance(resolution, Resolved) and plan.want in (Want.ACTIVE, Want.INACTIVE):
         who = (
             "the last known verdict is held"
@@ -215,10 +259,10 @@ def _schedule_conditions(snapshot: Snapshot, plan: Plan) -> list[Condition]:
     status: ConditionStatus = "False" if plan.want.down else "True"
     scheduled = Condition(ConditionType.SCHEDULED, status, plan.want.value, who)
     # A15: while the schedule cannot be read, the last message stays.
-    kept = _kept(existing, ConditionType.SCHEDULED) if isinstance(resolution, Unreadable) else []
-    if any((c.status, c.reason) == (scheduled.status, scheduled.reason) for c in kept):
-        scheduled = kept[0]
-    return [*conditions, scheduled]
+    kept = snapshot.stored.condition(ConditionType.SCHEDULED) if isinstance(resolution, Unreadable) else None
+    if kept is not None and kept.status == scheduled.status and kept.reason == scheduled.reason:
+        scheduled = kept
+    return [scheduled] if resolved is None else [resolved, scheduled]
 
 
 def _ready(snapshot: Snapshot, plan: Plan) -> Condition:
@@ -228,12 +272,12 @@ def _ready(snapshot: Snapshot, plan: Plan) -> Condition:
     if isinstance(resolution, Unresolved):
         return Condition(ConditionType.READY, "False", resolution.reason, resolution.message)
     if isinstance(resolution, Unreadable):
-        if not _quiet(snapshot):
+        if not snapshot.schedule_briefly_unreadable:
             return Condition(ConditionType.READY, "Unknown", PROVIDER_UNREADABLE, resolution.why)
-        unresolved = find_condition(snapshot.stored.raw.get("conditions"), ConditionType.SPOT_SCHEDULE_RESOLVED)
-        kept = _kept(snapshot.stored.raw.get("conditions"), ConditionType.READY)
-        if kept and unresolved is not None and unresolved.get("status") != "True":
-            return kept[0]
+        resolved = snapshot.stored.condition(ConditionType.SPOT_SCHEDULE_RESOLVED)
+        kept = snapshot.stored.condition(ConditionType.READY)
+        if kept is not None and resolved is not None and resolved.status != "True":
+            return kept
     return Condition(ConditionType.READY, "True" if plan.settled else "False", plan.reason, plan.message)
 
 
@@ -281,10 +325,3 @@ def _unsupported(snapshot: Snapshot) -> str:
         f"(an administrator adds {snapshot.head.namespace} to --workload-namespaces; "
         "in the chart, workloadAccess.namespaces)"
     )
-
-
-def _kept(existing: object, type_: str) -> list[Condition]:
-    found = find_condition(existing, type_)
-    if found is None:
-        return []
-    return [Condition(type_, found.get("status", "Unknown"), found.get("reason", ""), found.get("message", ""))]

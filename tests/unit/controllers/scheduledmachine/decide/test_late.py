@@ -322,7 +322,7 @@ def test_a_booking_is_overdue_while_it_is_in_force_and_missed_afterwards(build):
     ],
 )
 def test_a_node_that_returns_is_overdue_once_nothing_else_is_left(seen, access, left, returned):
-    stored = stored_status(lastNode={"name": "node-1"}, conditions=entries(("NodeReturned", seen, "Seen")))
+    stored = stored_status(lastNode="node-1", conditions=entries(("NodeReturned", seen, "Seen")))
     found = times(snapshot(DOWN, spec=spec(access=access), machine=left, stored=stored))
     assert found.returned is returned
     assert (found.condition and found.condition.reason) == ("HandbackOverdue" if returned else None)
