@@ -215,6 +215,7 @@ def _other_writer(snapshot: Snapshot, plan: Plan, target: Target) -> str:
 
 
 def _obstacle(snapshot: Snapshot, plan: Plan, target: Target) -> Obstacle | None:
+    """Return why the target is left alone. The causes here are reported even while it has the wanted number."""
     if other := _other_writer(snapshot, plan, target):
         return Obstacle(
             CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, f"{snapshot.target_name} is left alone: {other}"
@@ -230,8 +231,11 @@ def _obstacle(snapshot: Snapshot, plan: Plan, target: Target) -> Obstacle | None
         "writtenValue" not in snapshot.stored or (plan.write and not _only_lowers(plan, target))
     ):
         return Obstacle(CapacityPhase.PENDING, Reason.ADMISSION_POLICY_MISSING, snapshot.unguarded)
-    if not plan.write:
-        return None
+    return _obstacle_to_write(snapshot, plan, target, by_schedule=by_schedule) if plan.write else None
+
+
+def _obstacle_to_write(snapshot: Snapshot, plan: Plan, target: Target, *, by_schedule: bool) -> Obstacle | None:
+    """Return why a write that is needed is not sent."""
     if snapshot.node_machine and target.head is None:
         return Obstacle(CapacityPhase.ERROR, CapacityReason.ALSO_GOVERNED, f"{snapshot.target_name} is not created")
     if STOP in _ruling(snapshot, plan.verdict).freezes:

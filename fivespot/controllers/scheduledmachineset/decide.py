@@ -5,7 +5,7 @@ Ids such as D3 in comments are those of the contract.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
 from enum import IntEnum
 from typing import Literal
@@ -112,37 +112,52 @@ class Plan(msgspec.Struct, frozen=True):
 
 def decide(snapshot: Snapshot) -> Plan:
     """Return the plan for one set."""
-    waits = {
-        step: each.due - snapshot.monotonic
-        for step, each in snapshot.obstacles.items()
-        if each.due > snapshot.monotonic
-    }
-    waits |= {
-        (Action.TURN, name): due - snapshot.monotonic
-        for name, due in snapshot.resting.items()
-        if due > snapshot.monotonic
-    }
-    blocked = {name for action, name in waits if action in (Action.CREATE, Action.TURN)}
-    moving = {name for name, member in snapshot.members.items() if _has_to_move(snapshot, member)}
-    free = turns(snapshot.spec, snapshot.members, blocked.union(snapshot.awaited, moving), snapshot.now) - moving
-    unlisted = [
-        member for member in snapshot.members.values() if not snapshot.lists(member) and not member.obj.head.deleting
-    ]
-    needed = [step for host in snapshot.hosts.values() for step in _listed(snapshot, host, free=host.name in free)]
-    needed += [step for member in unlisted for step in _unlisted(snapshot, member)]
-    needed.sort(key=lambda step: step.action)
-    steps: dict[str, Step] = {}
+    delays = _retry_delays(snapshot)
+    needed = _needed_steps(snapshot, _hosts_with_turn(snapshot, delays))
+    step_by_host: dict[str, Step] = {}
     for step in needed:
-        if (step.action, step.name) not in waits and not _restricted(snapshot, step):
-            steps.setdefault(step.name, step)
+        if (step.action, step.name) not in delays and not _restricted(snapshot, step):
+            step_by_host.setdefault(step.name, step)
+    wait = min([*delays.values(), *_seconds_until_changes(snapshot)], default=None)
+    return Plan(tuple(step_by_host.values()), tuple(needed), wait)
+
+
+def _retry_delays(snapshot: Snapshot) -> dict[tuple[Action, str], float]:
+    """Return the seconds for which steps still have to wait after a failure, by action and host."""
+    retries = [(step, obstacle.due) for step, obstacle in snapshot.obstacles.items()]
+    retries += [((Action.TURN, name), due) for name, due in snapshot.resting.items()]
+    return {step: due - snapshot.monotonic for step, due in retries if due > snapshot.monotonic}
+
+
+def _hosts_with_turn(snapshot: Snapshot, delayed: Iterable[tuple[Action, str]]) -> set[str]:
+    """Return the hosts that may create a Machine. A turn is not spent on one that could not use it."""
+    failing = {name for action, name in delayed if action in (Action.CREATE, Action.TURN)}
+    moving = {name for name, member in snapshot.members.items() if _has_to_move(snapshot, member)}
+    blocked = failing.union(snapshot.awaited, moving)
+    return turns(snapshot.spec, snapshot.members, blocked, snapshot.now) - moving
+
+
+def _needed_steps(snapshot: Snapshot, with_turn: set[str]) -> list[Step]:
+    """Return every outstanding write, the most urgent first."""
+    needed: list[Step] = []
+    for host in snapshot.hosts.values():
+        needed += _listed(snapshot, host, free=host.name in with_turn)
+    for member in snapshot.members.values():
+        if not snapshot.lists(member) and not member.obj.head.deleting:
+            needed += _unlisted(snapshot, member)
+    return sorted(needed, key=lambda step: step.action)
+
+
+def _seconds_until_changes(snapshot: Snapshot) -> list[float]:
+    """Return when the plan changes without an event: a hold or reclaim ends, or a slow start loses its turn."""
     ends = [
         member.held_until(snapshot.now)
         for member in snapshot.members.values()
         if not snapshot.lists(member) or is_pinned(snapshot, member)
     ]
-    ends += [next_change(snapshot.members, snapshot.now)] if snapshot.spec.max_starting else []
-    wait = min([*waits.values(), *((end - snapshot.now).total_seconds() for end in ends if end)], default=None)
-    return Plan(tuple(steps.values()), tuple(needed), wait)
+    if snapshot.spec.max_starting:
+        ends.append(next_change(snapshot.members, snapshot.now))
+    return [(end - snapshot.now).total_seconds() for end in ends if end]
 
 
 def is_kept(snapshot: Snapshot, member: Member) -> bool:

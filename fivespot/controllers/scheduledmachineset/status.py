@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import PROVIDER_NOT_READY
 from fivespot.lending.health import Code, Grade
 from fivespot.runtime.objects import Condition, set_conditions
 
-from .decide import Action, Plan, Snapshot, is_kept, is_pinned
+from .decide import Action, Obstacle, Plan, Snapshot, Step, is_kept, is_pinned
 from .hosts import Host
 from .member import Member, Note
 
@@ -26,82 +26,138 @@ _REASONS: Final[Mapping[Grade, str]] = {
 """The reason of Ready by the worst member, from which the health checks give the set that member's health."""
 
 
+class _Census(NamedTuple):
+    """The members and steps of a set, in the groups that its status speaks of.
+
+    :param unlisted: members that are on their way out.
+    :param kept: those of them that are down, and stay because of somebody's stop.
+    :param blocked: by name, the hosts that another ScheduledMachine keeps from their server.
+    :param failed: outstanding steps whose last attempt failed.
+    """
+
+    listed: list[tuple[Host, Member]]
+    unlisted: list[Member]
+    kept: list[Member]
+    blocked: list[tuple[str, Note]]
+    failed: list[tuple[Step, Obstacle]]
+
+    @property
+    def lasting_failure(self) -> Note | None:
+        """The first failure that only a person can end."""
+        return next((obstacle.note for _, obstacle in self.failed if obstacle.lasting), None)
+
+
 def build_status(snapshot: Snapshot, plan: Plan, stored: Mapping[str, Any], generation: int) -> dict[str, Any]:
     """Return the status, without the totals of former hosts."""
+    census = _take_census(snapshot, plan)
+    counts = _counts(snapshot, census)
+    unwanted = sum(not (member.wanted or member.blocked) for _, member in census.listed)
+    message = _message(counts, unwanted=unwanted)
+    conditions = _conditions(snapshot, plan, census, message)
+    present = {condition.type for condition in conditions}
+    absent = [each for each in (ConditionType.RECONCILING, ConditionType.STALLED) if each not in present]
+    status: dict[str, Any] = {
+        "phase": _phase(snapshot, census, wanted=counts["wanted"]).value,
+        "message": message,
+        "observedGeneration": generation,
+        **counts,
+        "conditions": set_conditions(
+            stored.get("conditions"), conditions, absent=absent, generation=generation, now=snapshot.now
+        ),
+    }
+    if trouble := _trouble(snapshot, census):
+        status["trouble"] = trouble
+    return status
+
+
+def _take_census(snapshot: Snapshot, plan: Plan) -> _Census:
     listed = [
         (host, snapshot.members[name])
         for name, host in snapshot.hosts.items()
         if name in snapshot.members and snapshot.lists(snapshot.members[name])
     ]
     unlisted = [member for member in snapshot.members.values() if not snapshot.lists(member)]
-    replaced = sum(member.name in snapshot.hosts for member in unlisted)
+    kept = [member for member in unlisted if member.down and is_kept(snapshot, member)]
     blocked = [(member.name, member.blocked) for _, member in listed if member.blocked]
     blocked += [(name, _awaiting(snapshot, other)) for name, other in snapshot.awaited.items()]
-    kept = [member for member in unlisted if member.down and is_kept(snapshot, member)]
     failed = [
-        (step, snapshot.obstacles[key])
-        for step in plan.needed
-        if (key := (step.action, step.name)) in snapshot.obstacles
+        (step, obstacle) for step in plan.needed if (obstacle := snapshot.obstacles.get((step.action, step.name)))
     ]
-    counts = {
+    return _Census(listed, unlisted, kept, blocked, failed)
+
+
+def _counts(snapshot: Snapshot, census: _Census) -> dict[str, int]:
+    members = [member for _, member in census.listed]
+    # An unlisted member with the name of a host belongs to another Cluster, and makes room for a new one.
+    replaced = sum(member.name in snapshot.hosts for member in census.unlisted)
+    not_created = sum(step.action is Action.CREATE for step, _ in census.failed)
+    return {
         "hosts": len(snapshot.hosts),
-        "wanted": sum(member.wanted for _, member in listed),
-        "ready": sum(member.ready for _, member in listed),
-        "waiting": sum(member.waiting for _, member in listed),
-        "blocked": len(blocked),
+        "wanted": sum(member.wanted for member in members),
+        "ready": sum(member.ready for member in members),
+        "waiting": sum(member.waiting for member in members),
+        "blocked": len(census.blocked),
         "late": sum(member.late for member in snapshot.members.values()),
-        "outdated": sum(_outdated(host, member) for host, member in listed) + replaced,
-        "notLaunchable": sum(not member.launchable for _, member in listed)
-        + sum(step.action is Action.CREATE for step, _ in failed),
-        "removing": len(unlisted) - replaced,
+        "outdated": sum(_outdated(host, member) for host, member in census.listed) + replaced,
+        "notLaunchable": sum(not member.launchable for member in members) + not_created,
+        "removing": len(census.unlisted) - replaced,
     }
-    by_urgency = sorted(snapshot.members.values(), key=_urgency)
+
+
+def _phase(snapshot: Snapshot, census: _Census, *, wanted: int) -> Phase:
+    if census.lasting_failure is not None:
+        return Phase.ERROR
+    if snapshot.deleting:
+        return Phase.SHUTTING_DOWN
+    return Phase.ACTIVE if wanted else Phase.INACTIVE
+
+
+def _conditions(snapshot: Snapshot, plan: Plan, census: _Census, message: str) -> list[Condition]:
+    """Return Ready, and while that is false either Stalled or Reconciling."""
+    if (failure := census.lasting_failure) is not None:
+        return _not_ready(ConditionType.STALLED, failure.reason, failure.message)
+    # Another set's member that is down and reclaimed may stay for weeks, so waiting for it is no work in progress.
+    awaits_member = any(not (member.down and member.claimed(snapshot.now)) for member in snapshot.awaited.values())
+    has_work = bool(plan.needed) or awaits_member
+    removals_done = len(census.kept) == len(census.unlisted)
+    settled = not has_work and removals_done and all(member.settled for _, member in census.listed)
+    worst = _worst_grade(snapshot, census, has_work=has_work)
+    if settled and worst <= Grade.PAUSED:
+        return [Condition(ConditionType.READY, "True", _REASONS.get(worst, Reason.HOSTS_SETTLED), message)]
+    if snapshot.restriction and plan.needed:
+        message = snapshot.restriction
+    progress = ConditionType.STALLED if worst is Grade.STALLED else ConditionType.RECONCILING
+    return _not_ready(progress, _REASONS.get(worst, Reason.HOSTS_CHANGING), message)
+
+
+def _not_ready(progress: ConditionType, reason: str, message: str) -> list[Condition]:
+    return [Condition(ConditionType.READY, "False", reason, message), Condition(progress, "True", reason, message)]
+
+
+def _worst_grade(snapshot: Snapshot, census: _Census, *, has_work: bool) -> Grade:
+    """Return the worst health of the members and of the set's own work."""
+    grades = [member.health.grade for _, member in census.listed]
+    grades += [member.health.grade for member in census.unlisted if not member.down]
+    if census.failed:
+        grades.append(Grade.IN_TROUBLE)
+    elif has_work:
+        grades.append(Grade.PAUSED if snapshot.stopped else Grade.CHANGING)
+    return max(grades, default=Grade.AS_WANTED)
+
+
+def _trouble(snapshot: Snapshot, census: _Census) -> list[dict[str, str]]:
+    """Return ``status.trouble``: the most urgent hosts, each with its most urgent note."""
+    refused = [(step.name, obstacle.note) for step, obstacle in census.failed]
     troubled = [
-        (each.name, each.trouble) for each in by_urgency if each.trouble and (snapshot.lists(each) or not each.down)
+        (member.name, member.trouble)
+        for member in sorted(snapshot.members.values(), key=_urgency)
+        if member.trouble and (snapshot.lists(member) or not member.down)
     ]
     notes: dict[str, Note] = {}
-    refused = [(step.name, obstacle.note) for step, obstacle in failed]
-    for name, note in (*refused, *troubled, *blocked, *_remarks(snapshot, listed, kept)):
+    for name, note in (*refused, *troubled, *census.blocked, *_remarks(snapshot, census.listed, census.kept)):
         notes.setdefault(name, note)
-    message = _message(counts, unwanted=sum(not (member.wanted or member.blocked) for _, member in listed))
-    stalled = next((obstacle.note for _, obstacle in failed if obstacle.lasting), None)
-    awaits = any(not (member.down and member.claimed(snapshot.now)) for member in snapshot.awaited.values())
-    settled = not plan.needed and len(kept) == len(unlisted) and not awaits
-    settled = settled and all(member.settled for _, member in listed)
-    judged = [member for _, member in listed] + [member for member in unlisted if not member.down]
-    worst = max((member.health.grade for member in judged), default=Grade.AS_WANTED)
-    if failed:
-        worst = max(worst, Grade.IN_TROUBLE)
-    elif plan.needed or awaits:
-        worst = max(worst, Grade.PAUSED if snapshot.stopped else Grade.CHANGING)
-    if stalled is not None:
-        ready = Condition(ConditionType.READY, "False", stalled.reason, stalled.message)
-    elif settled and worst <= Grade.PAUSED:
-        ready = Condition(ConditionType.READY, "True", _REASONS.get(worst, Reason.HOSTS_SETTLED), message)
-    else:
-        reason = _REASONS.get(worst, Reason.HOSTS_CHANGING)
-        ready = Condition(
-            ConditionType.READY,
-            "False",
-            reason,
-            snapshot.restriction if snapshot.restriction and plan.needed else message,
-        )
-    conditions = [ready]
-    if ready.status == "False":
-        stuck = stalled is not None or worst is Grade.STALLED
-        type_ = ConditionType.STALLED if stuck else ConditionType.RECONCILING
-        conditions.append(Condition(type_, "True", ready.reason, ready.message))
-    absent = [each for each in (ConditionType.RECONCILING, ConditionType.STALLED) if each != conditions[-1].type]
-    phase = Phase.ERROR if stalled else Phase.SHUTTING_DOWN if snapshot.deleting else Phase.ACTIVE
-    phase = Phase.INACTIVE if phase is Phase.ACTIVE and not counts["wanted"] else phase
-    status: dict[str, Any] = {"phase": phase.value, "message": message, "observedGeneration": generation, **counts}
-    status["conditions"] = set_conditions(
-        stored.get("conditions"), conditions, absent=absent, generation=generation, now=snapshot.now
-    )
-    if notes:
-        shown = list(notes.items())[:_NOTES]
-        status["trouble"] = [{"name": name, "reason": note.reason, "message": note.message} for name, note in shown]
-    return status
+    shown = list(notes.items())[:_NOTES]
+    return [{"name": name, "reason": note.reason, "message": note.message} for name, note in shown]
 
 
 def _urgency(member: Member) -> tuple[int, str]:
@@ -159,7 +215,8 @@ def _message(counts: Mapping[str, int], *, unwanted: int) -> str:
         "outdated": "outdated",
         "removing": "off the list",
     }
-    wanted, hosts = counts["wanted"], counts["hosts"]
+    wanted = counts["wanted"]
+    hosts = counts["hosts"]
     parts = [f"{counts['ready']} of {wanted} ready" if wanted else f"0 of {hosts} wanted"]
     parts += [f"{unwanted} not wanted"] if wanted and unwanted else []
     return ", ".join(parts + [f"{counts[field]} {text}" for field, text in words.items() if counts[field]])

@@ -23,18 +23,21 @@ def turns(spec: SetSpec, members: Mapping[str, Member], blocked: Container[str],
         return set(spec.hosts)
     starting = {name for name, member in members.items() if _starting(member, now)}
     ungated = {name for name, member in members.items() if not member.gated and not member.obj.head.deleting}
-    taken = {name for name in ungated if name in spec.hosts and members[name].stage is Stage.DUE}
-    line = [
-        name
-        for name, host in spec.hosts.items()
-        if name not in taken and name not in blocked and _in_line(host, members.get(name))
-    ]
-    failed = {name: at for name in line if name in members and (at := members[name].failed_start)}
-    line = [name for name in line if name not in failed] + sorted(failed, key=failed.__getitem__)
-    first = line[: max(0, spec.max_starting - len(starting | taken))]
+    using_turn = {name for name in ungated if name in spec.hosts and members[name].stage is Stage.DUE}
+    line = [name for name in _waiting_line(spec, members) if name not in using_turn and name not in blocked]
+    places = max(0, spec.max_starting - len(starting | using_turn))
+    next_hosts = line[:places]
     # A turn that is being taken back may be used in the same instant, so it is passed on only afterwards.
-    new = [name for name in first if name not in ungated][: max(0, spec.max_starting - len(starting | ungated))]
-    return taken | ungated.intersection(first) | set(new)
+    free_turns = max(0, spec.max_starting - len(starting | ungated))
+    new_turns = [name for name in next_hosts if name not in ungated][:free_turns]
+    return using_turn | ungated.intersection(next_hosts) | set(new_turns)
+
+
+def _waiting_line(spec: SetSpec, members: Mapping[str, Member]) -> list[str]:
+    """Return the hosts that need a turn, in the order in which they get one."""
+    line = [name for name, host in spec.hosts.items() if _in_line(host, members.get(name))]
+    failed_at = {name: at for name in line if name in members and (at := members[name].failed_start)}
+    return [name for name in line if name not in failed_at] + sorted(failed_at, key=failed_at.__getitem__)
 
 
 def next_change(members: Mapping[str, Member], now: datetime) -> datetime | None:

@@ -114,57 +114,86 @@ class EmergencyReconciler:
         return Result(requeue_after=min(filter(None, waits), default=None))
 
     async def _run(self, obj: Object, view: WorkloadView, record: _Record, *, active: bool | None) -> Result:
-        key, found, now = obj.key, self._access.node_of(obj.key), self._context.clock.now()
+        """Record an emergency that the Node asks for, arm or disarm its agent, and report ReclaimArmed."""
+        found = self._access.node_of(obj.key)
+        now = self._context.clock.now()
         stored = read_emergency(obj.head.annotations)
         left_over = found is not None and is_left_over(found.node.head, found.machine.head)
-        asking = found.node.head if found and not left_over else None
-        if (new := next_record(stored, view, asking, now, active=active)) is not None:
+        asking_node = found.node.head if found and not left_over else None
+        if (new := next_record(stored, view, asking_node, now, active=active)) is not None:
             obj = await self._record(obj, new)
             if stored is None or not stored.in_force(now):
                 self._announce(obj, new)
-        in_force = (emergency := new or stored) is not None and emergency.in_force(now)
+        emergency = new or stored
+        in_force = emergency is not None and emergency.in_force(now)
         self._time_drain(obj, in_force, now)
 
-        settings = None if in_force else view.spec.agent_settings
+        should_be_armed = not in_force and view.spec.agent_settings is not None
         reachable = find_condition(view.status.conditions, ConditionType.CHILD_CLUSTER_REACHABLE) or {}
         record.no_access = str(reachable.get("reason")) if reachable.get("status") == "False" else ""
-        missing_since, record.missing_since = record.missing_since, None
-        if settings is not None and record.no_access:
+        if should_be_armed and record.no_access:
+            record.missing_since = None
             message = f"a request would not be seen; see condition {reachable['type']}"
             return await self._report(obj, view, Condition(_ARMED, "False", "NoAccess", message))
         if found is None:
-            # Without a connection nothing is known of a Node that exists, as after a start.
-            machine, record.heartbeat = self._access.machine_of(obj), None
-            if machine is None or not machine.node or machine.deleting or settings is None:
-                return await self._report(obj, view, None)
-            if not self._access.reaches(key):
-                return DONE
-            if not machine.ready:
-                return await self._report(obj, view, None)
-            monotonic = self._context.clock.monotonic()
-            record.missing_since = monotonic if missing_since is None else missing_since
-            before = find_condition(view.status.conditions, _ARMED) or {}
-            return await self._report(obj, view, *without_node(machine.node, before, monotonic - record.missing_since))
-        condition, again = None, None
+            return await self._report_without_node(obj, view, record, should_be_armed=should_be_armed)
+        record.missing_since = None
+        return await self._arm_and_report(obj, view, found, in_force=in_force, left_over=left_over)
+
+    async def _report_without_node(
+        self, obj: Object, view: WorkloadView, record: _Record, *, should_be_armed: bool
+    ) -> Result:
+        """Report on a machine whose Node is not in the cache. That is a fault only if its Machine is ready."""
+        missing_since = record.missing_since
+        record.missing_since = None
+        record.heartbeat = None
+        machine = self._access.machine_of(obj)
+        if machine is None or not machine.node or machine.deleting or not should_be_armed:
+            return await self._report(obj, view, None)
+        if not self._access.reaches(obj.key):
+            # After a start the workload cluster is not connected yet. The Node may well exist, so the condition stays.
+            return DONE
+        if not machine.ready:
+            return await self._report(obj, view, None)
+        monotonic = self._context.clock.monotonic()
+        record.missing_since = monotonic if missing_since is None else missing_since
+        before = find_condition(view.status.conditions, _ARMED) or {}
+        condition, again = without_node(machine.node, before, monotonic - record.missing_since)
+        return await self._report(obj, view, condition, again)
+
+    async def _arm_and_report(
+        self, obj: Object, view: WorkloadView, found: WorkloadNode, *, in_force: bool, left_over: bool
+    ) -> Result:
+        """Give a Node's agent its settings, or take them away during an emergency, and report whether it scans."""
+        settings = None if in_force else view.spec.agent_settings
+        node = found.node.head
+        condition = None
+        again = None
         if settings is not None:
-            before, monotonic = find_condition(view.status.conditions, _ARMED) or {}, self._context.clock.monotonic()
-            node, was_armed = found.node.head, before.get("status") == "True"
-            record.heartbeat = beat = heard(record.heartbeat, node, was_armed=was_armed, now=now, monotonic=monotonic)
-            condition, again = armed_condition(settings, node, before, now, scans_for=beat.valid_until - monotonic)
-        arming = plan_arming(settings, found.node.head, spent=in_force or left_over)
-        if arming is not None and self._access.cluster_paused(key.namespace, view.spec.cluster_name):
+            record = self.records.of(obj)
+            now = self._context.clock.now()
+            monotonic = self._context.clock.monotonic()
+            before = find_condition(view.status.conditions, _ARMED) or {}
+            was_armed = before.get("status") == "True"
+            record.heartbeat = heard(record.heartbeat, node, was_armed=was_armed, now=now, monotonic=monotonic)
+            scans_for = record.heartbeat.valid_until - monotonic
+            condition, again = armed_condition(settings, node, before, now, scans_for=scans_for)
+        arming = plan_arming(settings, node, spent=in_force or left_over)
+        if arming is None:
+            return await self._report(obj, view, condition, again)
+        if self._access.cluster_paused(obj.key.namespace, view.spec.cluster_name):
+            return await self._report(obj, view, condition, _RETRY)
+        try:
+            async with found.link.turn() as client, asyncio.timeout(_WRITE_SECONDS):
+                await _arm(client, found, arming)
+        except (ConflictError, AlreadyExistsError):
+            # A heartbeat has changed the Node's version. Heartbeats cause no run, so it is retried after a delay.
+            again = 1.0
+        except NotLeaderError:
+            raise
+        except (FivespotError, TimeoutError) as error:
+            condition = None if in_force else _failure(error)
             again = _RETRY
-        elif arming is not None:
-            try:
-                async with found.link.turn() as client, asyncio.timeout(_WRITE_SECONDS):
-                    await _arm(client, found, arming)
-            except (ConflictError, AlreadyExistsError):
-                # A heartbeat has changed the Node's version. Heartbeats cause no run, so it is retried after a delay.
-                again = 1.0
-            except NotLeaderError:
-                raise
-            except (FivespotError, TimeoutError) as error:
-                condition, again = None if in_force else _failure(error), _RETRY
         return await self._report(obj, view, condition, again)
 
     async def _record(self, obj: Object, emergency: Emergency) -> Object:
