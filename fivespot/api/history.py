@@ -28,6 +28,12 @@ class CurrentPeriod(ApiModel):
     """Time from which its hand-back is late."""
     inherits_removal: bool | None = None
     """Whether the machine of the period before is still being removed. That period has counted the hand-back."""
+    leftover: bool | None = None
+    """Whether it began with a machine that was not wanted, and so is no activation."""
+    interrupted: bool | None = None
+    """Whether it was ready, and then lost its node or its replicas while it was wanted."""
+    stalled: bool | None = None
+    """Whether its removal has been stalled."""
 
 
 class HistoryDetail(ApiModel):
@@ -36,16 +42,22 @@ class HistoryDetail(ApiModel):
     since: Timestamp | None = None
     """Time from which periods is complete."""
     periods: str | None = None
-    """Periods that were late or near the turn of a month, one a line: the time wanted in Unix seconds; the seconds from
+    """Periods with a fault or near the turn of a month, one a line: the time wanted in Unix seconds; the seconds from
     then until ready, until no longer ready, and until back (if late: due), or a dash for never; s for a late start;
     h and the seconds late, if known, for a late hand-back."""
     months: str | None = None
     """Up to 13 months in UTC, one a line: the month, the seconds late of the latest hand-back and of all together, and
     the number of these hand-backs."""
+    period_marks: str | None = None
+    """Further outcomes of periods, one a line: the first two words of the period's line, and the letters m for a missed
+    start, i for an interrupted stay and u for a return that was not seen."""
+    month_marks: str | None = None
+    """Up to 13 months in UTC, one a line: the month, each letter of periodMarks with its count, and s and t with the
+    seconds of the second longest start and teardown."""
 
 
 class StatusHistory(ApiModel):
-    """The last periods and monthly totals, in at most 4 kB."""
+    """The last periods and monthly totals, in at most 6 kB."""
 
     since: Timestamp | None = None
     """Time from which the totals count. A move or a restore that loses status starts them again."""

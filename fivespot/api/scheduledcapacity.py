@@ -182,7 +182,7 @@ class ReplicaHistory(ApiModel):
 
 
 class CapacityHistory(StatusHistory):
-    """The last periods and monthly totals, in at most 4.5 kB."""
+    """The last periods and monthly totals, in at most 6.5 kB."""
 
     replicas: ReplicaHistory | None = None
     """The time for which replicas were ready while the capacity was lent."""
@@ -218,6 +218,9 @@ class ScheduledCapacityStatus(ApiModel):
     """With scaleTargetRef: the target's status.readyReplicas."""
     start_requested_time: Timestamp | None = None
     """Time from which the active capacity has been wanted and not ready."""
+    announced_close: Timestamp | None = None
+    """The close that the schedule has announced for the present lending. If the controller acts on it late,
+    handback.timeout still counts from this time."""
     handback_deadline: Timestamp | None = None
     """Time by which the handback that is under way should be complete."""
     observed_generation: int | None = None

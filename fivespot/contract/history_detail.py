@@ -1,16 +1,20 @@
-"""The record in ``status.history.detail``: how late hand-backs were, and the periods that matter later (B14). Pure.
+"""The record in ``status.history.detail``: outcomes, minutes late, and the periods that matter later (B14). Pure.
 
-Totals are by month in UTC, so a reader needs the periods around the turn of a month to count in another zone. This is a
-field of its own because 0.3.0 starts a history again whose lines hold anything more.
+Totals are by month in UTC, so a reader needs the periods around the turn of a month to count in another zone.
+
+After a roll-back, an earlier release starts a record again whose lines hold anything more than it knows, but it ignores
+unknown fields. That is why the detail is apart from the history, and why its marks are apart from its periods.
 """
 
 from __future__ import annotations
 
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
-from typing import Annotated, Any, Final, NamedTuple
+from typing import Annotated, Final, TypeVar
 
 import msgspec
+
+from .history_outcomes import MARKS, Lent, Mark, Return, Start, Stay, Totals
 
 _SECOND: Final = timedelta(seconds=1)
 _WEST: Final = timedelta(hours=12)
@@ -18,56 +22,117 @@ _EAST: Final = timedelta(hours=14)
 """A month begins at most so much later, and earlier, in another zone than in UTC."""
 _MONTHS: Final = 13
 _KEPT: Final = timedelta(days=31 * _MONTHS)
-_BYTES: Final = 1400
+_PERIODS_BYTES: Final = 1400
+_MARKS_BYTES: Final = 700
 _LARGEST: Final = 999_999_999
 _MONTH: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2])(?: [0-9]{1,9}){3}\n"
 _PERIOD: Final = r"[0-9]{1,12}(?: -| [0-9]{1,12}){3}(?: s)?(?: h[0-9]{0,12})?\n"
+_PERIOD_MARKS: Final = r"[0-9]{1,12} (?:-|[0-9]{1,12}) [a-z]{1,3}\n"
+_MONTH_MARKS: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2])(?: [a-z][0-9]{1,9}){1,26}\n"
+
+START_SECONDS: Final = Mark("s", "enough_for_start")
+TEARDOWN_SECONDS: Final = Mark("t", "enough_for_teardown")
+_TOTAL_OF_LETTER: Final = dict([*MARKS.values(), START_SECONDS, TEARDOWN_SECONDS])
+
+_Part = TypeVar("_Part", Start, Stay, Return)
 
 
-class Lent(NamedTuple):
-    """A period, as far as a report needs it.
+class Detail(msgspec.Struct, omit_defaults=True, rename="camel"):
+    """A stored record; ``fivespot.api.history`` describes its lines.
 
-    :param ready_until: when it last ceased to be ready.
-    :param back: when its hand-back ended; of a late one, when it was due.
-    :param late_seconds: by how much the hand-back was late; None if it was not, or that is not known.
-    """
-
-    wanted: datetime
-    ready: datetime | None = None
-    ready_until: datetime | None = None
-    back: datetime | None = None
-    late_start: bool = False
-    late_handback: bool = False
-    late_seconds: int | None = None
-
-    @property
-    def end(self) -> datetime:
-        """The last instant that is known of it."""
-        back = self.back and self.back + (self.late_seconds or 0) * _SECOND
-        return max(self.wanted, self.ready_until or self.wanted, back or self.wanted)
-
-
-class Detail(msgspec.Struct, omit_defaults=True):
-    """A stored record.
-
-    :param since: from when ``periods`` has all that were late or near the turn of a month.
+    :param since: from when ``periods`` has all that had a fault or were near the turn of a month.
     """
 
     since: Annotated[datetime, msgspec.Meta(tz=True)]
-    periods: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_PERIOD})*\Z", max_length=_BYTES)] = ""
+    periods: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_PERIOD})*\Z", max_length=_PERIODS_BYTES)] = ""
     months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{_MONTHS}}}\Z")] = ""
+    period_marks: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_PERIOD_MARKS})*\Z", max_length=_MARKS_BYTES)] = ""
+    month_marks: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH_MARKS}){{0,{_MONTHS}}}\Z")] = ""
 
     def kept(self) -> list[Lent]:
         """Return its periods, oldest first."""
+        marks = map(str.split, self.period_marks.splitlines())
+        letters_by_key = {(wanted, ready): letters for wanted, ready, letters in marks}
         found = []
-        for line in self.periods.splitlines():
+        for words in map(str.split, self.periods.splitlines()):
             with suppress(ValueError, OverflowError):
-                found.append(_read(line))
+                found.append(_read_period(words, letters_by_key.get((words[0], words[1]), "")))
         return found
 
     def lateness(self) -> dict[str, tuple[int, ...]]:
         """Return by month in UTC the seconds of the latest hand-back, those of all, and their number."""
         return {month: tuple(map(int, numbers)) for month, *numbers in map(str.split, self.months.splitlines())}
+
+    def complete(self, totals: dict[str, Totals]) -> None:
+        """Fill in what it knows of the months in ``totals``."""
+        oldest = min(totals, default=None)
+        for month, (longest, seconds, number) in self.lateness().items():
+            if oldest is not None and month >= oldest:
+                late = Totals(longest_late=longest, late_seconds=seconds, measured_late=number)
+                totals[month] = totals.get(month, Totals()).plus(late)
+        for month, known in totals.items():
+            numbers = self._month_marks(month)
+            fields = {total: numbers[letter] for letter, total in _TOTAL_OF_LETTER.items() if letter in numbers}
+            totals[month] = known._replace(**fields)
+
+    def add_period(self, lent: Lent, now: datetime) -> None:
+        """Count a period that has ended, and keep it if a report may need it later."""
+        earliest = lent.wanted - _WEST
+        latest = now + _EAST
+        near_turn = (earliest.year, earliest.month) != (latest.year, latest.month)
+        if near_turn or lent.start is Start.LATE or lent.handback is Return.LATE or lent.marks():
+            self._keep(lent, now)
+            self._count_marks(lent, 1)
+        if lent.late_seconds is not None and lent.back is not None:
+            self._count_lateness(month_of(lent.back), lent.late_seconds)
+
+    def revise_return(self, lent: Lent, outcome: Return, now: datetime) -> None:
+        """Give a past period's return another outcome, because evidence has arrived after its end."""
+        before = next((each for each in self.kept() if each.key == lent.key), lent)
+        after = before._replace(handback=outcome, back=before.back or lent.back)
+        self._count_marks(before, -1)
+        self._count_marks(after, 1)
+        self._keep(after, now)
+
+    def add_duration(self, mark: Mark, month: str, seconds: int, *, longest_before: int) -> None:
+        """Keep the second longest start or teardown of a month."""
+        numbers = self._month_marks(month)
+        second_longest = min(seconds, longest_before)
+        if second_longest > numbers.get(mark.letter, -1):
+            self._store_month_marks(month, numbers | {mark.letter: second_longest})
+
+    def _keep(self, lent: Lent, now: datetime) -> None:
+        others = [each for each in self.kept() if each.key != lent.key]
+        kept = sorted([*others, lent], key=lambda each: each.wanted)
+        lines = [_period_line(each) for each in kept]
+        marks = [_marks_line(each) for each in kept]
+        while kept:
+            fits = sum(map(len, lines)) <= _PERIODS_BYTES and sum(map(len, marks)) <= _MARKS_BYTES
+            if fits and now - kept[0].end <= _KEPT:
+                break
+            self.since = max(self.since, kept[0].end)
+            del kept[0], lines[0], marks[0]
+        self.periods = "".join(lines)
+        self.period_marks = "".join(marks)
+
+    def _count_marks(self, lent: Lent, amount: int) -> None:
+        for mark, instant in lent.marks().items():
+            month = month_of(instant)
+            numbers = self._month_marks(month)
+            numbers[mark.letter] = max(numbers.get(mark.letter, 0) + amount, 0)
+            self._store_month_marks(month, numbers)
+
+    def _count_lateness(self, month: str, late_seconds: int) -> None:
+        longest, seconds, number = self.lateness().get(month, (0, 0, 0))
+        numbers = (max(longest, late_seconds), seconds + late_seconds, number + 1)
+        self.months = with_month(self.months, month, [str(min(each, _LARGEST)) for each in numbers])
+
+    def _month_marks(self, month: str) -> dict[str, int]:
+        return {word[0]: int(word[1:]) for word in words_of_month(self.month_marks, month)}
+
+    def _store_month_marks(self, month: str, numbers: dict[str, int]) -> None:
+        words = [f"{letter}{min(number, _LARGEST)}" for letter, number in numbers.items()]
+        self.month_marks = with_month(self.month_marks, month, words)
 
 
 def read_detail(stored: object) -> Detail | None:
@@ -78,45 +143,72 @@ def read_detail(stored: object) -> Detail | None:
         return None
 
 
-def with_period(stored: object, lent: Lent, at: datetime, complete_since: datetime) -> dict[str, Any]:
-    """Return the next value of the field, after a period has ended.
-
-    :param complete_since: for a record that begins now, the instant since which no other period has ended.
-    """
-    detail = read_detail(stored) or Detail(complete_since)
-    first, last = lent.wanted - _WEST, at + _EAST
-    if lent.late_start or lent.late_handback or first.month != last.month or first.year != last.year:
-        _keep(detail, lent, at)
-    if lent.late_seconds is not None and lent.back is not None:
-        months, month = detail.lateness(), f"{lent.back:%Y-%m}"
-        longest, seconds, number = months.get(month, (0, 0, 0))
-        months[month] = max(longest, lent.late_seconds), seconds + lent.late_seconds, number + 1
-        lines = (" ".join([name, *(str(min(each, _LARGEST)) for each in months[name])]) for name in sorted(months))
-        detail.months = "\n".join(list(lines)[-_MONTHS:]) + "\n"
-    result: dict[str, Any] = msgspec.to_builtins(detail)
-    return result
+def month_of(instant: datetime) -> str:
+    """Return the name of an instant's month, such as ``2027-01``."""
+    return f"{instant.year:04}-{instant.month:02}"
 
 
-def _keep(detail: Detail, lent: Lent, at: datetime) -> None:
-    kept = sorted([*(each for each in detail.kept() if each[:2] != lent[:2]), lent], key=lambda each: each.wanted)
-    lines = [_line(each) for each in kept]
-    while sum(map(len, lines)) > _BYTES or (kept and at - kept[0].end > _KEPT):
-        detail.since = max(detail.since, kept[0].end)
-        del kept[0], lines[0]
-    detail.periods = "".join(lines)
+def words_of_month(lines: str, month: str) -> list[str]:
+    """Return what follows a month's name in lines by month; nothing if it has no line."""
+    return lines.partition(month)[2].partition("\n")[0].split()
 
 
-def _line(lent: Lent) -> str:
-    after = ("-" if each is None else str(max(each - lent.wanted, timedelta()) // _SECOND) for each in lent[1:4])
-    late = f" h{'' if lent.late_seconds is None else lent.late_seconds}" * lent.late_handback
-    return f"{int(lent.wanted.timestamp())} {' '.join(after)}{' s' * lent.late_start}{late}\n"
+def with_month(lines: str, month: str, words: list[str]) -> str:
+    """Return lines by month with a new line for one month, and without the oldest if there is no room."""
+    by_month = {line[:7]: line for line in lines.splitlines()}
+    by_month[month] = " ".join([month, *words])
+    return "\n".join(sorted(by_month.values())[-_MONTHS:]) + "\n"
 
 
-def _read(line: str) -> Lent:
-    first, *rest = line.split()
-    wanted, late = datetime.fromtimestamp(int(first), UTC), rest[-1].startswith("h")
-    ready, until, back = (None if each == "-" else wanted + int(each) * _SECOND for each in rest[:3])
-    lent = Lent(wanted, ready, until, back, "s" in rest, late, int(rest[-1][1:]) if late and rest[-1][1:] else None)
+def offset(instant: datetime | None, wanted: datetime) -> str:
+    """Write an instant of a period as the seconds since it was wanted, or as a dash for never."""
+    return "-" if instant is None else str(max((instant - wanted) // _SECOND, 0))
+
+
+def read_offset(word: str, wanted: datetime) -> datetime | None:
+    """Read what :func:`offset` wrote."""
+    return None if word == "-" else wanted + int(word) * _SECOND
+
+
+def _stored_key(lent: Lent) -> str:
+    return f"{int(lent.wanted.timestamp())} {offset(lent.ready, lent.wanted)}"
+
+
+def _period_line(lent: Lent) -> str:
+    words = [_stored_key(lent), offset(lent.ready_until, lent.wanted), offset(lent.back, lent.wanted)]
+    if lent.start is Start.LATE:
+        words.append("s")
+    if lent.handback is Return.LATE:
+        words.append("h" if lent.late_seconds is None else f"h{lent.late_seconds}")
+    return " ".join(words) + "\n"
+
+
+def _marks_line(lent: Lent) -> str:
+    letters = "".join(mark.letter for mark in lent.marks())
+    return f"{_stored_key(lent)} {letters}\n" if letters else ""
+
+
+def _read_period(words: list[str], letters: str) -> Lent:
+    wanted = datetime.fromtimestamp(int(words[0]), UTC)
+    ready, ready_until, back = (read_offset(word, wanted) for word in words[1:4])
+    start = _marked(letters, Start.ON_TIME if ready else Start.NONE)
+    stay = _marked(letters, Stay.WHOLE if ready else Stay.NONE)
+    handback = _marked(letters, Return.ON_TIME if back else Return.NONE)
+    late_seconds = None
+    if "s" in words:
+        start = Start.LATE
+    if words[-1].startswith("h"):
+        handback = Return.LATE
+        late_seconds = None if words[-1] == "h" else int(words[-1][1:])
+    lent = Lent(wanted, ready, ready_until, back, start, stay, handback, late_seconds)
     if max(lent.end, ready or wanted).year > 9000:
         raise OverflowError("readers add to its instants")
     return lent
+
+
+def _marked(letters: str, unmarked: _Part) -> _Part:
+    """Return the outcome that the letters give to a start, stay or return, or else ``unmarked``."""
+    for outcome, mark in MARKS.items():
+        if mark.letter in letters and isinstance(outcome, type(unmarked)):
+            return outcome
+    return unmarked

@@ -10,7 +10,7 @@ from typing import Annotated, Any, Final
 
 import msgspec
 
-from .history import MONTHS, History, Period
+from .history import MONTHS, seconds_by_month
 
 _LARGEST: Final = 10**15 - 1
 _MONTH: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2]) [0-9]{1,15}\n"
@@ -29,9 +29,8 @@ class ReplicaTime(msgspec.Struct, frozen=True, omit_defaults=True):
     def seconds(self, now: datetime) -> dict[str, int]:
         """Return the seconds of all replicas by month in UTC, up to ``now``."""
         found = {line[:7]: int(line[8:]) for line in self.months.splitlines()}
-        one_replica = History(self.since, self.since, Period(self.since, ready_since=self.since))
-        for month, totals in one_replica.totals(now).items() if self.ready else ():
-            found[month] = min(found.get(month, 0) + self.ready * totals.ready_seconds, _LARGEST)
+        for month, seconds in seconds_by_month(self.since, now.astimezone(UTC)) if self.ready else ():
+            found[month] = min(found.get(month, 0) + self.ready * seconds, _LARGEST)
         return found
 
 

@@ -14,7 +14,8 @@ from typing import Annotated, Any, Final
 
 import msgspec
 
-from fivespot.contract.history import MONTHS, Totals, read_history
+from fivespot.contract.history import MONTHS, read_history
+from fivespot.contract.history_outcomes import Totals
 from fivespot.runtime.objects import Object
 
 _ENTRIES: Final = 400
@@ -34,8 +35,7 @@ class Account(msgspec.Struct, frozen=True, omit_defaults=True):
 
     def totals(self, _now: datetime | None = None) -> dict[str, Totals]:
         """Return the totals by month, as a history does."""
-        lines = (line.split() for line in self.months.splitlines())
-        return {month: Totals(*map(int, numbers[: len(Totals._fields)])) for month, *numbers in lines}
+        return {line[:7]: Totals.read(line) for line in self.months.splitlines()}
 
 
 class Ledger(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -86,7 +86,8 @@ def account_of(member: Object, now: datetime) -> Account | None:
 
 
 def _sum(accounts: Iterable[Account]) -> Account | None:
-    totals, since = dict[str, Totals](), None
+    totals: dict[str, Totals] = {}
+    since = None
     for account in accounts:
         since = min(account.since, since or account.since)
         for month, more in account.totals().items():

@@ -379,6 +379,12 @@ spec:
                 type: string
                 format: date-time
                 maxLength: 64
+              announcedClose:
+                description: The close that the schedule has announced for the present lending. If the controller
+                  acts on it late, handback.timeout still counts from this time.
+                type: string
+                format: date-time
+                maxLength: 64
               handbackDeadline:
                 description: Time by which the handback that is under way should be complete.
                 type: string
@@ -492,6 +498,15 @@ spec:
                         description: Whether the machine of the period before is still being removed. That period
                           has counted the hand-back.
                         type: boolean
+                      leftover:
+                        description: Whether it began with a machine that was not wanted, and so is no activation.
+                        type: boolean
+                      interrupted:
+                        description: Whether it was ready, and then lost its node or its replicas while it was wanted.
+                        type: boolean
+                      stalled:
+                        description: Whether its removal has been stalled.
+                        type: boolean
                   periods:
                     description: 'Up to 14 past periods, one a line: the time wanted; the seconds from then until
                       ready, unwanted and gone, or a dash for never; late-start and late-handback where they apply.'
@@ -511,7 +526,7 @@ spec:
                         format: date-time
                         maxLength: 64
                       periods:
-                        description: 'Periods that were late or near the turn of a month, one a line: the time wanted
+                        description: 'Periods with a fault or near the turn of a month, one a line: the time wanted
                           in Unix seconds; the seconds from then until ready, until no longer ready, and until back
                           (if late: due), or a dash for never; s for a late start; h and the seconds late, if known,
                           for a late hand-back.'
@@ -519,6 +534,15 @@ spec:
                       months:
                         description: 'Up to 13 months in UTC, one a line: the month, the seconds late of the latest
                           hand-back and of all together, and the number of these hand-backs.'
+                        type: string
+                      periodMarks:
+                        description: 'Further outcomes of periods, one a line: the first two words of the period''s
+                          line, and the letters m for a missed start, i for an interrupted stay and u for a return
+                          that was not seen.'
+                        type: string
+                      monthMarks:
+                        description: 'Up to 13 months in UTC, one a line: the month, each letter of periodMarks
+                          with its count, and s and t with the seconds of the second longest start and teardown.'
                         type: string
                   replicas:
                     description: The time for which replicas were ready while the capacity was lent.

@@ -869,7 +869,9 @@ spec:
                         maxLength: 64
                       months:
                         description: Up to 13 months, in the format of a ScheduledMachine's status.history.months,
-                          followed by the numbers of status.history.detail.months.
+                          followed by the numbers of status.history.detail.months, the seconds that were enough
+                          for a start and for a teardown, and the numbers of pending starts, missed starts, interrupted
+                          stays and returns that were not seen.
                         type: string
                       name:
                         description: Name of the ScheduledMachine, if they are of one.
@@ -889,7 +891,9 @@ spec:
                           maxLength: 64
                         months:
                           description: Up to 13 months, in the format of a ScheduledMachine's status.history.months,
-                            followed by the numbers of status.history.detail.months.
+                            followed by the numbers of status.history.detail.months, the seconds that were enough
+                            for a start and for a teardown, and the numbers of pending starts, missed starts, interrupted
+                            stays and returns that were not seen.
                           type: string
                         name:
                           description: Name of the ScheduledMachine, if they are of one.

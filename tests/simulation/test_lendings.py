@@ -9,7 +9,8 @@ from datetime import datetime
 import pytest
 
 from fivespot.api import names
-from fivespot.contract.history import Totals, read_history
+from fivespot.contract.history import read_history
+from fivespot.contract.history_outcomes import Totals
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
 from fivespot.runtime import Key, NotFoundError, Resource, find_condition, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
@@ -200,6 +201,31 @@ async def test_each_window_behind_a_stuck_teardown_is_a_late_start_and_gives_no_
     totals = await managed.totals("a")
     assert (totals.activations, totals.late_starts, totals.longest_teardown) == (2, 1, 0)
     assert 45 <= totals.longest_start < 90
+
+
+@pytest.mark.contract("B14.9")
+async def test_a_lost_node_and_a_window_without_a_turn_are_in_the_record(managed):
+    await managed.lend("dies")
+    await managed.lend("waits")
+    await managed.at("00:25")
+    await managed.edit("dies", {"spec": {"node": {"ready": False}}}, managed.system.family.machine)
+    await managed.edit("waits", {"metadata": {"labels": {names.LABEL_SET: "lab"}}})
+    await managed.annotate("waits", names.ANNOTATION_AWAIT_TURN, "")
+    await managed.at("07:00")
+    dies = await managed.totals("dies")
+    assert (dies.activations, dies.missed_starts, dies.interrupted_stays) == (2, 0, 1)
+    waits = await managed.totals("waits")
+    assert (waits.activations, waits.missed_starts, waits.interrupted_stays) == (2, 1, 0)
+
+
+@pytest.mark.contract("B14.5")
+async def test_a_stalled_removal_that_is_repaired_is_not_measured(managed):
+    await managed.lend("a", at={"delete": "Never", "deleteAfterSeconds": 25}, **BY_THREE)
+    await managed.at("04:40")
+    await managed.edit("a", {"spec": {"delete": "Succeed"}}, managed.system.family.machine)
+    await managed.at("04:55")
+    assert await managed.machines() == []
+    assert (await managed.totals("a")).longest_teardown == 0
 
 
 @pytest.mark.contract("B15.1", "B15.2")

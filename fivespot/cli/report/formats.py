@@ -17,20 +17,10 @@ from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 from fivespot.views.wording import count
 
-from .rows import Report, Row
+from .rows import Report, Row, failed_returns, failed_starts
 
-_HEADINGS: Final = (
-    "HOURS",
-    "REPLICA HOURS",
-    "ACTIVATIONS",
-    "LATE STARTS",
-    "UP ON TIME",
-    "LATE BACK",
-    "MINUTES LATE",
-    "BACK ON TIME",
-    "LEAD TIME",
-    "RESERVE",
-)
+_OCCASIONAL: Final = ("MISSED STARTS", "INTERRUPTED", "NOT SEEN BACK")
+"""Columns that the table has only where they count something."""
 _MONTH: Final = (
     "jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?|sep(?:t|tember)?|oct(?:ober)?"
     "|nov(?:ember)?|dec(?:ember)?"
@@ -44,18 +34,22 @@ _NOT_TEXT: Final = re.compile(
 
 def as_text(report: Report, *, all_namespaces: bool) -> str:
     """Return the table, with a line of totals and notes on what it cannot know."""
-    total, by_namespace = report.total, report.by == "namespace"
-    # Without capacities the column would repeat the hours.
-    pools = any(row.replica_seconds != row.totals.ready_seconds for row in report.rows)
+    by_namespace = report.by == "namespace"
+    total_cells = _cells(report.total, report.zone)
+    hidden = {heading for heading in _OCCASIONAL if total_cells[heading] in ("0", "-")}
+    if all(row.replica_seconds == row.totals.ready_seconds for row in report.rows):
+        # Without capacities the column would repeat the hours.
+        hidden.add("REPLICA HOURS")
+    headings = {heading: heading for heading in total_cells if heading not in hidden}
 
-    def line(namespace: str, name: str, cells: list[str]) -> list[str]:
-        cells = cells if pools else [*cells[:1], *cells[2:]]
-        return [*[namespace] * (all_namespaces or by_namespace), *[name] * (not by_namespace), *cells]
+    def line(namespace: str, name: str, cells: dict[str, str]) -> list[str]:
+        shown = [cells[heading] for heading in headings]
+        return [*[namespace] * (all_namespaces or by_namespace), *[name] * (not by_namespace), *shown]
 
-    lines = [line("NAMESPACE", report.by.upper(), [*_HEADINGS, "SINCE"])]
+    lines = [line("NAMESPACE", report.by.upper(), headings)]
     lines += [line(row.namespace, row.name, _cells(row, report.zone)) for row in report.rows]
     if len(report.rows) > 1:
-        lines.append(["TOTAL", *line("", "", _cells(total, report.zone))[1:]])
+        lines.append(["TOTAL", *line("", "", total_cells)[1:]])
     return "\n".join([f"Hours ready and hand-backs in {report.title}\n", table(lines), *_notes(report)]).rstrip() + "\n"
 
 
@@ -68,29 +62,41 @@ def as_json(report: Report) -> dict[str, object]:
 def as_csv(report: Report) -> str:
     """Return the rows without their total, as RFC 4180 has them."""
     text = io.StringIO()
-    writer = csv.writer(text)
-    writer.writerow(["namespace", "name", *_values(report.total), "timezone"])
+    columns = ["namespace", "name", *_values(report.total)]
+    # Programs read columns by position, so those of later releases follow the time zone.
+    columns.insert(columns.index("partlyUtc") + 1, "timezone")
+    writer = csv.DictWriter(text, columns)
+    writer.writeheader()
     for row in report.rows:
-        names = (f"'{name}" if _NOT_TEXT.match(name) else name for name in (row.namespace, row.name))
-        writer.writerow([*names, *_values(row).values(), report.zone.name])
+        namespace, name = (f"'{each}" if _NOT_TEXT.match(each) else each for each in (row.namespace, row.name))
+        writer.writerow({"namespace": namespace, "name": name, "timezone": report.zone.name, **_values(row)})
     return text.getvalue()
 
 
 def up_on_time(row: Row) -> str:
-    return _share_without(row.totals.late_starts, row.starts)
+    return _share_without(failed_starts(row.totals), row.starts)
 
 
 def back_on_time(row: Row) -> str:
-    return _share_without(row.totals.late_handbacks, row.returns)
+    return _share_without(failed_returns(row.totals), row.returns)
 
 
-def lateness(row: Row) -> str:
-    """Say in a few words how late a row was; "" if it never was."""
-    totals, parts = row.totals, []
+def faults(row: Row) -> str:
+    """Say in a few words what went wrong in a row; "" if nothing did."""
+    totals = row.totals
+    parts = []
     if totals.late_handbacks:
         parts.append(f"{totals.late_handbacks} late back" + f" ({_minutes_late(row)} min)" * bool(totals.measured_late))
+    if totals.unseen_handbacks:
+        parts.append(f"{totals.unseen_handbacks} not seen back")
+    if row.never_up:
+        return ", ".join([*parts, "never came up"])
     if totals.late_starts:
-        parts.append("never came up" if row.never_up else count(totals.late_starts, "late start"))
+        parts.append(count(totals.late_starts, "late start"))
+    if totals.missed_starts:
+        parts.append(count(totals.missed_starts, "missed start"))
+    if totals.interrupted_stays:
+        parts.append(f"{totals.interrupted_stays} interrupted")
     return ", ".join(parts)
 
 
@@ -108,9 +114,9 @@ def _notes(report: Report) -> Iterator[str]:
     total = report.total
     if len(report.rows) > 1 and any(total.trouble):
         worst = max(report.rows, key=lambda row: row.trouble)
-        yield f"The worst is {'/'.join(filter(None, (worst.namespace, worst.name)))}: {lateness(worst)}."
+        yield f"The worst is {'/'.join(filter(None, (worst.namespace, worst.name)))}: {faults(worst)}."
     if total.lead_time or total.reserve:
-        yield "LEAD TIME and RESERVE are the leadTime and handback.reserve that would have been enough."
+        yield "LEAD TIME and RESERVE are the leadTime and handback.reserve that were enough for all but a worst night."
     if total.unmeasured:
         yield f"MINUTES LATE lacks {count(total.unmeasured, 'late hand-back')} whose length is not recorded."
     if sum(row.objects for row in report.rows) > total.objects:
@@ -121,15 +127,31 @@ def _notes(report: Report) -> Iterator[str]:
         yield f"No record of this time for {count(total.unrecorded, 'machine')}; it begins with a status write."
 
 
-def _cells(row: Row, zone: Zone) -> list[str]:
-    if row.since is None:
-        return [*"-" * len(_HEADINGS), "no record"]
+def _cells(row: Row, zone: Zone) -> dict[str, str]:
+    """Return the cells of a row by their headings."""
     totals = row.totals
-    hours = (f"{seconds / 3600:.1f}" for seconds in (totals.ready_seconds, row.replica_seconds))
-    starts = str(totals.activations), str(totals.late_starts), up_on_time(row)
-    returns = str(totals.late_handbacks), _minutes_late(row), back_on_time(row)
-    enough = (f"{each // timedelta(minutes=1)}m" if each else "-" for each in (row.lead_time, row.reserve))
-    return [*hours, *starts, *returns, *enough, f"{local(zone, row.since):%Y-%m-%d}"]
+    cells = {
+        "HOURS": f"{totals.ready_seconds / 3600:.1f}",
+        "REPLICA HOURS": f"{row.replica_seconds / 3600:.1f}",
+        "ACTIVATIONS": str(totals.activations),
+        "LATE STARTS": str(totals.late_starts),
+        "MISSED STARTS": str(totals.missed_starts),
+        "UP ON TIME": up_on_time(row),
+        "INTERRUPTED": str(totals.interrupted_stays),
+        "LATE BACK": str(totals.late_handbacks),
+        "MINUTES LATE": _minutes_late(row),
+        "NOT SEEN BACK": str(totals.unseen_handbacks),
+        "BACK ON TIME": back_on_time(row),
+        "LEAD TIME": _advice(row.lead_time),
+        "RESERVE": _advice(row.reserve),
+    }
+    if row.since is None:
+        return dict.fromkeys(cells, "-") | {"SINCE": "no record"}
+    return cells | {"SINCE": f"{local(zone, row.since):%Y-%m-%d}"}
+
+
+def _advice(enough: timedelta | None) -> str:
+    return f"{enough // timedelta(minutes=1)}m" if enough else "-"
 
 
 def _values(row: Row) -> dict[str, object]:
@@ -153,4 +175,7 @@ def _values(row: Row) -> dict[str, object]:
         "worstMinutesLate": round(totals.longest_late / 60, 2),
         "lateWithoutMinutes": row.unmeasured,
         "partlyUtc": row.partly_utc,
+        "missedStarts": totals.missed_starts,
+        "interruptedStays": totals.interrupted_stays,
+        "unseenHandbacks": totals.unseen_handbacks,
     }

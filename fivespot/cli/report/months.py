@@ -8,8 +8,9 @@ from datetime import UTC, date, datetime, timedelta
 from typing import Final, NamedTuple, Self
 
 from fivespot.cli.zones import start_of
-from fivespot.contract.history import History, Totals
-from fivespot.contract.history_detail import Lent, read_detail
+from fivespot.contract.history import History
+from fivespot.contract.history_detail import read_detail
+from fivespot.contract.history_outcomes import Lent, Return, Start, Totals
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.schedule import Zone
 
@@ -38,7 +39,7 @@ class Periods:
 
     :param recorded: when the history began.
     :param all_since: from when it has every period.
-    :param notable_since: from when it has every one that was late or near the turn of a month.
+    :param notable_since: from when it has every one that had a fault or was near the turn of a month.
     """
 
     lent: Sequence[Lent]
@@ -50,16 +51,17 @@ class Periods:
     def of(cls, history: History, now: datetime) -> Self:
         # Whoever may write a status can put any year into these lines.
         past = [each for each in history.past() if history.since - _LONGEST <= each.wanted <= history.updated]
-        current, detail = history.current, read_detail(history.detail)
+        current = history.current
+        detail = read_detail(history.detail)
         following = [*(each.wanted for each in past[1:]), current.wanted if current else history.updated]
         ends = ((each, each.gone or later) for each, later in zip(past, following, strict=False))
-        lent = [each.lent(end, back=end if each.existed else None) for each, end in ends]
+        lent = [each.as_recorded(end) for each, end in ends]
         lent += detail.kept() if detail else ()
-        lent += [current.lent(max(now, history.updated), back=None)] if current else ()
+        lent += [current.judged(max(now, history.updated))] if current else ()
         activations = sum(each.activations for each in history.totals(now).values())
         since = past[0].wanted if past and len(past) + (current is not None) < activations else history.since
         # The detail knows more of a period than its line in the history does.
-        distinct = list({each[:2]: each for each in lent if each.end - now < _LONGEST}.values())
+        distinct = list({each.key: each for each in lent if each.end - now < _LONGEST}.values())
         return cls(distinct, min(history.since, now), min(since, now), min(since, detail.since if detail else since))
 
     def know(self, start: datetime, end: datetime) -> bool:
@@ -74,18 +76,17 @@ class Periods:
             if each.ready is not None and each.ready_until is not None:
                 ready = max(min(each.ready_until, end) - max(each.ready, start), timedelta())
             back = each.back is not None and start <= each.back < end
-            late = each.late_seconds if back else None
             more = Totals(
                 ready_seconds=int(ready.total_seconds()),
                 activations=start <= each.wanted < end,
-                late_starts=each.late_start and start <= late_start_at(each) < end,
+                late_starts=each.start is Start.LATE and start <= late_start_at(each) < end,
                 handbacks=back,
-                late_handbacks=back and each.late_handback,
-                longest_late=late or 0,
-                late_seconds=late or 0,
-                measured_late=late is not None,
+                late_handbacks=back and each.handback is Return.LATE,
             )
             total = total.plus(more)
+            for instant, part in each.detail_totals():
+                if start <= instant < end:
+                    total = total.plus(part)
         return total
 
 

@@ -12,7 +12,7 @@ from enum import IntEnum
 from typing import Final, NamedTuple
 
 from fivespot.cli.zones import local
-from fivespot.contract.history_detail import Lent
+from fivespot.contract.history_outcomes import Lent, Return, Start, Stay
 
 from .months import late_start_at
 from .rows import Report, Row
@@ -28,8 +28,10 @@ class Outcome(IntEnum):
     NOT_KEPT = 1
     LENT = 2
     LATE_START = 3
-    NEVER_UP = 4
-    LATE_BACK = 5
+    NOT_SEEN_BACK = 4
+    INTERRUPTED = 5
+    NEVER_UP = 6
+    LATE_BACK = 7
 
 
 class Night(NamedTuple):
@@ -72,9 +74,15 @@ def _events(report: Report, lent: Lent, first: date, last: date) -> Iterator[tup
     if lent.ready_until is not None:
         for day in _days(max(begins, first), min(night_before(lent.ready_until), last)):
             yield day, Night(Outcome.LENT)
-    if lent.late_start and counts(late_start_at(lent)):
+    if lent.start is Start.LATE and counts(late_start_at(lent)):
         yield begins, Night(Outcome.LATE_START if lent.ready else Outcome.NEVER_UP)
-    if lent.late_handback and lent.back is not None and counts(lent.back):
+    if lent.start is Start.MISSED and counts(lent.wanted):
+        yield begins, Night(Outcome.NEVER_UP)
+    if lent.stay is Stay.INTERRUPTED and counts(lent.wanted):
+        yield begins, Night(Outcome.INTERRUPTED)
+    if lent.handback is Return.UNSEEN and lent.back is not None and counts(lent.back):
+        yield night_before(lent.back), Night(Outcome.NOT_SEEN_BACK)
+    if lent.handback is Return.LATE and lent.back is not None and counts(lent.back):
         yield night_before(lent.back), Night(Outcome.LATE_BACK, lent.late_seconds or 0)
 
 

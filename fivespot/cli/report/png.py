@@ -15,7 +15,7 @@ from fivespot.cli.picture import FAINT, INK, label, picture
 from fivespot.cli.zones import local
 from fivespot.views.wording import count
 
-from .formats import back_on_time, lateness, up_on_time
+from .formats import back_on_time, faults, up_on_time
 from .nights import Night, Outcome, dates, nights
 from .rows import Report, Row
 
@@ -31,8 +31,10 @@ _LATE: Final = (
 _OTHERS: Final = {
     Outcome.LENT: ("#bfe0d2", "lent, on time"),
     Outcome.LATE_START: ("#f3cf6b", "up late"),
+    Outcome.NOT_SEEN_BACK: ("#8d979c", "not seen back"),
+    Outcome.INTERRUPTED: ("#9cc3ec", "interrupted"),
     Outcome.NEVER_UP: ("#5d5fa8", "never came up"),
-    Outcome.NOT_KEPT: ("#edf0f1", "ordinary nights no longer kept"),
+    Outcome.NOT_KEPT: ("#edf0f1", "no longer kept"),
 }
 
 
@@ -75,7 +77,7 @@ def _frame(axes: Axes, report: Report, rows: Sequence[Row], days: Sequence[date]
     for number, (row, name) in enumerate(zip(rows, axes.get_yticklabels(), strict=True)):
         hours = f"{row.totals.ready_seconds / 3600:,.0f} h" if row.since else "-"
         axes.text(1.1, number, hours, transform=place, fontsize=8, va="center", ha="right", color=INK)
-        words = lateness(row) if row.since else "no record"
+        words = faults(row) if row.since else "no record"
         worst = not number and any(row.trouble)
         name.set_fontweight("bold" if worst else "normal")
         colour = _LATE[-1][1] if row.totals.late_handbacks else INK if any(row.trouble) else FAINT

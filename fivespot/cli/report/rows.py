@@ -10,7 +10,8 @@ from datetime import datetime, timedelta
 from functools import reduce
 from typing import Final
 
-from fivespot.contract.history import History, Totals
+from fivespot.contract.history import History
+from fivespot.contract.history_outcomes import Return, Start, Totals
 from fivespot.lending.kinds import Children
 from fivespot.schedule import Zone, load_zone
 from fivespot.views.wording import natural
@@ -54,7 +55,7 @@ class Row:
     :param unrecorded: those of the objects that have no history.
     :param replica_seconds: the time ready of each machine, and of each replica of a capacity.
     :param starts: the activations that count for :attr:`up_on_time`, as ``returns`` do for :attr:`back_on_time`. Of an
-        object that was never ready these are the late ones only: it did nothing on time.
+        object that was never ready these are the failed ones only: it did nothing on time. A pending start is none yet.
     :param partly_utc: whether some of it could only be counted by the month in UTC.
     """
 
@@ -77,11 +78,11 @@ class Row:
 
     @property
     def up_on_time(self) -> float | None:
-        return _share_without(self.totals.late_starts, self.starts)
+        return _share_without(failed_starts(self.totals), self.starts)
 
     @property
     def back_on_time(self) -> float | None:
-        return _share_without(self.totals.late_handbacks, self.returns)
+        return _share_without(failed_returns(self.totals), self.returns)
 
     @property
     def unmeasured(self) -> int:
@@ -90,22 +91,28 @@ class Row:
 
     @property
     def never_up(self) -> bool:
-        return bool(self.totals.late_starts) and not self.replica_seconds and not self.totals.ready_seconds
+        return bool(failed_starts(self.totals)) and not self.replica_seconds and not self.totals.ready_seconds
 
     @property
     def trouble(self) -> tuple[bool, int, int, int]:
         """The greater, the worse."""
-        return self.never_up, self.totals.late_seconds, self.totals.late_handbacks, self.totals.late_starts
+        totals = self.totals
+        return (
+            self.never_up,
+            totals.late_seconds,
+            failed_returns(totals),
+            failed_starts(totals) + totals.interrupted_stays,
+        )
 
     @property
     def lead_time(self) -> timedelta | None:
-        """The ``leadTime`` that would have covered every start that ended ready."""
-        return _minutes(self.totals.longest_start)
+        """The ``leadTime`` that would have covered the starts on time, but for each machine's slowest of a month."""
+        return _minutes(self.totals.enough_for_start)
 
     @property
     def reserve(self) -> timedelta | None:
-        """The ``reserve`` that would have covered every teardown, even after a drain that used all its time."""
-        return _minutes(self.totals.longest_teardown and self.totals.longest_teardown + _CLUSTER_API_PAUSE)
+        """The ``reserve`` that would have covered teardowns likewise, even after a drain that used all its time."""
+        return _minutes(self.totals.enough_for_teardown and self.totals.enough_for_teardown + _CLUSTER_API_PAUSE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,6 +158,16 @@ def build_report(
     return Report(chosen, zone, by, start, now, rows, _sum("", "", counted))
 
 
+def failed_starts(totals: Totals) -> int:
+    """Return the number of starts with another outcome than "on time"."""
+    return totals.late_starts + totals.marked(Start)
+
+
+def failed_returns(totals: Totals) -> int:
+    """Return the number of hand-backs with another outcome than "on time"."""
+    return totals.late_handbacks + totals.marked(Return)
+
+
 def _row(record: Record, month: Month | None, start: datetime, now: datetime) -> Row:
     history, objects = record.history, int(record.kind.children is not Children.MEMBERS)
     if history is None:
@@ -167,7 +184,7 @@ def _row(record: Record, month: Month | None, start: datetime, now: datetime) ->
         months = record.replicas.seconds(now) if record.replicas else {}
         replicas = sum(months.values()) if month is None else months.get(month.name, 0)
         exact = month is None or month == month.in_utc
-    starts = total.activations if total.ready_seconds else 0
+    starts = total.activations - total.pending_starts if total.ready_seconds else 0
     returns = total.handbacks if total.ready_seconds or replicas else 0
     return Row(
         record.namespace,
@@ -177,8 +194,8 @@ def _row(record: Record, month: Month | None, start: datetime, now: datetime) ->
         min(max(history.since, start), now),
         total,
         replicas,
-        max(starts, total.late_starts),
-        max(returns, total.late_handbacks),
+        max(starts, failed_starts(total)),
+        max(returns, failed_returns(total)),
         not exact,
         periods,
     )

@@ -9,8 +9,6 @@ from typing import Any, Final
 from fivespot.api import ConditionType, Reason
 from fivespot.api.names import CapacityCondition, CapacityPhase, CapacityReason
 from fivespot.contract import RESOLVED, clean
-from fivespot.contract.history import Facts, advance
-from fivespot.contract.replica_time import advance_replica_time, read_replica_time
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.lending.controls import Want
 from fivespot.runtime import Condition, Head, find_condition, set_conditions
@@ -18,6 +16,7 @@ from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.telemetry import EventNote
 
 from .decide import Plan, Snapshot
+from .history import with_history
 from .target import Target, target_of
 from .timeliness import Timeliness
 
@@ -42,8 +41,6 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness, created_uid:
     phase, reason, message = _phase(snapshot, plan, times)
     message = clean(message, _MESSAGE_BYTES)
     target = snapshot.target if isinstance(snapshot.target, Target) else Target()
-    type_, name = target_of(snapshot.spec, snapshot.head.name)
-    uid = target.head.uid if target.head else created_uid or snapshot.stored.get("targetRef", {}).get("uid")
     conditions = [
         *_summary(snapshot, phase, reason, message, starting=times.requested is not None),
         *_about_schedule(snapshot, plan),
@@ -57,11 +54,11 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness, created_uid:
         "message": message,
         "ready": phase is CapacityPhase.ACTIVE,
         "corrections": plan.corrections + (plan.corrects and plan.write) or None,
-        "targetRef": {"apiVersion": type_.api_version, "kind": type_.kind, "name": name}
-        | ({"uid": uid} if uid else {}),
+        "targetRef": _target_reference(snapshot, target, created_uid),
         "governedNode": snapshot.spec.node_name,
         "observedDrainedValue": target.in_use,
         "readyReplicas": target.ready,
+        "announcedClose": times.close and rfc3339(times.close),
         "handbackDeadline": rfc3339(times.deadline) if times.deadline and not plan.up else None,
         "startRequestedTime": times.requested and rfc3339(times.requested),
         "observedGeneration": snapshot.head.generation,
@@ -79,10 +76,16 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness, created_uid:
         if plan.changes:
             status["lastWriteTime"] = rfc3339(snapshot.now)
     status = {field: value for field, value in status.items() if value is not None}
-    # A period that an earlier release has opened does not count its replicas yet.
-    history = snapshot.stored.get("history") or {}
-    steady = status == snapshot.stored and ("current" not in history or "replicas" in history)
-    return status if steady else {**status, "history": _history(snapshot, plan, times)}
+    return with_history(snapshot, plan, times, status)
+
+
+def _target_reference(snapshot: Snapshot, target: Target, created_uid: str) -> dict[str, str]:
+    type_, name = target_of(snapshot.spec, snapshot.head.name)
+    reference = {"apiVersion": type_.api_version, "kind": type_.kind, "name": name}
+    uid = target.head.uid if target.head else created_uid or snapshot.stored.get("targetRef", {}).get("uid")
+    if uid:
+        reference["uid"] = uid
+    return reference
 
 
 def invalid_status(head: Head, stored: Mapping[str, Any], problem: str, now: datetime) -> dict[str, Any]:
@@ -109,37 +112,6 @@ def status_events(stored: Mapping[str, Any], status: Mapping[str, Any]) -> Itera
             yield EventNote(
                 reason=new["reason"], message=new["message"], warning=type_ is ConditionType.LATE or not usual
             )
-
-
-def _history(snapshot: Snapshot, plan: Plan, times: Timeliness) -> dict[str, Any]:
-    stored = dict(snapshot.stored.get("history") or {})
-    replicas = read_replica_time(stored)
-    stored.pop("replicas", None)
-    # Only an activation opens a period: what the capacity takes down without having lent it is no hand-back.
-    leaving = not plan.up and times.deadline is not None and "current" in stored
-    facts = Facts(
-        now=snapshot.now,
-        wanted=plan.up or times.lent,
-        ready=times.ready,
-        exists=leaving or times.lent or (plan.up and (plan.obstacle is None or times.ready is not False)),
-        late=times.late,
-        # No deadline is passed on: the target is polled, so a hand-back that is first seen complete after its deadline
-        # may have been on time.
-        deadline=None,
-        leaving=leaving and plan.obstacle is None,
-    )
-    if snapshot.rival:
-        # The older capacity counts the target's hours.
-        facts = Facts(now=snapshot.now, wanted=False, ready=False, exists=False, late="", deadline=None, leaving=False)
-    history = advance(stored, facts)
-    ready = _ready_replicas(snapshot, plan) if "current" in history else 0
-    return history | {"replicas": advance_replica_time(replicas, ready, snapshot.now)}
-
-
-def _ready_replicas(snapshot: Snapshot, plan: Plan) -> int | None:
-    if not isinstance(snapshot.target, Target):
-        return None if snapshot.target.reason is CapacityReason.TARGET_UNREACHABLE else 0
-    return plan.value if snapshot.target.ready is None and plan.obstacle is None else snapshot.target.ready_or_written
 
 
 def _phase(snapshot: Snapshot, plan: Plan, times: Timeliness) -> tuple[CapacityPhase, str, str]:

@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from typing import Final
 
 from fivespot.api import Reason, duration_seconds
 from fivespot.api.names import CapacityCondition, CapacityReason
 from fivespot.api.scheduledcapacity import CapacityHandback
-from fivespot.contract import late
+from fivespot.contract import Resolved, late
+from fivespot.contract.handback import announced_close
 from fivespot.contract.history import read_history
 from fivespot.contract.provider import strict_instant
 from fivespot.runtime import find_condition
 
 from .decide import Plan, Snapshot
 from .target import Unusable
+
+_LAST_LOOK: Final = timedelta(seconds=10)
+"""The target is read again at its deadline. A reading that arrives this much later still counts as that one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,6 +32,9 @@ class Timeliness:
     :param requested: since when the active capacity has been awaited.
     :param deadline: by when it has to be ready, or back; None once it is.
     :param late: the reason of condition Late; "" while it is on time.
+    :param close: the close that the schedule has announced for this lending.
+    :param missed: a deadline that the target is known to have outlasted.
+    :param unwatched: it is back, but nobody read it at its deadline.
     """
 
     ready: bool | None = False
@@ -35,26 +43,72 @@ class Timeliness:
     requested: datetime | None = None
     deadline: datetime | None = None
     late: str = ""
+    close: datetime | None = None
+    missed: datetime | None = None
+    unwatched: bool = False
 
 
 def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
     """Judge the target as it is once the plan is carried out."""
     stopped = plan.obstacle is not None and plan.obstacle.reason == Reason.STOPPED
     if plan.up:
-        return _start(snapshot, plan, stopped=stopped)
-    deadline, back = strict_instant(snapshot.stored.get("handbackDeadline")), _is_back(snapshot, plan)
-    if deadline is None and plan.undecided and not snapshot.node_machine:
-        lent = _lent_size(snapshot)
-        return Timeliness(ready=_has_ready(snapshot, lent) if lent else False, lent=bool(lent))
-    if deadline is None and back is False and _was_back(snapshot, plan):
-        # Extra replicas after the hand-back, such as the surge of a rolling update, do not make it late again.
-        return Timeliness(back=True)
-    if back or (back is None and deadline is None and snapshot.stored.get("writtenValue", 0) <= plan.high):
-        return Timeliness(back=back)
-    timeout = duration_seconds((snapshot.spec.handback or CapacityHandback()).timeout)
-    deadline = deadline or snapshot.now.replace(microsecond=0) + timedelta(seconds=timeout)
+        return _with_close(snapshot, plan, _start(snapshot, plan, stopped=stopped))
+    deadline = strict_instant(snapshot.stored.get("handbackDeadline"))
+    back = _is_back(snapshot, plan)
+    if deadline is None:
+        if plan.undecided and not snapshot.node_machine:
+            lent = _lent_size(snapshot)
+            return Timeliness(ready=_has_ready(snapshot, lent) if lent else False, lent=bool(lent))
+        if back is False and _was_back(snapshot, plan):
+            # Extra replicas after the hand-back, such as the surge of a rolling update, do not make it late again.
+            return Timeliness(back=True)
+        if back is None and snapshot.stored.get("writtenValue", 0) <= plan.high:
+            return Timeliness()
+        deadline = _new_deadline(snapshot)
+    if back:
+        return _returned(snapshot, plan, deadline)
+    if snapshot.now < deadline:
+        return Timeliness(back=back, deadline=deadline)
     reason = late.HELD_PAST_CLOSE if stopped else late.HANDBACK_OVERDUE
-    return Timeliness(back=back, deadline=deadline, late=reason if snapshot.now >= deadline else "")
+    return Timeliness(back=back, deadline=deadline, late=reason, missed=deadline)
+
+
+def _stored_close(snapshot: Snapshot) -> datetime | None:
+    return strict_instant(snapshot.stored.get("announcedClose"))
+
+
+def _new_deadline(snapshot: Snapshot) -> datetime:
+    """Return the deadline of a hand-back that begins now. After an outage it counts from the close that has passed."""
+    now = snapshot.now.replace(microsecond=0)
+    timeout = duration_seconds((snapshot.spec.handback or CapacityHandback()).timeout)
+    return min(_stored_close(snapshot) or now, now) + timedelta(seconds=timeout)
+
+
+def _returned(snapshot: Snapshot, plan: Plan, deadline: datetime) -> Timeliness:
+    """Judge a target that is back."""
+    if snapshot.now - deadline <= _LAST_LOOK:
+        return Timeliness(back=True)
+    if plan.changes:
+        # Only the write of this run takes it back.
+        return Timeliness(back=True, missed=deadline)
+    return Timeliness(back=True, unwatched=True)
+
+
+def _with_close(snapshot: Snapshot, plan: Plan, times: Timeliness) -> Timeliness:
+    """Add the close of a capacity that is wanted, and the deadline of an earlier close that it has stayed past."""
+    resolution = snapshot.resolution
+    stored = _stored_close(snapshot)
+    if stored is None and plan.obstacle is not None:
+        # Nothing has been lent yet.
+        return times
+    close = announced_close(resolution, snapshot.now)
+    if close is None:
+        withdrawn = isinstance(resolution, Resolved) and resolution.until is None
+        return times if withdrawn else replace(times, close=stored)
+    # An outage from before one close until the next opening leaves the target at its active capacity all day.
+    deadline = _new_deadline(snapshot)
+    stayed = snapshot.now - deadline > _LAST_LOOK and plan.obstacle is None and not plan.changes
+    return replace(times, close=close, missed=deadline if stayed else None)
 
 
 def _start(snapshot: Snapshot, plan: Plan, *, stopped: bool) -> Timeliness:
@@ -81,7 +135,8 @@ def _start(snapshot: Snapshot, plan: Plan, *, stopped: bool) -> Timeliness:
 
 def _lent_size(snapshot: Snapshot) -> int:
     """Return the least active capacity while the record has a period that is still wanted; else 0."""
-    history, capacity = read_history(snapshot.stored.get("history")), snapshot.spec.capacity
+    history = read_history(snapshot.stored.get("history"))
+    capacity = snapshot.spec.capacity
     if history is None or history.current is None or history.current.unwanted is not None:
         return 0
     return max(1, capacity.active_range.min if capacity.active_range else capacity.active_value or 0)

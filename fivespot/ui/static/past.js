@@ -3,6 +3,12 @@
 import { hasVerdict, isActive, LABELS } from "./model.js";
 
 const span = (start, end, state, label = LABELS[state], look = state) => ({ start, end, state, label, look });
+/** By state, the label and look for each letter of a period's marks. When a stay was interrupted is not recorded. */
+const MARKS = {
+  starting: { m: ["Never came up", "late"] },
+  up: { i: ["Lent, but interrupted"] },
+  draining: { u: ["Not seen back"] },
+};
 const derived = new WeakMap();
 
 /** The states of a machine or schedule up to now, oldest first. */
@@ -40,21 +46,22 @@ function untilNow(earlier, start, state) {
 function machinePast({ past, state, entered }, now) {
   const found = [];
   let down = past?.since;
-  past?.periods.forEach(([wanted, ready, unwanted, gone, lateStart, lateHandback], index) => {
+  past?.periods.forEach(([wanted, ready, unwanted, gone, lateStart, lateHandback, marks = ""], index) => {
+    const marked = (state) => [...marks].map((letter) => MARKS[state][letter]).find(Boolean);
     const closed = unwanted ?? Infinity;
     const up = Math.min(ready ?? Infinity, closed);
     const end = gone ?? past.periods[index + 1]?.[0] ?? Infinity;
     found.push(
       span(down, wanted, "down"),
-      span(wanted, up, "starting", ...(lateStart ? ["Late start", "late"] : [])),
-      span(up, closed, "up"),
-      span(closed, end, "draining", ...(lateHandback ? ["Late hand-back", "late"] : ["Grace and drain"])),
+      span(wanted, up, "starting", ...(lateStart ? ["Late start", "late"] : (marked("starting") ?? []))),
+      span(up, closed, "up", ...(marked("up") ?? [])),
+      span(closed, end, "draining", ...(lateHandback ? ["Late hand-back", "late"] : (marked("draining") ?? ["Grace and drain"]))),
     );
     down = end;
   });
   if (past) found.push(span(down, Infinity, "down"));
   const lasting = found.filter(({ start, end }) => end > start);
-  // A history has no errors, no lost nodes and no end of grace; the rest of the status dates the present one.
+  // A history has no errors, no times of lost nodes and no end of grace; the rest of the status dates the present one.
   return lasting.at(-1)?.state === state ? lasting : untilNow(lasting, entered ?? now, state);
 }
 

@@ -7,7 +7,9 @@ from typing import Final
 
 import msgspec
 
-from fivespot.contract.history import read_history
+from fivespot.contract.history import History, Period, read_history
+from fivespot.contract.history_detail import read_detail
+from fivespot.contract.history_outcomes import Lent
 
 NO_PAST: Final = msgspec.Raw(b"null")
 
@@ -15,20 +17,36 @@ NO_PAST: Final = msgspec.Raw(b"null")
 def past(stored: object) -> msgspec.Raw:
     """Return ``{since, periods}`` as JSON, which takes a fraction of the memory of its values.
 
-    Each period is ``[wanted, ready, unwanted, gone, late start, late hand-back]``, as ``past.js`` reads it.
+    Each period is ``[wanted, ready, unwanted, gone, late start, late hand-back]``, as ``past.js`` reads it. The
+    letters of its marks follow if it has any.
     """
     history = read_history(stored)
     if history is None:
         return NO_PAST
     periods = [*history.past(), *filter(None, [history.current])]
-    activations = sum(month.activations for month in history.totals(history.updated).values())
+    activations = sum(history.counted(line[:7]).activations for line in history.months.splitlines())
     # The totals reach further back than the periods that are kept.
     since = periods[0].wanted if 0 < len(periods) < activations else history.since
-    rows = [
-        [*map(_seconds, (each.wanted, each.ready, each.unwanted, each.gone)), +each.late_start, +each.late_handback]
-        for each in periods
-    ]
+    judged = {lent.key: lent for lent in _judged_periods(history)}
+    rows = [_row(period, judged.get((period.wanted, period.ready))) for period in periods]
     return msgspec.Raw(msgspec.json.encode({"since": _seconds(since), "periods": rows}))
+
+
+def _judged_periods(history: History) -> list[Lent]:
+    """Return the periods that may have marks."""
+    detail = read_detail(history.detail)
+    periods = detail.kept() if detail is not None and detail.period_marks else []
+    if history.current is not None:
+        periods.append(history.current.judged(history.updated))
+    return periods
+
+
+def _row(period: Period, judged: Lent | None) -> list[object]:
+    instants = (period.wanted, period.ready, period.unwanted, period.gone)
+    row: list[object] = [*map(_seconds, instants), int(period.late_start), int(period.late_handback)]
+    if judged is not None and (marks := judged.marks()):
+        row.append("".join(mark.letter for mark in marks))
+    return row
 
 
 def _seconds(instant: datetime | None) -> int | None:

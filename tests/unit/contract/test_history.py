@@ -10,7 +10,10 @@ from functools import reduce
 
 import pytest
 
-from fivespot.contract.history import MONTHS, PERIODS, Facts, Period, Totals, added, advance, read_history
+from fivespot.contract.history import MONTHS, PERIODS, Period, read_history
+from fivespot.contract.history_detail import read_detail
+from fivespot.contract.history_outcomes import Return, Start, Stay, Totals
+from fivespot.contract.history_update import Facts, added, advance
 
 START = datetime(2027, 1, 31, 22, tzinfo=UTC)
 STATES = {
@@ -54,7 +57,11 @@ def test_a_night_is_one_period_whose_hours_are_divided_between_the_months() -> N
         "updated": "2027-02-01T07:09:00Z",
         "periods": "2027-01-31T22:00:00Z 240 32400 32940\n",
         "months": "2027-01 6960 1 0 0 0 240 0\n2027-02 25500 0 0 1 0 0 60\n",
-        "detail": {"since": "2027-01-31T21:00:00Z", "periods": f"{START.timestamp():.0f} 240 32700 32940\n"},
+        "detail": {
+            "since": "2027-01-31T21:00:00Z",
+            "periods": f"{START.timestamp():.0f} 240 32700 32940\n",
+            "monthMarks": "2027-01 s0\n2027-02 t0\n",
+        },
     }
     assert read_history(stored).past() == [Period(at(0), at(4), at(540), at(549))]
 
@@ -179,18 +186,19 @@ def test_a_damaged_history_begins_again(stored) -> None:
 
 
 @pytest.mark.contract("B14.2")
-def test_the_fullest_history_is_within_4_kb_and_says_since_when_it_counts() -> None:
+def test_the_fullest_history_is_within_its_size_and_says_since_when_it_counts() -> None:
     months = "".join(f"2026-{month:02} 9999999{' 999999' * 4} 9999999 9999999\n" for month in range(1, 13))
     stored = {"since": "2020-01-01T00:00:00Z", "updated": "2026-12-31T00:00:00Z", "months": months}
     for step in range(0, 40 * 10**6, 10**6):
         stored = lived(
             facts(step, "starting", late="NotReadyInTime"),
             facts(step + 500_000, "up"),
+            facts(step + 550_000, "starting", late="NodeLost"),
             facts(step + 600_000, "leaving", ready=True, late="HandbackOverdue"),
             stored=stored,
         )
-        assert len(json.dumps(stored | {"detail": None})) <= 2100
-        assert len(json.dumps(stored)) <= 4000
+        assert len(json.dumps(stored | {"detail": None})) <= 2200
+        assert len(json.dumps(stored)) <= 6000
         stored = lived(facts(step + 700_000, "down"), stored=stored)
     kept = list(totals(stored))
     assert (len(kept), stored["since"]) == (MONTHS, f"{kept[0]}-01T00:00:00Z")
@@ -248,7 +256,12 @@ def test_a_hand_back_is_late_from_when_it_was_due_until_it_ends(steps, minutes) 
 def test_a_damaged_detail_costs_no_totals(detail) -> None:
     night = facts(1440, "up"), facts(1500, "grace"), facts(1509, "down", deadline=at(1506))
     before = lived(*NIGHT, facts(549, "down"))
-    assert totals(lived(*night, stored=before | {"detail": detail})) == totals(lived(*night, stored=before))
+    damaged = totals(lived(*night, stored=before | {"detail": detail}))
+    # The second longest times were in the detail, so advice falls back on the longest.
+    assert damaged == {
+        name: month._replace(enough_for_start=month.longest_start, enough_for_teardown=month.longest_teardown)
+        for name, month in totals(lived(*night, stored=before)).items()
+    }
 
 
 @pytest.mark.contract("B14.6")
@@ -290,3 +303,90 @@ def test_the_longest_start_leaves_out_holds_and_late_starts(late, requested, min
 def test_a_teardown_is_measured_only_if_all_of_it_was_watched(watched, seconds) -> None:
     stored = lived(*NIGHT, facts(549, "leaving"), facts(550, "down", watched_for=watched))
     assert totals(stored)["2027-02"].longest_teardown == seconds
+
+
+WAITING = facts(0, "down", wanted=True)
+LOST = facts(25, "starting", late="NodeLost")
+
+
+@pytest.mark.contract("B14.9")
+@pytest.mark.parametrize(
+    ("steps", "outcomes"),
+    [
+        pytest.param(NIGHT, (Start.ON_TIME, Stay.WHOLE, Return.ON_TIME), id="ordinary"),
+        pytest.param([WAITING], (Start.MISSED, Stay.NONE, Return.NONE), id="never had its turn"),
+        pytest.param([NIGHT[0], facts(9, "leaving")], (Start.MISSED, Stay.NONE, Return.ON_TIME), id="too short"),
+        pytest.param([WAITING, facts(90, "up")], (Start.ON_TIME, Stay.WHOLE, Return.ON_TIME), id="had its turn"),
+        pytest.param([facts(0, "leaving")], (Start.NONE, Stay.NONE, Return.ON_TIME), id="never wanted"),
+        pytest.param(
+            [*NIGHT[:2], LOST, facts(40, "up"), facts(50, "starting", late="NodeLost"), *NIGHT[3:]],
+            (Start.ON_TIME, Stay.INTERRUPTED, Return.ON_TIME),
+            id="lost twice",
+        ),
+        pytest.param(
+            [*NIGHT, facts(600, "leaving", wanted=True, late="NotReadyInTime")],
+            (Start.ON_TIME, Stay.WHOLE, Return.UNSEEN),
+            id="still leaving in the next window",
+        ),
+        pytest.param(
+            [*NIGHT[:2], LOST, *NIGHT[3:], facts(600, "down", unwatched=True), facts(610, "down", returned=True)],
+            (Start.ON_TIME, Stay.INTERRUPTED, Return.LATE),
+            id="late after all",
+        ),
+    ],
+)
+def test_a_period_has_three_outcomes_and_each_is_counted_once(steps, outcomes) -> None:
+    stored = lived(*steps, facts(700, "down"))
+    period = read_detail(stored["detail"]).kept()[0]
+    assert (period.start, period.stay, period.handback) == outcomes
+    counted = reduce(Totals.plus, totals(stored).values())
+    assert counted.missed_starts == (Start.MISSED in outcomes)
+    assert counted.interrupted_stays == (Stay.INTERRUPTED in outcomes)
+    assert counted.unseen_handbacks == (Return.UNSEEN in outcomes)
+
+
+@pytest.mark.contract("B14.9")
+def test_the_running_period_counts_as_it_stands() -> None:
+    assert totals(lived(WAITING)) == {"2027-01": Totals(activations=1, pending_starts=1)}
+    assert totals(lived(*NIGHT[:2], LOST))["2027-01"].interrupted_stays == 1
+
+
+def nights_that_take(*minutes, stored=None):
+    """Return February's totals after nights whose start and teardown both take so long."""
+    for day, took in enumerate(minutes, start=3):
+        evening = day * 1440
+        start = facts(evening, "starting"), facts(evening + took, "up")
+        stored = lived(*start, facts(evening + 600, "leaving"), facts(evening + 600 + took, "down"), stored=stored)
+    return totals(stored)["2027-02"]
+
+
+@pytest.mark.contract("B14.5")
+@pytest.mark.parametrize(
+    ("minutes", "enough"), [((300,), 0), ((300, 2, 3), 3), ((2, 300, 3), 3), ((3, 2, 300), 3), ((2, 9, 1, 11), 9)]
+)
+def test_advice_follows_two_slow_nights_and_not_one(minutes, enough) -> None:
+    month = nights_that_take(*minutes)
+    assert month.enough_for_start == month.enough_for_teardown == enough * 60
+
+
+@pytest.mark.contract("B14.5")
+def test_stalled_removals_never_set_the_advice_although_their_ends_are_ordinary() -> None:
+    stored = lived(*NIGHT, facts(549, "down"))
+    for day in (1440, 2880):
+        stall = facts(day + 60, "leaving"), facts(day + 99, "leaving", stalled=True), facts(day + 400, "leaving")
+        stored = lived(facts(day, "up"), *stall, facts(day + 401, "down"), stored=stored)
+        assert totals(stored)["2027-02"].enough_for_teardown == 60
+
+
+@pytest.mark.contract("B14.9")
+def test_what_an_earlier_release_counted_stands_and_is_carried_on() -> None:
+    stored = {
+        "since": "2027-02-01T00:00:00Z",
+        "updated": "2027-02-03T07:00:00Z",
+        "periods": "2027-02-02T19:00:00Z - 43200 43200\n",
+        "months": "2027-02 40000 2 0 1 0 200 9000\n",
+    }
+    before = nights_that_take(stored=stored)
+    assert (before.missed_starts, before.enough_for_teardown) == (0, 9000)
+    after = nights_that_take(2, stored=stored)
+    assert (after.activations, after.missed_starts, after.enough_for_teardown) == (3, 0, 120)

@@ -2,9 +2,11 @@
 
 from datetime import UTC, datetime, timedelta
 
+import msgspec
 import pytest
 
-from fivespot.contract.history_detail import Lent, read_detail, with_period
+from fivespot.contract.history_detail import Detail, read_detail
+from fivespot.contract.history_outcomes import Lent, Return, Start, Stay, Totals
 
 pytestmark = pytest.mark.contract("B14.6")
 
@@ -14,31 +16,32 @@ def at(hours):
 
 
 def overdue(hour, seconds):
-    return Lent(at(hour), back=at(hour + 1), late_handback=True, late_seconds=seconds)
+    return Lent(at(hour), back=at(hour + 1), handback=Return.LATE, late_seconds=seconds)
 
 
 def recorded(*periods):
-    stored = None
+    detail = Detail(at(-100))
     for each in periods:
-        stored = with_period(stored, each, each.end, at(-100))
-    return read_detail(stored)
+        detail.add_period(each, each.end)
+    return read_detail(msgspec.to_builtins(detail))
 
 
 @pytest.mark.parametrize(
     ("lent", "kept"),
     [
         (Lent(at(-20), back=at(-14.5)), False),
-        (Lent(at(-20), back=at(-14)), True),
-        (Lent(at(11.5), at(12), at(13), at(14)), True),
+        (Lent(at(-20), back=at(-14), handback=Return.ON_TIME), True),
+        (Lent(at(11.5), at(12), at(13), at(14), Start.ON_TIME, Stay.WHOLE, Return.ON_TIME), True),
         (Lent(at(12)), False),
-        (Lent(at(99), at(99), at(99 + 366 * 24)), True),
-        (Lent(at(99), late_start=True), True),
+        (Lent(at(99), at(99), at(99 + 366 * 24), None, Start.ON_TIME, Stay.WHOLE), True),
+        (Lent(at(99), start=Start.LATE), True),
+        (Lent(at(99), back=at(100), start=Start.MISSED, handback=Return.UNSEEN), True),
         (overdue(99, None), True),
         (overdue(99, 0), True),
         (overdue(99, 75), True),
     ],
 )
-def test_a_period_is_kept_once_if_it_was_late_or_a_month_turned_in_some_zone(lent, kept):
+def test_a_period_is_kept_once_if_it_had_a_fault_or_a_month_turned_in_some_zone(lent, kept):
     assert recorded(lent, lent).kept() == [lent] * kept
 
 
@@ -55,3 +58,11 @@ def test_the_record_is_complete_since_the_end_of_the_last_period_that_it_dropped
     assert 13 < kept < count
     assert (detail.kept(), detail.since) == (periods[-kept:], periods[-kept - 1].wanted + timedelta(minutes=61))
     assert (len(detail.lateness()), max(detail.lateness())) == (months, f"{periods[-1].back:%Y-%m}")
+
+
+def test_marks_stay_counted_when_their_periods_no_longer_fit():
+    detail = recorded(*(Lent(at(hour), start=Start.MISSED) for hour in range(200)))
+    totals = {"2027-03": Totals()}
+    detail.complete(totals)
+    assert totals["2027-03"].missed_starts == 200
+    assert {each.start for each in detail.kept()} == {Start.MISSED}

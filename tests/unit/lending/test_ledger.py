@@ -49,3 +49,11 @@ def test_a_full_ledger_takes_no_new_entry_and_still_renews_its_own():
     full = Ledger().entered({str(number): ACCOUNTS["a"] for number in range(401)})
     assert len(full.leaving) == 400
     assert full.entered({"new": ACCOUNTS["b"], "0": ACCOUNTS["c"]}).leaving == {**full.leaving, "0": ACCOUNTS["c"]}
+
+
+def test_outcomes_and_advice_add_up_with_the_shorter_lines_of_an_earlier_release():
+    since = datetime(2026, 3, 1, tzinfo=UTC)
+    earlier = Account(since, "2026-03 60 1 0 1 0 30 70 0 0 0\n")
+    present = Account(since, "2026-03 60 5 0 3 0 30 9000 0 0 0 30 40 0 2 1 0\n")
+    totals = stored(Ledger(earlier, {"a": present}).settled(gone="a", staying=())).total.totals()["2026-03"]
+    assert (totals.enough_for_teardown, totals.missed_starts, totals.interrupted_stays) == (70, 2, 1)

@@ -39,6 +39,18 @@ def test_the_past_is_known_as_far_as_periods_are_kept(activations: int, since: i
     assert past == {"since": since, "periods": [[3600, None, 3660, 3690, 0, 1], [7200, None, None, None, 0, 0]]}
 
 
+def test_the_past_has_the_marks_of_its_periods() -> None:
+    history = {
+        "since": "1970-01-01T00:00:00Z",
+        "updated": "1970-01-01T03:00:00Z",
+        "current": {"wanted": "1970-01-01T02:00:00Z", "ready": "1970-01-01T02:01:00Z", "interrupted": True},
+        "periods": "1970-01-01T01:00:00Z - 60 60\n",
+        "detail": {"since": "1970-01-01T00:00:00Z", "periods": "3600 - - -\n", "periodMarks": "3600 - m\n"},
+    }
+    past = json.loads(bytes(lending_row(stored(status={"history": history})).past))
+    assert [period[6:] for period in past["periods"]] == [["m"], ["i"]]
+
+
 def test_an_emergency_is_drawn_as_a_drain_and_a_reclaim() -> None:
     annotations = {"5spot.finos.org/emergency-reclaim": '{"until": "NextOpening", "reason": "java"}'}
     metadata = {"namespace": "a", "name": "m", "uid": "m", "resourceVersion": "1", "annotations": annotations}

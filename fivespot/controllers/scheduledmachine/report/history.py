@@ -6,9 +6,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from fivespot.api import Reason
-from fivespot.contract.history import Facts, added, advance
+from fivespot.contract.history_update import Facts, added, advance
 from fivespot.contract.late import late_reason
-from fivespot.lending.status import read_instant
 from fivespot.runtime import Metrics
 
 from ..decide.late import Timeliness
@@ -22,7 +21,8 @@ _DRAINING: Final = ("WaitingForPreDrainHook", "DrainingNode", "WaitingForVolumeD
 
 def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
     """Add the history to a status. It changes only together with something else, so it never causes a write."""
-    stored, machine = snapshot.stored, plan.machine
+    stored = snapshot.stored
+    machine = plan.machine
     if "history" in stored.raw:
         status["history"] = stored.raw["history"]
     if status == stored.raw:
@@ -36,7 +36,7 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         exists=exists,
         late=late_reason(status),
         ready_changed=machine.ready_since if machine is not None else None,
-        deadline=read_instant(stored.raw["handbackDeadline"]) if "handbackDeadline" in stored.raw else None,
+        deadline=stored.handback_deadline,
         renewed=machine is not None and machine.head.uid != stored.machine_uid,
         # Leftovers, and a Machine that only status names, do not take back a hand-back that has begun.
         leaving=exists and (machine is None or machine.deleting or DeleteMachine in map(type, plan.steps)),
@@ -44,7 +44,8 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         missed=times.missed is not None,
         returned=times.returned,
         requested=stored.start_requested,
-        watched_for=0.0 if stored.problem_reason == Reason.DELETION_STALLED else snapshot.leading_for,
+        watched_for=snapshot.leading_for,
+        stalled=stored.problem_reason == Reason.DELETION_STALLED,
     )
     status["history"] = advance(stored.history, facts)
     return status
@@ -77,7 +78,8 @@ class HistoryCounters:
             self._exported.add(namespace)
             for family in self._families:
                 family.child(namespace)
-        before, record.counted = record.counted, None
+        before = record.counted
+        record.counted = None
         if before is None:
             before = snapshot.stored.raw.get("history")
             if before is None and snapshot.machine is not None:

@@ -12,7 +12,8 @@ from fivespot.cli.report.nights import Night, Outcome, dates, nights
 from fivespot.cli.report.png import draw
 from fivespot.cli.report.records import Record
 from fivespot.cli.report.rows import build_report
-from fivespot.contract.history import Facts, advance, read_history
+from fivespot.contract.history import read_history
+from fivespot.contract.history_update import Facts, advance
 from fivespot.lending.kinds import MACHINES
 from fivespot.schedule import load_zone
 
@@ -133,3 +134,15 @@ def test_a_picture_of_more_hosts_than_fit_has_the_worst() -> None:
         return draw(build_report(records, "2027-04", "machine", NOW))
 
     assert picture(1) != picture(11)
+
+
+@pytest.mark.contract("B14.7", "B14.9")
+@pytest.mark.parametrize(("zone", "night"), [("UTC", date(2027, 4, 30)), ("Asia/Tokyo", date(2027, 5, 1))])
+def test_a_missed_start_belongs_to_the_night_and_month_of_the_zone(zone, night) -> None:
+    opening = datetime(2027, 4, 30, 18, tzinfo=UTC)
+    stored = advance(nightly(10), Facts(now=opening, wanted=True, ready=False, exists=False))
+    stored = advance(stored, Facts(now=opening + 720 * MINUTE, wanted=False, ready=False, exists=False))
+    for month in (4, 5):
+        found = report(stored, f"2027-0{month}", zone)
+        assert found.total.totals.missed_starts == (month == night.month)
+        assert (nights(found, found.total).get(night) == Night(Outcome.NEVER_UP)) == (month == night.month)

@@ -57,6 +57,9 @@ def test_a_month_is_added_up_with_the_margins_that_would_have_been_enough() -> N
         "worstMinutesLate": 0,
         "lateWithoutMinutes": 1,
         "partlyUtc": False,
+        "missedStarts": 0,
+        "interruptedStays": 0,
+        "unseenHandbacks": 0,
     }
     assert (days["withoutRecord"], days["since"], days["onTime"]) == (1, None, None)
 
@@ -156,3 +159,16 @@ def test_the_table_has_the_months_of_the_schedule_and_data_those_of_utc_unless_a
     assert rig.json("report far")["timezone"] == "UTC"
     [row] = csv.DictReader(rig.run("report far -o csv --timezone Asia/Tokyo").stdout.splitlines())
     assert row["timezone"] == "Asia/Tokyo"
+
+
+@pytest.mark.contract("B14.9")
+def test_only_what_was_seen_in_time_is_on_time() -> None:
+    detail = {"since": "2026-12-05T00:00:00Z", "monthMarks": "2027-01 m2 i3 u4 s100 t30\n"}
+    waiting = {"wanted": "2027-01-31T22:00:00Z"}
+    host = record("host", "2027-01 9000 11 1 8 2 900 9000\n", detail=detail, current=waiting)
+    report = build_report([host], "2027-01", "machine", NOW)
+    total = as_json(report)["total"]
+    assert (total["upOnTime"], total["backOnTime"], total["onTime"]) == (0.7, 0.25, 0.75)
+    row = as_text(report, all_namespaces=False).splitlines()[3]
+    assert " ".join(row.split()) == "host 2.5 11 1 2 70 % 3 2 ? 4 25 % 2m 1m 2027-01-01"
+    assert as_csv(report).splitlines()[1].split(",")[20:] == ["UTC", "2", "3", "4"]

@@ -4,6 +4,7 @@ from datetime import timedelta
 
 import pytest
 
+from fivespot.contract import Resolved
 from fivespot.contract.history import read_history
 from fivespot.contract.replica_time import read_replica_time
 from fivespot.controllers.scheduledcapacity.decide import decide
@@ -137,3 +138,43 @@ def test_only_an_activation_by_the_oldest_capacity_opens_a_period():
 def test_an_opening_during_the_handback_continues_the_period_unless_the_target_is_gone(target, periods):
     leaving = run(DOWN, at(8), stored=run(UP, at(8)), after=60)
     assert totals(run(UP, target, stored=leaving, after=90)).activations == periods
+
+
+def open_until(minute):
+    return Resolved(True, until=NOW + timedelta(minutes=minute))
+
+
+def totals_after(*readings):
+    """Lend a pool until minute 60, with ten minutes to go back. Then run at each (minute, schedule, target)."""
+    status = run(open_until(60), at(8))
+    for minute, schedule, target in readings:
+        for _repeated in range(2):
+            status = run(schedule, target, stored=status, after=minute * 60)
+    return totals(status)
+
+
+@pytest.mark.contract("E13")
+@pytest.mark.parametrize(
+    ("readings", "minutes_late", "unseen"),
+    [
+        pytest.param([(60, DOWN, at(8)), (70, DOWN, at(2))], 0, 0, id="back at the deadline"),
+        pytest.param([(200, DOWN, at(8)), (203, DOWN, at(2))], 133, 0, id="outage over the close"),
+        pytest.param([(200, DOWN, at(8, in_use=0))], 130, 0, id="back with the late write"),
+        pytest.param([(900, open_until(1500), at(8))], 830, 0, id="outage until the next window"),
+        pytest.param([(30, MISSING, at(8)), (90, DOWN, at(8)), (91, DOWN, at(2))], 21, 0, id="failed schedule"),
+        pytest.param([(60, DOWN, at(8)), (200, DOWN, at(2))], 0, 1, id="outage over the deadline"),
+        pytest.param([(30, open_until(200), at(8)), (200, DOWN, at(8, in_use=0))], 0, 0, id="close moved"),
+        pytest.param([(30, UP, at(8)), (200, DOWN, at(8, in_use=0))], 0, 0, id="close withdrawn"),
+    ],
+)
+def test_a_hand_back_is_judged_by_the_announced_close(readings, minutes_late, unseen):
+    month = totals_after(*readings)
+    assert (month.handbacks, month.late_handbacks) == (1, bool(minutes_late))
+    assert (month.late_seconds, month.unseen_handbacks) == (minutes_late * 60, unseen)
+
+
+@pytest.mark.contract("E13")
+@pytest.mark.parametrize(("until", "interrupted"), [(8, 0), (40, 1)])
+def test_replicas_that_are_lost_for_the_ready_timeout_interrupt_the_stay(until, interrupted):
+    month = totals_after((5, UP, at(8, ready=3)), (until, UP, at(8, ready=3)), (until + 1, UP, at(8)))
+    assert (month.late_starts, month.interrupted_stays) == (0, interrupted)

@@ -7,7 +7,8 @@ import re
 
 import pytest
 
-from fivespot.contract.history import Totals, read_history
+from fivespot.contract.history import read_history
+from fivespot.contract.history_outcomes import Totals
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.late import Timeliness
 from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine

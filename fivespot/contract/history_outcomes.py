@@ -1,0 +1,168 @@
+"""How a period went, and what that adds to the totals of a month (contract B14). Pure.
+
+A period is one window in which a machine or capacity was wanted. It has three outcomes: for its start, its stay and its
+return. Take a server that is wanted at 19:00, is ready at 19:04, loses its node at 19:15, and whose objects are gone at
+06:58, two minutes before the deadline. Its start is on time, its stay is interrupted, and its return is on time.
+
+A further outcome needs a member of its enum, a row in :data:`MARKS`, a field at the end of :class:`Totals`, and its
+evidence in ``history.Period``. It is then stored, counted in any time zone, and kept for the former hosts of a set.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+from enum import Enum, auto
+from operator import add, call
+from typing import Final, NamedTuple, TypeAlias
+
+
+class Start(Enum):
+    """Whether it came up."""
+
+    NONE = auto()
+    """There is nothing to judge, or the release that recorded the period did not judge it."""
+    PENDING = auto()
+    """It is still wanted, and neither ready nor late yet."""
+    ON_TIME = auto()
+    """It was seen ready before it was late."""
+    LATE = auto()
+    """It was not ready within ``readyTimeout``."""
+    MISSED = auto()
+    """The window ended before it was ready or late: it waited for its turn, was held, or had too little time."""
+
+
+class Stay(Enum):
+    """Whether it stayed up."""
+
+    NONE = auto()
+    """It has not been ready."""
+    WHOLE = auto()
+    INTERRUPTED = auto()
+    """It was ready, and then lost its node or its replicas while it was wanted."""
+
+
+class Return(Enum):
+    """Whether it went back."""
+
+    NONE = auto()
+    """Nothing was there to hand back, or the period goes on."""
+    ON_TIME = auto()
+    """It was seen gone before it was late."""
+    LATE = auto()
+    UNSEEN = auto()
+    """It was not seen late, but neither was it seen gone in time."""
+
+
+Outcome: TypeAlias = Start | Stay | Return
+
+
+class Mark(NamedTuple):
+    """How an outcome is stored.
+
+    :param total: the field of :class:`Totals` that counts it.
+    """
+
+    letter: str
+    total: str
+
+
+MARKS: Final[Mapping[Outcome, Mark]] = {
+    Start.MISSED: Mark("m", "missed_starts"),
+    Stay.INTERRUPTED: Mark("i", "interrupted_stays"),
+    Return.UNSEEN: Mark("u", "unseen_handbacks"),
+}
+"""The final outcomes that a period's own line cannot tell. It has the times, and whether they were late."""
+
+
+class Totals(NamedTuple):
+    """The totals of a month. Times are in seconds. A set stores them by position, so new fields go last.
+
+    :param handbacks: those that have an outcome.
+    :param longest_start: from wanted to ready, without holds and late starts.
+    :param longest_teardown: from the end of the drain to gone, without stalled ones and those that no manager saw.
+    :param measured_late: the late hand-backs that ``longest_late`` and ``late_seconds`` include.
+    :param enough_for_start: the second longest start of a machine in a month, which one bad night cannot raise above
+        the other nights; ``enough_for_teardown`` likewise. Releases up to 0.4.0 kept only the longest, so that stands
+        for their months.
+    """
+
+    ready_seconds: int = 0
+    activations: int = 0
+    late_starts: int = 0
+    handbacks: int = 0
+    late_handbacks: int = 0
+    longest_start: int = 0
+    longest_teardown: int = 0
+    longest_late: int = 0
+    late_seconds: int = 0
+    measured_late: int = 0
+    enough_for_start: int = 0
+    enough_for_teardown: int = 0
+    pending_starts: int = 0
+    missed_starts: int = 0
+    interrupted_stays: int = 0
+    unseen_handbacks: int = 0
+
+    @classmethod
+    def read(cls, line: str) -> Totals:
+        """Read a stored line of any release: a month, and as many numbers as that release had."""
+        numbers = [int(word) for word in line.split()[1:]]
+        totals = cls(*numbers[: len(cls._fields)])
+        if len(numbers) > cls._fields.index("enough_for_start"):
+            return totals
+        return totals._replace(enough_for_start=totals.longest_start, enough_for_teardown=totals.longest_teardown)
+
+    def plus(self, other: Totals) -> Totals:
+        """Return the totals of both."""
+        return Totals._make(map(call, _COMBINE, self, other))
+
+    def marked(self, part: type[Outcome]) -> int:
+        """Return how many starts, stays or returns had one of the outcomes in :data:`MARKS`."""
+        return sum(getattr(self, mark.total) for outcome, mark in MARKS.items() if isinstance(outcome, part))
+
+
+_COMBINE: Final = tuple(max if field.startswith(("longest_", "enough_")) else add for field in Totals._fields)
+
+
+class Lent(NamedTuple):
+    """A period with its outcomes.
+
+    :param ready_until: when it last ceased to be ready.
+    :param back: when its hand-back ended; of a late one, when it was due.
+    :param late_seconds: by how much the hand-back was late; None if it was not, or that is not known.
+    """
+
+    wanted: datetime
+    ready: datetime | None = None
+    ready_until: datetime | None = None
+    back: datetime | None = None
+    start: Start = Start.NONE
+    stay: Stay = Stay.NONE
+    handback: Return = Return.NONE
+    late_seconds: int | None = None
+
+    @property
+    def key(self) -> tuple[datetime, datetime | None]:
+        """What tells it from the other periods of a history."""
+        return self.wanted, self.ready
+
+    @property
+    def end(self) -> datetime:
+        """The last instant that is known of it."""
+        back = self.back and self.back + timedelta(seconds=self.late_seconds or 0)
+        return max(self.wanted, self.ready_until or self.wanted, back or self.wanted)
+
+    def marks(self) -> dict[Mark, datetime]:
+        """Return the marks of its outcomes, each with the instant in whose month it counts."""
+        dated = ((self.start, self.wanted), (self.stay, self.wanted), (self.handback, self.back or self.wanted))
+        return {MARKS[outcome]: instant for outcome, instant in dated if outcome in MARKS}
+
+    def detail_totals(self) -> list[tuple[datetime, Totals]]:
+        """Return what it adds to the totals beyond ``history.months``, each part with the instant at which it does."""
+        parts = [(instant, Totals(**{mark.total: 1})) for mark, instant in self.marks().items()]
+        if self.start is Start.PENDING:
+            parts.append((self.wanted, Totals(pending_starts=1)))
+        if self.back is not None and (seconds := self.late_seconds) is not None:
+            parts.append((self.back, Totals(longest_late=seconds, late_seconds=seconds, measured_late=1)))
+        return parts

@@ -1,0 +1,278 @@
+"""Brings ``status.history`` up to date (contract B14). Pure.
+
+The next history follows from the stored one and what is true now. A change is counted by the same write that records
+it, so repeating a step on either history counts nothing twice.
+
+While a period lasts, ``history.current`` gathers evidence. Lateness is counted as soon as it is seen, because the
+counters in Prometheus follow it. Every other outcome is counted when the period ends.
+"""
+
+from __future__ import annotations
+
+import math
+from datetime import UTC, datetime, timedelta
+from typing import Any, Final
+
+import msgspec
+
+from .history import History, Period, read_history, seconds_by_month
+from .history_detail import START_SECONDS, TEARDOWN_SECONDS, Detail, month_of, read_detail, words_of_month
+from .history_outcomes import Return, Totals
+from .late import HANDBACK_OVERDUE, HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME
+
+_SECOND: Final = timedelta(seconds=1)
+_COUNTERS: Final = Totals._fields.index("longest_start")
+"""So many numbers of a month's line are sums."""
+_LATE_HANDBACK: Final = (HANDBACK_OVERDUE, HELD_PAST_CLOSE)
+_AHEAD: Final = timedelta(days=31)
+"""A history that is further ahead of the clock was written by a wrong one, and is not waited for."""
+
+
+class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
+    """What is true at an instant.
+
+    :param ready: None while it is not known.
+    :param late: the reason of condition ``Late`` while that is true.
+    :param ready_changed: when ``ready`` took its value, if that is known.
+    :param deadline: by when what existed had to be gone.
+    :param renewed: what exists is not what existed when the stored history was written.
+    :param leaving: what exists is being removed, and cannot be kept any more.
+    :param draining: its removal waits for workloads, which is no part of the teardown.
+    :param missed: what exists has outlasted a deadline that nobody saw pass.
+    :param returned: what was recorded as gone is in use again, so its hand-back was late after all.
+    :param requested: since when nothing has kept it down on purpose.
+    :param watched_for: seconds for which this manager has been leading. A longer teardown is no basis for advice.
+    :param stalled: its removal needs a person, or did when the stored history was written.
+    :param unwatched: if nothing exists any more, it is not known whether it went in time.
+    """
+
+    now: datetime
+    wanted: bool
+    ready: bool | None
+    exists: bool
+    late: str = ""
+    ready_changed: datetime | None = None
+    deadline: datetime | None = None
+    renewed: bool = False
+    leaving: bool = False
+    draining: bool = False
+    missed: bool = False
+    returned: bool = False
+    requested: datetime | None = None
+    watched_for: float = math.inf
+    stalled: bool = False
+    unwatched: bool = False
+
+
+def advance(stored: object, facts: Facts) -> dict[str, Any]:
+    """Return the next ``status.history``: equal to the stored one if nothing happened, new if that is unusable."""
+    now = _whole_second(facts.now)
+    history = read_history(stored)
+    if history is None or history.updated - now > _AHEAD:
+        history = History(now, now)
+        stored = None
+    now = max(now, history.updated)
+    _Update(history, facts, now).apply()
+    result: dict[str, Any] = msgspec.to_builtins(history)
+    if result != stored:
+        result["updated"] = msgspec.to_builtins(now)
+    return result
+
+
+def added(before: object, after: object) -> Totals:
+    """Return by how much the sums in ``months`` have grown between a history and one that :func:`advance` made."""
+    old = before.get("months") if isinstance(before, dict) else None
+    new = after.get("months") if isinstance(after, dict) else None
+    if old == new or not isinstance(new, str) or read_history(after) is None:
+        return Totals()
+    known = old if isinstance(old, str) and read_history(before) is not None else ""
+    growth = [0] * _COUNTERS
+    for line in new.splitlines(keepends=True):
+        if line not in known:
+            month, *numbers = line.split()
+            earlier = words_of_month(known, month) or ["0"] * _COUNTERS
+            for column in range(_COUNTERS):
+                growth[column] += max(int(numbers[column]) - int(earlier[column]), 0)
+    return Totals(*growth)
+
+
+class _Update:
+    """Applies the facts of one instant to a history, in place."""
+
+    def __init__(self, history: History, facts: Facts, now: datetime) -> None:
+        self._history = history
+        self._facts = facts
+        self._now = now
+        # A failed schedule can keep a machine wanted past its deadline. For the record, that window is over.
+        self._wanted = facts.wanted and facts.late not in _LATE_HANDBACK
+
+    def apply(self) -> None:
+        """End the current period if it is over, begin one if that is due, and note what is true of it."""
+        previous = self._history.current
+        if previous is not None:
+            if self._facts.missed:
+                previous.unwanted = previous.unwanted or self._now
+                self._note_late_handback(previous)
+            if self._is_gone(previous):
+                previous.gone = self._now
+            if previous.gone or self._is_overtaken(previous):
+                self._end(previous)
+        if self._facts.returned:
+            self._make_last_handback_late()
+        if self._history.current is None and (self._wanted or self._facts.exists):
+            self._begin(previous)
+        if (period := self._history.current) is not None:
+            self._note_readiness(period)
+            self._note_removal(period)
+            self._note_lateness(period)
+
+    def _begin(self, previous: Period | None) -> None:
+        inherits_removal = previous is not None and previous.gone is None
+        self._history.current = Period(self._now, inherits_removal=inherits_removal, leftover=not self._wanted)
+        if self._wanted:
+            self._history.count(Totals(activations=1), self._now)
+
+    def _note_readiness(self, period: Period) -> None:
+        facts = self._facts
+        # What is still leaving when a period begins belongs to the one before.
+        ready = facts.ready and not (facts.leaving and self._wanted and period.ready is None)
+        if ready is None or ready == (period.ready_since is not None):
+            return
+        # After an outage only the Machine knows when it changed. Its clock is believed between the last record and now.
+        changed = _whole_second(facts.ready_changed or self._now)
+        changed = min(max(changed, self._history.updated, period.wanted), self._now)
+        if not ready:
+            self._count_time_ready(period, changed)
+            return
+        period.ready_since = changed
+        if period.ready is None:
+            period.ready = changed
+            self._measure_start(period, changed)
+
+    def _note_removal(self, period: Period) -> None:
+        facts = self._facts
+        if facts.renewed or not facts.leaving:
+            period.inherits_removal = False
+        if not self._wanted:
+            period.unwanted = period.unwanted or self._now
+        elif not facts.leaving:
+            period.unwanted = None
+        removing = period.unwanted is not None and facts.leaving
+        period.teardown = (period.teardown or self._now) if removing and not facts.draining else None
+        # Once a stalled removal is repaired, its last steps look ordinary. So the stall is remembered to its end.
+        period.stalled = removing and (period.stalled or facts.stalled)
+
+    def _note_lateness(self, period: Period) -> None:
+        reason = self._facts.late
+        if reason in _LATE_HANDBACK:
+            self._note_late_handback(period)
+        elif period.unwanted is not None:
+            return
+        elif reason == NODE_LOST and period.ready is not None:
+            period.interrupted = True
+        elif reason == NOT_READY_IN_TIME and not period.late_start:
+            period.late_start = True
+            self._history.count(Totals(late_starts=1), self._now)
+
+    def _note_late_handback(self, period: Period) -> None:
+        """Count a hand-back as late, once: since its deadline, or without one since now."""
+        if period.late_handback:
+            return
+        due = _whole_second(min(self._facts.deadline or self._now, self._now))
+        period.late_handback = True
+        period.due = max(due, period.wanted)
+        self._history.count(Totals(handbacks=1, late_handbacks=1), self._now)
+
+    def _is_gone(self, period: Period) -> bool:
+        if period.unwanted is None:
+            return not self._wanted and not self._facts.exists
+        return self._facts.renewed or not self._facts.exists
+
+    def _is_overtaken(self, period: Period) -> bool:
+        """Whether the next window needs a period for its own outcomes, although the machine of this one is not gone."""
+        if period.unwanted is None or not self._wanted:
+            return False
+        return period.late_handback or (self._facts.leaving and self._facts.late == NOT_READY_IN_TIME)
+
+    def _end(self, period: Period) -> None:
+        history = self._history
+        now = self._now
+        deadline = self._facts.deadline
+        existed = period.unwanted is not None or period.ready_since is not None
+        if existed and period.gone and deadline is not None and now > deadline:
+            self._note_late_handback(period)
+        # An inherited removal was counted by the period before. It counts again only if it is late here too.
+        handed_back = period.late_handback or (existed and not period.inherits_removal)
+        seen_gone = period.gone is not None and not self._facts.unwatched
+        self._count_time_ready(period, now)
+        period.unwanted = period.unwanted or now
+
+        lent = period.judged(now, back=now if handed_back else None, seen_gone=seen_gone)
+        if lent.handback not in (Return.NONE, Return.LATE):
+            history.count(Totals(handbacks=1), now)
+        if handed_back and seen_gone:
+            self._measure_teardown(period)
+        self._detail().add_period(lent, now)
+        history.append(period)
+        history.current = None
+        history.updated = now
+
+    def _make_last_handback_late(self) -> None:
+        """Count the last hand-back as late, once and in its own month. A period in which nothing existed had none."""
+        history = self._history
+        past = history.past()
+        last = next((each for each in reversed(past) if each.existed), None)
+        if last is None or last.gone is None or last.late_handback:
+            return
+        self._detail().revise_return(last.as_recorded(last.gone), Return.LATE, self._now)
+        history.count(Totals(late_handbacks=1), self._now, month_of(last.gone))
+        last.late_handback = True
+        history.periods = ""
+        for period in past:
+            history.append(period)
+
+    def _count_time_ready(self, period: Period, until: datetime) -> None:
+        if period.ready_since is None:
+            return
+        for month, seconds in seconds_by_month(period.ready_since, until):
+            self._history.count(Totals(ready_seconds=seconds), until, month)
+        period.ready_since = None
+        period.ready_until = until
+
+    def _measure_start(self, period: Period, ready: datetime) -> None:
+        requested = max(period.wanted, self._facts.requested or period.wanted)
+        seconds = (ready - requested) // _SECOND
+        if seconds <= 0 or period.late_start:
+            return
+        month = month_of(ready)
+        longest = self._history.counted(month).longest_start
+        self._detail().add_duration(START_SECONDS, month, seconds, longest_before=longest)
+        if seconds > longest:
+            self._history.count(Totals(longest_start=seconds), ready)
+
+    def _measure_teardown(self, period: Period) -> None:
+        seconds = (self._now - (period.teardown or self._now)) // _SECOND
+        if not 0 < seconds <= self._facts.watched_for:
+            return
+        month = month_of(self._now)
+        longest = self._history.counted(month).longest_teardown
+        self._detail().add_duration(TEARDOWN_SECONDS, month, seconds, longest_before=longest)
+        # A stalled removal lasts until a person acts. It never becomes the longest, so that two stalls in a month
+        # cannot raise the advice above the other nights either.
+        if seconds > longest and not (period.stalled or self._facts.stalled):
+            self._history.count(Totals(longest_teardown=seconds), self._now)
+
+    def _detail(self) -> Detail:
+        """Return the history's detail, to be changed in place. Most updates never need to parse it."""
+        history = self._history
+        detail = history.detail if isinstance(history.detail, Detail) else read_detail(history.detail)
+        if detail is None:
+            # A detail that begins now knows nothing of the periods that have ended.
+            after_past_periods = history.current.wanted if history.current else self._now
+            detail = Detail(after_past_periods if history.periods else history.since)
+        history.detail = detail
+        return detail
+
+
+def _whole_second(instant: datetime) -> datetime:
+    return instant.astimezone(UTC).replace(microsecond=0)

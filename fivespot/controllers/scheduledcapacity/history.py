@@ -1,0 +1,61 @@
+"""Keeps ``status.history`` of a capacity (contract E9, E11). Pure."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from fivespot.api.names import CapacityReason
+from fivespot.contract.history import Period, read_history
+from fivespot.contract.history_update import Facts, advance
+from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
+from fivespot.contract.replica_time import advance_replica_time, read_replica_time
+
+from .decide import Plan, Snapshot
+from .target import Target
+from .timeliness import Timeliness
+
+
+def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
+    """Return a status with its history, which changes only together with something else."""
+    stored = dict(snapshot.stored.get("history") or {})
+    # A period that an earlier release has opened does not count its replicas yet.
+    lacks_replicas = "current" in stored and "replicas" not in stored
+    if status == snapshot.stored and not lacks_replicas:
+        return status
+    replicas = read_replica_time(stored)
+    stored.pop("replicas", None)
+    before = read_history(stored)
+    history = advance(stored, _facts(snapshot, plan, times, before.current if before else None))
+    ready = _ready_replicas(snapshot, plan) if "current" in history else 0
+    history["replicas"] = advance_replica_time(replicas, ready, snapshot.now)
+    return {**status, "history": history}
+
+
+def _facts(snapshot: Snapshot, plan: Plan, times: Timeliness, period: Period | None) -> Facts:
+    if snapshot.rival:
+        # The older capacity counts the target's hours, and sees it go back.
+        return Facts(now=snapshot.now, wanted=False, ready=False, exists=False, unwatched=True)
+    # Only an activation opens a period: what the capacity takes down without having lent it is no hand-back.
+    leaving = not plan.up and times.deadline is not None and period is not None
+    scaled_up = plan.up and (plan.obstacle is None or times.ready is not False)
+    late = times.late
+    if late == NOT_READY_IN_TIME and period is not None and period.ready is not None:
+        # Late has one reason for replicas that never came and for those that were lost. The record tells them apart.
+        late = NODE_LOST
+    return Facts(
+        now=snapshot.now,
+        wanted=plan.up or times.lent,
+        ready=times.ready,
+        exists=leaving or times.lent or scaled_up,
+        late=late,
+        deadline=times.missed,
+        missed=times.missed is not None,
+        leaving=leaving and plan.obstacle is None,
+        unwatched=times.unwatched,
+    )
+
+
+def _ready_replicas(snapshot: Snapshot, plan: Plan) -> int | None:
+    if not isinstance(snapshot.target, Target):
+        return None if snapshot.target.reason is CapacityReason.TARGET_UNREACHABLE else 0
+    return plan.value if snapshot.target.ready is None and plan.obstacle is None else snapshot.target.ready_or_written
