@@ -342,3 +342,19 @@ async def test_the_totals_of_a_deleted_sets_hosts_follow_their_servers_to_other_
     rig.delete()
     await asyncio.sleep(60)
     assert {name: each.handbacks for name, each in (await totals(rig)).items()} == {"next": 2, "apart": 0}
+
+
+@pytest.mark.contract("D3")
+async def test_an_edit_of_the_drain_reaches_a_host_that_is_off_the_list_unless_it_has_its_own(rig):
+    async def drains_after(timeout, listed):
+        rig.edit(template=template(gracefulShutdownTimeout="2h", nodeDrainTimeout=timeout), hosts=hosts(listed))
+        await asyncio.sleep(60)
+        return [members(rig)[name]["spec"]["nodeDrainTimeout"] for name in "abc"]
+
+    rig.create(hosts=hosts("abc"))
+    await drains_after("4h", "abc")
+    await drains_after("4h", "a")
+    change(rig, "c", nodeDrainTimeout="90m")
+    assert await drains_after("20m", "a") == ["20m", "20m", "90m"]
+    assert await drains_after("7m", "a") == ["7m", "7m", "90m"]
+    assert await drains_after("4h", "ab") == ["4h", "4h", "90m"]

@@ -34,6 +34,8 @@ class Action(IntEnum):
     DELETE = 7
     MARK = 8
     """Brings the record of a member that is on its way out up to date, where no stop does."""
+    DRAIN_TIMEOUT = 9
+    """Gives a member that is on its way out the template's ``nodeDrainTimeout``."""
 
 
 class Step(msgspec.Struct, frozen=True):
@@ -241,6 +243,16 @@ def _unlisted(snapshot: Snapshot, member: Member) -> Iterator[Step]:
         yield Step(Action.DELETE, member.name)
     elif member.applied.removed != snapshot.removal or ends_kill_switch(snapshot, member):
         yield Step(Action.MARK, member.name)
+    elif _lacks_drain_timeout(snapshot, member):
+        yield Step(Action.DRAIN_TIMEOUT, member.name)
+
+
+def _lacks_drain_timeout(snapshot: Snapshot, member: Member) -> bool:
+    """D3: whether an unlisted member still has a machine, and an edit of the template's drain has not reached it."""
+    # Admission does not judge the edits of a set that is being deleted, and a person's edit of the member stands.
+    if member.down or snapshot.deleting or member.edited:
+        return False
+    return snapshot.spec.drain_timeout not in (None, member.drain_timeout)
 
 
 def ends_kill_switch(snapshot: Snapshot, member: Member) -> bool:

@@ -51,6 +51,7 @@ class SetSpec(msgspec.Struct, frozen=True, kw_only=True):
     :param stops: the fields of :data:`STOPS` by which the template stops all hosts.
     :param admission: what each write of a spec says of the set's right to a kubeconfig (F3).
     :param keep: members that are no longer listed are let go instead of deleted.
+    :param drain_timeout: the template's ``nodeDrainTimeout``.
     """
 
     name: str
@@ -60,6 +61,7 @@ class SetSpec(msgspec.Struct, frozen=True, kw_only=True):
     adopt: bool = False
     keep: bool = False
     admission: str = ""
+    drain_timeout: str | None = None
 
 
 class _Named(msgspec.Struct):
@@ -110,6 +112,7 @@ def read_set(name: str, spec: Mapping[str, Any], created: str = "", admitted: st
         adopt=spec.get("adopt", False),
         keep=spec.get("whenRemoved") == "Keep",
         admission=f"{created} {admitted}".strip(),
+        drain_timeout=template["spec"].get("nodeDrainTimeout"),
     )
 
 

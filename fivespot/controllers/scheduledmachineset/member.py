@@ -99,6 +99,7 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
     down: bool
     outdated: bool
     launchable: bool
+    drain_timeout: str | None = None
 
     @property
     def name(self) -> str:
@@ -184,6 +185,7 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
         down=health.current and at_rest and not status.has_machine,
         outdated=status.condition(ConditionType.UP_TO_DATE).is_false,
         launchable=not status.condition(ConditionType.LAUNCHABLE).is_false,
+        drain_timeout=spec.get("nodeDrainTimeout"),
     )
 
 

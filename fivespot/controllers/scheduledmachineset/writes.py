@@ -9,7 +9,7 @@ from fivespot.api import names
 from fivespot.runtime.objects import merge_diff, replace
 
 from .decide import Action, Snapshot, Step, awaits_move, ends_kill_switch, host_for
-from .hosts import STOPS, Host, SetSpec, expand, may_set, without_stops
+from .hosts import STOPS, Host, SetSpec, digest, expand, may_set, without_stops
 from .member import Applied, Member
 
 
@@ -65,8 +65,18 @@ def patch(snapshot: Snapshot, step: Step, member: Member) -> dict[str, Any]:
             marks = dict.fromkeys((names.ANNOTATION_SET_APPLIED, names.ANNOTATION_AWAIT_TURN))
             spec = _taking_back(ended.intersection(member.applied.stops) - snapshot.spec.stops)
             return {"metadata": {"labels": {names.LABEL_SET: None}, "annotations": marks}, "spec": spec}
+        case Action.DRAIN_TIMEOUT:
+            return _drain_timeout(snapshot.spec, member)
         case _:
             return _update(snapshot.spec, host_for(snapshot, member), member)
+
+
+def _drain_timeout(spec: SetSpec, member: Member) -> dict[str, Any]:
+    change = {"nodeDrainTimeout": spec.drain_timeout}
+    changed_spec = without_stops(member.obj.decode(truncate=True)["spec"]) | change
+    # The member then matches no revision of its host. If the host is listed again, its whole spec is written.
+    applied = replace(member.applied, revision="", spec=digest(changed_spec))
+    return {"metadata": {"annotations": {names.ANNOTATION_SET_APPLIED: applied.encode()}}, "spec": change}
 
 
 def _taking_back(stops: Container[str]) -> dict[str, bool]:
