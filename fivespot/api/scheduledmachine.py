@@ -354,7 +354,7 @@ COLUMNS: Final = (
     Column("Reason", "string", '.status.conditions[?(@.type=="Ready")].reason', priority=1),
     Column("NextCleanup", "string", ".status.nextCleanup", priority=1),
     Column("BackBy", "string", ".status.handbackDeadline", priority=1),
-    Column("Late", "string", '.status.conditions[?(@.type=="Late")].reason', priority=1),
+    Column("Late", "string", '.status.conditions[?(@.type=="Late")].reason'),
     Column("Launchable", "string", '.status.conditions[?(@.type=="Launchable")].status', priority=1),
     Column("Message", "string", ".status.message", priority=1),
 )

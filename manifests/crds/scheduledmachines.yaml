@@ -1032,7 +1032,6 @@ spec:
     - name: Late
       type: string
       jsonPath: .status.conditions[?(@.type=="Late")].reason
-      priority: 1
     - name: Launchable
       type: string
       jsonPath: .status.conditions[?(@.type=="Launchable")].status
