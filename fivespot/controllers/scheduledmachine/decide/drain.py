@@ -64,6 +64,20 @@ def drain_patch(
     return (PatchMachine(machine, annotations, drain_seconds=wanted, optional=True),)
 
 
+def edited_drain_patch(snapshot: Snapshot, machine: MachineView) -> tuple[PatchMachine, ...]:
+    """B2.5: return the patch that brings an edit of ``nodeDrainTimeout`` to a Machine that goes while it is wanted."""
+    if machine.drained:
+        return ()
+    given = _given(snapshot, machine)
+    unedited = machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) == snapshot.spec.template_hash
+    own_shutdown = machine.deleting and snapshot.stored.shutdown_requested is not None
+    if own_shutdown and unedited and given is not None and given < snapshot.spec.drain_seconds:
+        # A deadline or an emergency shortened this drain before the machine was wanted again. Giving the time back
+        # would only delay the next Machine.
+        return ()
+    return drain_patch(snapshot, Want.ACTIVE, machine, ends=None)
+
+
 def _within_deadline(snapshot: Snapshot, machine: MachineView, ends: datetime, given: int | None) -> int:
     """Return the drain timeout of a Machine whose drain has to end at ``ends``.
 

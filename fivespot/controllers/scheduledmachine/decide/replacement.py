@@ -14,6 +14,7 @@ from ..observe.instants import whole_second
 from ..observe.snapshot import ChildRole, Snapshot
 from ..observe.stored_status import ReplacementCount
 from .common_plans import child_in, known_refusal
+from .drain import edited_drain_patch
 from .launchable import spec_problems
 from .plan import DeleteMachine, Plan
 from .release import name_bootstrap_data
@@ -84,7 +85,7 @@ def replacing(
         Phase.SHUTTING_DOWN,
         reason,
         message,
-        steps=(*name_bootstrap_data(snapshot, machine), DeleteMachine(machine)),
+        steps=(*edited_drain_patch(snapshot, machine), *name_bootstrap_data(snapshot, machine), DeleteMachine(machine)),
         machine=machine,
         bootstrap=child_in(snapshot, ChildRole.BOOTSTRAP),
         infrastructure=child_in(snapshot, ChildRole.INFRASTRUCTURE),

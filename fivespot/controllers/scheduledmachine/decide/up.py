@@ -16,7 +16,7 @@ from ..observe.stored_status import ReplacementCount
 from .adoption import left_alone
 from .announce import first_labels
 from .common_plans import ask, child_in, error, invalid, known_refusal, search_needed, unprepared, unreadable, waiting
-from .drain import DRAIN_AGAIN
+from .drain import DRAIN_AGAIN, edited_drain_patch
 from .launchable import cluster_missing, foreign_objects, kata_missing, version_problem
 from .plan import CreateChildren, DeleteChildren, PatchMachine, Plan
 from .release import name_bootstrap_data, releasing, with_release
@@ -160,7 +160,7 @@ def _deleting(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine
         Phase.SHUTTING_DOWN,
         Reason.MACHINE_DELETING,
         _with_details("the Machine is being deleted; a new one is created once it is gone", machine.deleting_message),
-        steps=name_bootstrap_data(snapshot, machine),
+        steps=(*edited_drain_patch(snapshot, machine), *name_bootstrap_data(snapshot, machine)),
         machine=machine,
         bootstrap=child_in(snapshot, ChildRole.BOOTSTRAP),
         infrastructure=child_in(snapshot, ChildRole.INFRASTRUCTURE),

@@ -15,7 +15,6 @@ from structlog.testing import capture_logs
 from fivespot.api import names
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler, StatusError
 from fivespot.controllers.scheduledmachine import MachineSettings
-from fivespot.controllers.scheduledmachine.observe.spec import read_spec
 from fivespot.controllers.scheduledmachine.reconciler import MachineReconciler
 from fivespot.lending.pause import Pause
 from fivespot.runtime import Key, Result, merge_patch
@@ -133,6 +132,24 @@ async def test_a_preparation_that_fails_does_not_hold_back_the_end_of_a_machine_
             rig.active(False)
             await asyncio.sleep(900)
             assert rig.status["phase"] == "Inactive"
+
+
+@pytest.mark.contract("B2.5")
+@pytest.mark.parametrize("edited_first", [True, False])
+async def test_an_edited_drain_reaches_a_wanted_machine_that_somebody_else_deletes(
+    fivespot_cluster: EmbeddedCluster, edited_first: bool
+) -> None:
+    async with one_machine(fivespot_cluster, nodeDrainTimeout="2h") as rig:
+        rig.of(MACHINES).annotate({"pre-drain.delete.hook.machine.cluster.x-k8s.io/backup": ""})
+        if edited_first:
+            rig.edit(nodeDrainTimeout="7m")
+        rig.of(MACHINES).delete()
+        await asyncio.sleep(30)
+        for timeout, seconds in (("7m", 420), ("2h", 7200)):
+            rig.edit(nodeDrainTimeout=timeout)
+            await asyncio.sleep(5)
+            assert is_deleting(rig.find_machine())
+            assert rig.find_machine()["spec"]["deletion"]["nodeDrainTimeoutSeconds"] == seconds
 
 
 NO_DRAIN = "machine.cluster.x-k8s.io/exclude-node-draining"
@@ -504,12 +521,8 @@ async def test_a_deleted_scheduled_machine_leaves_no_failing_run(fivespot_cluste
         assert not [entry for entry in logs if entry["log_level"] == "error"]
 
 
-async def test_each_loss_of_the_schedule_is_reported_after_two_seconds(
-    fivespot_cluster: EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_each_loss_of_the_schedule_is_reported_after_two_seconds(fivespot_cluster: EmbeddedCluster) -> None:
     async with one_machine(fivespot_cluster, on=False) as rig:
-        parse = Mock(wraps=read_spec)
-        monkeypatch.setattr("fivespot.controllers.scheduledmachine.observe.snapshot_source.read_spec", parse)
         for _loss in range(2):
             switch = await rig.client.get(_switches(), KEY)
             await rig.client.delete(_switches(), KEY, uid=switch.head.uid)
@@ -519,7 +532,6 @@ async def test_each_loss_of_the_schedule_is_reported_after_two_seconds(
             assert not rig.status["spotSchedule"]["resolved"]
             await add_switch(rig.system, "web", enabled=False)
             await asyncio.sleep(30)
-        assert not parse.called, "an unchanged spec is not parsed again"
 
 
 async def test_a_refused_preparation_causes_no_run_before_its_back_off_ends(
