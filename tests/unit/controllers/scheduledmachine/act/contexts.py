@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
+import random
 from types import SimpleNamespace
 
 from unit.controllers.scheduledmachine.build import NOW
+
+
+class _Largest(random.Random):
+    def random(self):
+        return 1.0
 
 
 def still_context(client=None, *, dry_run=False):
@@ -12,6 +18,6 @@ def still_context(client=None, *, dry_run=False):
     context = SimpleNamespace(client=client, seconds=1000.0, wall=NOW, notes=[])
     context.clock = SimpleNamespace(monotonic=lambda: context.seconds, now=lambda: context.wall)
     context.settings = SimpleNamespace(dry_run=dry_run, namespaces=())
-    context.rng = SimpleNamespace(uniform=max)
+    context.rng = _Largest()
     context.events = SimpleNamespace(note=lambda _, note: context.notes.append(note))
     return context

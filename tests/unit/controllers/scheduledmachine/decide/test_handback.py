@@ -9,11 +9,13 @@ import pytest
 from fivespot.contract import Display, Resolved, Unresolved
 from fivespot.contract.handback import Handback
 from fivespot.controllers.scheduledmachine import read_handback
+from fivespot.controllers.scheduledmachine.decide.announce import first_labels
 from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteMachine
 from fivespot.controllers.scheduledmachine.observe.booking import Booking
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.lending.controls import Want
-from fivespot.lending.deadline import DeadlineCause
+from fivespot.lending.deadline import DeadlineCause, reported_deadline
+from fivespot.lending.status import Status
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     BLIND,
@@ -323,3 +325,28 @@ def test_a_machine_went_early_if_its_drain_began_for_a_close_of_this_schedule_th
     assert s.deadline.went_early is early
     assert not replace(s, spec=replace(s.spec, schedule=OTHER)).deadline.went_early
     assert not lent(UP, stored=stored).deadline.went_early
+
+
+@pytest.mark.contract("B11.1")
+@pytest.mark.parametrize("booking", [None, Booking(minute(55), None, "booked")], ids=["close", "booking"])
+@pytest.mark.parametrize(("now", "resolution"), [(5, None), (5, LOST), (54, None), (61, DOWN), (70, DOWN)])
+def test_a_view_reads_from_status_the_deadline_that_the_controller_went_by(booking, now, resolution):
+    s = later(lent(closing(60), deadline=5, booking=booking), now, resolution)
+    read = reported_deadline(Status(judged(s)[1])).at(s.now)
+    for field in ("state", "cause", "close", "gone_by"):
+        assert getattr(read, field) == getattr(s.deadline, field)
+
+
+@pytest.mark.contract("B17.1")
+@pytest.mark.parametrize("start", [90, 9000])
+def test_a_booking_promises_a_node_no_time_while_its_schedule_may_close_at_any_moment(start):
+    booking = Booking(minute(start), None, "booked")
+    assert not first_labels(lent(UP, booking=booking))
+    assert first_labels(lent(closing(start + 600), booking=booking)) == first_labels(lent(closing(start)))
+
+
+@pytest.mark.contract("B2.5")
+@pytest.mark.parametrize("seconds", [0, 60])
+def test_a_drain_that_a_deadline_shortened_stays_short_when_the_schedule_opens_again(seconds):
+    s = later(later(lent(UP), 0, DOWN), 2, UP, machine=draining(0, seconds))
+    assert drains(judged(s)[0]) == []

@@ -1,10 +1,11 @@
 """What a snapshot takes from the record and from the state of the watches."""
 
-from unittest.mock import Mock
+from datetime import timedelta
 
 import pytest
 
 from fivespot.api import names
+from fivespot.contract.handback import Handback
 from fivespot.controllers.scheduledmachine.observe.others import ALONE
 from fivespot.controllers.scheduledmachine.observe.record import Attempt, Record
 from fivespot.controllers.scheduledmachine.observe.snapshot_source import SnapshotSource, status_to_decide_by
@@ -12,26 +13,35 @@ from fivespot.controllers.scheduledmachine.observe.spec import spec_checksum
 from fivespot.controllers.scheduledmachine.settings import MachineSettings
 from fivespot.controllers.scheduledmachine.timings import Timings
 from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND, Known
+from fivespot.runtime.objects import replace
+from unit.controllers.scheduledmachine.act.contexts import still_context
 from unit.controllers.scheduledmachine.build import BOOTSTRAP, NOW, UID, at, entries, spec, stored_status
 from unit.controllers.scheduledmachine.inputs import HOURS_KIND, Cached, Read, obj
 
 WEB, START = obj(uid=UID), 1000
 
 
+class SharedOldServer:
+    """The server of the spec is free. The one that existing objects were made for is in use under another name."""
+
+    def others(self, key, server, made, now):
+        return ALONE if made is None else replace(ALONE, in_use="another name has it")
+
+
 class Watches(Cached):
     def __init__(self, **remembered):
         super().__init__()
         self.broken, self.caught_up, self.relisting = None, lambda _: None, lambda *_: True
-        self.servers = Mock(**{"others.return_value": ALONE})
-        self.clock = Mock(now=lambda: NOW, monotonic=lambda: START)
+        self.servers = SharedOldServer()
+        self.context = still_context()
         self.record = Record(**{"spec": spec(), "checksum": spec_checksum(WEB)} | remembered)
-        self.source = SnapshotSource(self, self.clock, Timings(), MachineSettings())
+        self.source = SnapshotSource(self, self.context.clock, Timings(), MachineSettings())
 
     def outage(self, kind, namespace):
         return "no answer" if kind == self.broken else ""
 
     def take(self, after=0, schedules=None):
-        self.clock.monotonic = lambda: START + after
+        self.context.seconds = START + after
         self.read[HOURS_KIND] = schedules or hours(active=True)
         return self.source.take(WEB, self.record, stored_status(), fresh=False)
 
@@ -69,7 +79,7 @@ def test_a_creation_is_in_doubt_until_its_machine_is_known(attempt, doubt):
 
 @pytest.mark.parametrize(
     ("active", "handback", "machines", "matters"),
-    [(False, None, 1, True), (False, None, 0, False), (True, None, 1, False), (True, Mock(), 1, True)],
+    [(False, None, 1, True), (False, None, 0, False), (True, None, 1, False), (True, Handback(timedelta()), 1, True)],
 )
 def test_a_relisting_of_schedules_matters_only_to_a_machine_that_may_end(active, handback, machines, matters):
     watches = Watches(spec=spec(handback=handback))
@@ -95,8 +105,7 @@ def test_only_our_leftover_on_its_way_out_says_which_server_is_in_use(owner, del
         obj(metadata={"annotations": {names.ANNOTATION_UID: owner}, "deletionTimestamp": deleted}),
     )
     watches.read[BOOTSTRAP.group_kind].objects = (left,)
-    watches.take()
-    assert (left.head in watches.servers.others.call_args.args) is counts
+    assert bool(watches.take().others.in_use) is counts
 
 
 def test_an_unwritten_status_gives_its_times_and_not_its_phase():
