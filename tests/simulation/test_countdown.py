@@ -184,7 +184,7 @@ async def test_a_node_that_goes_at_once_and_is_not_cordoned_shows_zero(managed):
 
 
 @pytest.mark.contract("B17.1")
-async def test_without_a_close_there_are_no_labels_until_grace_begins_or_the_server_is_booked(managed):
+async def test_without_a_close_there_are_no_labels_until_grace_begins_even_if_the_server_is_booked(managed):
     await add_switch(managed.system, "switch", enabled=True)
     terms = {"gracefulShutdownTimeout": "25m", "handback": {"deadline": "1h", "announce": True}}
     await managed.lend(schedule="switch", kind=SWITCHES.kind, **terms)
@@ -194,7 +194,7 @@ async def test_without_a_close_there_are_no_labels_until_grace_begins_or_the_ser
     await turn(managed.system, "switch", on=True)
     assert await managed.at("01:02") is None
     await managed.book("03:00")
-    assert await managed.at("01:03") == (90, "02:40")
+    assert await managed.at("01:03") is None
 
 
 @pytest.mark.contract("B17.1")

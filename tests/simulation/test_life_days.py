@@ -23,12 +23,16 @@ def ruled(**answers):
     return snapshot, "rule", lambda now: msgspec.structs.replace(rule(now), **answers)
 
 
+def never_failed(facts, *rest, right=deadline._before_close):
+    return right(msgspec.structs.replace(facts, report_expected=True), *rest)
+
+
 MUTANTS = {
     "forgets the close": ("deadline/erased", 3, (deadline, "_last_known_close", lambda facts: None)),
     "warns nobody": ("deadline/at_risk", 3, (late, "_with_silent_schedule", lambda s, found: found)),
     "is never late": ("deadline/untold", 3, (late, "_with_overdue", lambda s, plan, found: found)),
     "overlooks an outage": ("deadline/uncounted", 33, (late, "_superseded_deadline", lambda s: None)),
-    "always keeps": ("deadline/kept", 17, (deadline.DeadlineTerms, "hands_back_on_failure", False)),
+    "always keeps": ("deadline/kept", 17, (deadline, "_before_close", never_failed)),
     "claims no server": ("server/doubled", 4, (servers.ServerUsers, "claim", lambda *_: None)),
     "stops one name": ("server/lent_against_owner", 1, ignored(taken_back=False)),
     "adopts nothing": ("back/stays", 3, (snapshot.Snapshot, "restored_machine", property(lambda s: None))),

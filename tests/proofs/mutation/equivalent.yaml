@@ -1,5 +1,5 @@
 # Mutants that change no result: id, and the reason. A model judged them by reading; they are not run.
-"80c81f5a7d": a count of replacements always comes with the time of the last
+"d9c00679bf": a count of replacements always comes with the time of the last
 "8735e8d761": the next parser refuses an instant without an offset, with the same result
 "c01d1b3a22": the flag is not read without a Lease, and is set anew when one appears
 "4e30e99035": every observation of Cluster API without a version comes with a reason

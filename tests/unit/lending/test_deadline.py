@@ -86,6 +86,11 @@ def test_a_failing_schedule_keeps_only_a_running_machine_and_only_by_default(rem
     assert deadline("06:50", FAILING, remembered=remembered, machine_running=False).handing_back
 
 
+@pytest.mark.contract("B11.7")
+def test_without_a_status_the_close_is_the_one_that_a_stopped_provider_still_shows():
+    assert deadline("07:02", closes("07:00:00.5"), remembered=Remembered()).close == at("07:00")
+
+
 @pytest.mark.contract("B11.9")
 def test_a_stale_status_neither_begins_a_hand_back_nor_calls_one_off():
     assert not deadline("06:50", EDITED).handing_back

@@ -7,7 +7,6 @@ import contextlib
 from collections.abc import AsyncIterator
 from datetime import datetime, timedelta
 from typing import Any
-from unittest.mock import Mock
 
 import pytest
 from structlog.testing import capture_logs
@@ -554,9 +553,7 @@ async def test_a_refused_preparation_causes_no_run_before_its_back_off_ends(
         assert all(result.requeue_after is None or result.requeue_after > 5 for result in results)
 
 
-async def test_a_dry_run_keeps_no_turn_from_other_machines(
-    fivespot_cluster: EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_a_dry_run_keeps_no_turn_from_other_machines(fivespot_cluster: EmbeddedCluster) -> None:
     async with one_machine(fivespot_cluster, gracefulShutdownTimeout="0s") as rig:
         await add_machine(rig.system, "other", "web", kind="ManualSchedule", gracefulShutdownTimeout="0s")
         await asyncio.sleep(5)
@@ -564,11 +561,8 @@ async def test_a_dry_run_keeps_no_turn_from_other_machines(
         for key in (KEY, Key("default", "other")):
             await rig.client.patch(_scheduled_machines(), key, merge_patch({"spec": {"enabled": False}}))
         limit = MachineSettings(max_deletions_per_minute=1)
-        note = Mock()
-        monkeypatch.setattr("fivespot.runtime.manager.PlanBook.note", note)
-        async with rig.system.manager(controllers=ControllerSettings(dry_run=True), machine_settings=limit):
+        async with rig.system.manager(controllers=ControllerSettings(dry_run=True), machine_settings=limit) as running:
             await asyncio.sleep(30)
-        assert {key.name for (_, key, plan), _ in note.call_args_list if "DeleteMachine" in plan.get("steps", ())} == {
-            "web",
-            "other",
-        }
+            plans = running.manager.context.plans.snapshot()
+        deleted = {each["object"] for each in plans if "DeleteMachine" in each["plan"].get("steps", ())}
+        assert deleted == {"default/web", "default/other"}

@@ -61,6 +61,19 @@ async def test_the_first_bootstrap_object_has_the_file_beside_its_own(fivespot_c
         assert (copy(rig), rig.state("UpToDate")) == ("größe = 1", ("True", "UpToDate"))
 
 
+async def test_a_new_manager_keeps_the_hash_of_the_copy_until_it_has_read_the_secrets(rig):
+    put_source(rig, "cpus = 2")
+    rig.create(kata=KATA)
+    async with rig.manager():
+        await asyncio.sleep(60)
+    copied = rig.status["kataHash"]
+    rig.cluster.faults.add(Rule(Fail(403), resource="secrets"))
+    async with rig.manager():
+        await asyncio.sleep(60)
+        assert rig.condition(CONFIGURED)["status"] == "False"
+        assert rig.status["kataHash"] == copied
+
+
 async def test_a_changed_source_waits_for_the_next_machine_and_is_shown_nowhere(rig, capsys):
     put_source(rig, "s3cret-one")
     rig.create(kata=KATA)

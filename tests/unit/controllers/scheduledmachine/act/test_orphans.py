@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from fivespot.api import names
+from fivespot.controllers.scheduledmachine import Restrictions
 from fivespot.controllers.scheduledmachine.act.orphans import OrphanSearch
 from fivespot.controllers.scheduledmachine.timings import Timings
 from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND
@@ -21,6 +22,7 @@ from support.rig import Rig, one_machine
 from unit.controllers.scheduledmachine.act.scripted import BROKEN, Scripted
 from unit.controllers.scheduledmachine.build import INFRASTRUCTURE, NAME, NOW, at
 from unit.controllers.scheduledmachine.inputs import Cached, Read, obj, of
+from unit.controllers.scheduledmachine.limits.leases import lease
 
 pytestmark = pytest.mark.contract("B5.5")
 
@@ -68,6 +70,21 @@ async def test_kinds_that_no_machine_names_any_more_are_searched_too(fivespot_cl
         assert all(rig.of(kind, key.name, key.namespace).find() for kind, key in keys), "they are young"
         await asyncio.sleep(LONG)
         assert not any(rig.of(kind, key.name, key.namespace).find() for kind, key in keys)
+
+
+async def test_nothing_is_deleted_during_the_administrators_stop(fivespot_cluster: EmbeddedCluster) -> None:
+    restrictions = Restrictions()
+    async with one_machine(fivespot_cluster, on=False) as rig:
+        await rig.running.kill()
+        bootstrap, _ = children(rig)
+        key = await leave(rig, bootstrap)
+        async with rig.manager(holds=restrictions):
+            restrictions.lease_observed(lease("audit"))
+            await asyncio.sleep(LONG)
+            assert rig.of(bootstrap, key.name).find() is not None
+            restrictions.lease_observed(lease(None))
+            await asyncio.sleep(30)
+            assert rig.of(bootstrap, key.name).find() is None
 
 
 async def test_what_may_still_be_wanted_is_left_alone(fivespot_cluster: EmbeddedCluster) -> None:
