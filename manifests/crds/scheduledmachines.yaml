@@ -1050,7 +1050,6 @@ spec:
     - name: Late
       type: string
       jsonPath: .status.conditions[?(@.type=="Late")].reason
-      priority: 1
     - name: Launchable
       type: string
       jsonPath: .status.conditions[?(@.type=="Launchable")].status
