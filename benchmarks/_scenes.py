@@ -11,8 +11,7 @@ from typing import Any
 import msgspec
 
 from fivespot.api import names
-from fivespot.contract.history_update import Facts
-from fivespot.contract.history_update import advance
+from fivespot.contract.history_update import Facts, advance
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded, build_machine
 
 from ._bodies import encoded_machine

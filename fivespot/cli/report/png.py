@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import textwrap
 from collections.abc import Sequence
 from datetime import date
 from typing import Final
@@ -77,7 +78,7 @@ def _frame(axes: Axes, report: Report, rows: Sequence[Row], days: Sequence[date]
     for number, (row, name) in enumerate(zip(rows, axes.get_yticklabels(), strict=True)):
         hours = f"{row.totals.ready_seconds / 3600:,.0f} h" if row.since else "-"
         axes.text(1.1, number, hours, transform=place, fontsize=8, va="center", ha="right", color=INK)
-        words = faults(row) if row.since else "no record"
+        words = textwrap.shorten(faults(row), 42, placeholder=" …") if row.since else "no record"
         worst = not number and any(row.trouble)
         name.set_fontweight("bold" if worst else "normal")
         colour = _LATE[-1][1] if row.totals.late_handbacks else INK if any(row.trouble) else FAINT
