@@ -39,8 +39,8 @@ def shifted(method, seconds):
     return Handback, method, lambda *arguments: right(*arguments) + timedelta(seconds=seconds)
 
 
-def counted_twice(stored, at, more, right=history._count):
-    right(stored, at, more.plus(more))
+def counted_twice(stored, more, *when, right=history.History.count):
+    right(stored, more.plus(more), *when)
 
 
 MUTANTS = {
@@ -50,7 +50,7 @@ MUTANTS = {
     "cuts early": ("drains", 12, shifted("cut_off", -60)),
     "comes back": ("creations", 3, (deadline, "_went_early", lambda *_: False)),
     "stays silent": ("lateness", 12, (late, "_with_overdue", lambda s, plan, found: found)),
-    "counts twice": ("totals", 12, (history, "_count", counted_twice)),
+    "counts twice": ("totals", 12, (history.History, "count", counted_twice)),
 }
 
 

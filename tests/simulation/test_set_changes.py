@@ -344,7 +344,7 @@ async def test_the_totals_of_a_deleted_sets_hosts_follow_their_servers_to_other_
     assert {name: each.handbacks for name, each in (await totals(rig)).items()} == {"next": 2, "apart": 0}
 
 
-@pytest.mark.contract("D3")
+@pytest.mark.contract("D13")
 async def test_an_edit_of_the_drain_reaches_a_host_that_is_off_the_list_unless_it_has_its_own(rig):
     async def drains_after(timeout, listed):
         rig.edit(template=template(gracefulShutdownTimeout="2h", nodeDrainTimeout=timeout), hosts=hosts(listed))

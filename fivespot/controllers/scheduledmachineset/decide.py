@@ -248,7 +248,7 @@ def _unlisted(snapshot: Snapshot, member: Member) -> Iterator[Step]:
 
 
 def _lacks_drain_timeout(snapshot: Snapshot, member: Member) -> bool:
-    """D3: whether an unlisted member still has a machine, and an edit of the template's drain has not reached it."""
+    """D13: whether an unlisted member still has a machine, and an edit of the template's drain has not reached it."""
     # Admission does not judge the edits of a set that is being deleted, and a person's edit of the member stands.
     if member.down or snapshot.deleting or member.edited:
         return False

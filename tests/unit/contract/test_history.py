@@ -378,7 +378,7 @@ def test_stalled_removals_never_set_the_advice_although_their_ends_are_ordinary(
         assert totals(stored)["2027-02"].enough_for_teardown == 60
 
 
-@pytest.mark.contract("B14.9")
+@pytest.mark.contract("B14.10")
 def test_what_an_earlier_release_counted_stands_and_is_carried_on() -> None:
     stored = {
         "since": "2027-02-01T00:00:00Z",
