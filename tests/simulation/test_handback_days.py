@@ -8,7 +8,8 @@ import pytest
 
 from fivespot.contract import history
 from fivespot.contract.handback import Handback
-from fivespot.controllers.scheduledmachine.decide import handback, late
+from fivespot.controllers.scheduledmachine.decide import late
+from fivespot.lending import deadline
 from support.sweeps import first
 
 from .handback_day import HandbackDay
@@ -41,8 +42,8 @@ def shifted(method, seconds):
     return Handback, method, lambda *arguments: right(*arguments) + timedelta(seconds=seconds)
 
 
-def counted_twice(stored, at, more, right=history._count):
-    right(stored, at, more.plus(more))
+def counted_twice(stored, more, *when, right=history.History.count):
+    right(stored, more.plus(more), *when)
 
 
 MUTANTS = {
@@ -50,9 +51,9 @@ MUTANTS = {
     "starts early": ("deletions", 12, shifted("latest_start", -30)),
     "cuts late": ("deadlines", 12, shifted("cut_off", 150)),
     "cuts early": ("drains", 12, shifted("cut_off", -60)),
-    "comes back": ("creations", 3, (handback, "went_early", lambda s: False)),
-    "stays silent": ("lateness", 12, (late, "_going", lambda s, plan, found: found)),
-    "counts twice": ("totals", 12, (history, "_count", counted_twice)),
+    "comes back": ("creations", 3, (deadline, "_went_early", lambda *_: False)),
+    "stays silent": ("lateness", 12, (late, "_with_overdue", lambda s, plan, found: found)),
+    "counts twice": ("totals", 12, (history.History, "count", counted_twice)),
 }
 
 

@@ -7,13 +7,14 @@ from datetime import datetime
 from typing import Final
 
 from fivespot.api import names
+from fivespot.contract.reclaim import EMERGENCY_DRAIN
 from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, MachineView
 from fivespot.lending.controls import CAUSES, Drain, Want
+from fivespot.lending.deadline import SLACK
 from fivespot.lending.status import read_instant
 
 from ..observe.snapshot import Snapshot
 from .common_plans import unprepared
-from .handback import SLACK
 from .plan import PatchMachine
 
 _NO_DRAIN_BY_KILL: Final = (
@@ -23,6 +24,18 @@ _NO_DRAIN_BY_KILL: Final = (
 )
 DRAIN_AGAIN: Final = ((EXCLUDE_DRAIN, None), (EXCLUDE_VOLUMES, None), (names.ANNOTATION_DRAIN_EXCLUDED_BY, None))
 """Annotations that undo those of the kill switch, for a machine that outlives it."""
+
+
+def drain_end(snapshot: Snapshot, machine: MachineView) -> datetime | None:
+    """Return when a deadline or an emergency ends the drain and the wait for volumes; None if neither does."""
+    deleted = read_instant(machine.head.deletion_timestamp) or snapshot.now
+    limits = []
+    if (gone_by := snapshot.deadline.gone_by) is not None:
+        limits.append(snapshot.terms.drain_end(gone_by, deleted))
+    if snapshot.ruling().drain is Drain.BRIEF:
+        # F13: it counts from the deletion, because a drain that was under way has had its time.
+        limits.append(deleted + EMERGENCY_DRAIN)
+    return min(limits, default=None)
 
 
 def drain_patch(
@@ -49,6 +62,20 @@ def drain_patch(
         return ()
     annotations = DRAIN_AGAIN if killed or given == 0 else ()
     return (PatchMachine(machine, annotations, drain_seconds=wanted, optional=True),)
+
+
+def edited_drain_patch(snapshot: Snapshot, machine: MachineView) -> tuple[PatchMachine, ...]:
+    """B2.5: return the patch that brings an edit of ``nodeDrainTimeout`` to a Machine that goes while it is wanted."""
+    if machine.drained:
+        return ()
+    given = _given(snapshot, machine)
+    unedited = machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) == snapshot.spec.template_hash
+    own_shutdown = machine.deleting and snapshot.stored.shutdown_requested is not None
+    if own_shutdown and unedited and given is not None and given < snapshot.spec.drain_seconds:
+        # A deadline or an emergency shortened this drain before the machine was wanted again. Giving the time back
+        # would only delay the next Machine.
+        return ()
+    return drain_patch(snapshot, Want.ACTIVE, machine, ends=None)
 
 
 def _within_deadline(snapshot: Snapshot, machine: MachineView, ends: datetime, given: int | None) -> int:
