@@ -10,6 +10,7 @@ from fivespot.api import scheduledcapacity, scheduledmachineset
 from fivespot.cli.demo.pool import POOLS, build_pools, pool_definition
 from fivespot.controllers.scheduledcapacity import build as build_capacities
 from fivespot.controllers.scheduledmachineset import build as build_sets
+from fivespot.lending.bookings import new_reclaim
 from fivespot.lending.kinds import CAPACITIES, MACHINES, SETS
 from fivespot.runtime import Key
 from fivespot.views.rows import lending_row, row_at, schedule_row
@@ -80,13 +81,14 @@ class Site:
         assert root["children"][0]["health"] == why["health"]
         assert not codes or (why["verdict"], root["children"][0]["ok"]) == ("NotAsWanted", False)
         if kind is not SETS:
-            obj, schedule = (
-                self.rig.do(self.rig.client.get(resource, Key(self.namespace, each)))
-                for resource, each in ((kind.resource, name), (HOURS, "shift"))
-            )
-            row = row_at(lending_row(obj, kind), schedule_row(HOURS.kind, schedule), self.now())
-            assert [each.code for each in row.problems] == codes
+            assert self.row_problems(kind, name) == codes
         return codes
+
+    def row_problems(self, kind, name):
+        obj = self.rig.do(self.rig.client.get(kind.resource, Key(self.namespace, name)))
+        schedule = self.rig.do(self.rig.client.get(HOURS, Key(self.namespace, "shift")))
+        row = row_at(lending_row(obj, kind), schedule_row(HOURS.kind, schedule), self.now())
+        return [each.code for each in row.problems]
 
     def all_problems(self):
         return [self.problems(*each) for each in ((MACHINES, "desk"), (SETS, "rack"), (CAPACITIES, "batch"))]
@@ -130,6 +132,25 @@ def test_nothing_is_as_wanted_behind_a_schedule_that_missed_its_close_and_doctor
     site.machines = Running(site.rig, site.rig.system.manager())
     site.rig.wait(120)
     assert (site.all_problems(), site.errors()) == ([[], [], []], [])
+
+
+@pytest.mark.contract("B4.11")
+@pytest.mark.parametrize("booking_seen", [True, False])
+def test_a_server_that_outlasts_its_deadline_while_no_manager_runs_is_late_and_so_is_its_set(site, booking_seen):
+    site.rig.of(MACHINES.resource, "rack-2", site.namespace).edit(nodeDrainTimeout="30s")
+    site.rig.wait(5)
+    if not booking_seen:
+        site.machines.stop()
+    booking = new_reclaim("ana", site.now(), start=site.now() + timedelta(minutes=4))
+    site.rig.of(MACHINES.resource, "rack-2", site.namespace).annotate({booking.key: booking.encode()})
+    site.rig.wait(5)
+    site.machines.stop()
+    assert site.errors() == []
+    site.rig.wait(330)
+    assert site.errors() == ["HandbackLate"]
+    assert site.problems(SETS, "rack") == ["Late"]
+    assert site.problems(MACHINES, "rack-1") == []
+    assert site.row_problems(MACHINES, "rack-2") == ["Late"]
 
 
 @pytest.mark.contract("B4.10")
